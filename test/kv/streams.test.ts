@@ -192,7 +192,8 @@ describe('an entry of several groups', () => {
   it('is deleted with ACKED only when no group needs it', () => {
     const told = shared();
     assert.deepEqual(told.plain('XACKDEL s g ACKED IDS 2 1 2'), [2, 2]);
-    assert.deepEqual(told.plain('XDELEX s ACKED IDS 2 1 3'), [2, -1]);
+    // As in Redis 8.8, a missing entry counts as needed until all groups are past its ID.
+    assert.deepEqual(told.plain('XDELEX s ACKED IDS 3 1 3 0-5'), [2, 2, -1]);
     assert.deepEqual(told.plain('XACKDEL s h ACKED IDS 1 1'), [1]);
     told.tell('XGROUP CREATE s late 0');
     assert.deepEqual(told.plain('XACKDEL s h IDS 1 2 ACKED'), [2], 'a group has still to get it');
