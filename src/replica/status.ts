@@ -32,6 +32,8 @@ export interface NodeView {
   readonly hopefulUntilMs: number;
   /** When this node last stopped leading; Infinity while it leads, or if it never has. */
   readonly deposedAtMs: number;
+  /** When a leader became known after there had been none. */
+  readonly leaderFoundAtMs: number;
   /** The number of members that this node reaches, including itself, if they are too few to elect a
    *  leader. Null if they are enough, or if the number isn't known. */
   readonly reachableMembers: number | null;

@@ -20,8 +20,8 @@ export interface RequestTiming {
   /** From its arrival until its entry is applied. Then the reply is UNKNOWN. Must be greater than
    *  `electionWaitMs`. */
   readonly outcomeWaitMs: number;
-  /** From the end of this node's leadership until its entry is applied, if this node can't expect to
-   *  hear of another leader. That leader decides whether the entry is committed. */
+  /** How long a deposed leader waits for the next one, which decides whether its entry is committed:
+   *  to hear of it, unless an election can succeed, and then for each of its entries. */
   readonly deposedWaitMs: number;
 }
 

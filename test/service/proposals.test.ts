@@ -23,6 +23,7 @@ let view: {
   latencies: object;
   deposedAtMs: number;
   hopefulUntilMs: number;
+  leaderFoundAtMs: number;
   leader: Member | null;
   self: Member;
 };
@@ -43,6 +44,7 @@ beforeEach(() => {
     latencies: { answered() {} },
     deposedAtMs: Number.POSITIVE_INFINITY,
     hopefulUntilMs: Number.POSITIVE_INFINITY,
+    leaderFoundAtMs: 0,
     leader: null,
     self,
   };
@@ -142,7 +144,7 @@ test('a deposed leader waits for the outcome while it may hear of another leader
   const { deposedWaitMs, outcomeWaitMs } = defaultRequestTiming;
   propose(4, 2);
   view.deposedAtMs = 100;
-  // Another leader is known.
+  // An election can succeed.
   proposals.expire(100 + deposedWaitMs);
   assert.deepEqual(replies, []);
   proposals.expire(outcomeWaitMs);
@@ -154,4 +156,18 @@ test('a deposed leader waits for the outcome while it may hear of another leader
   assert.equal(replies.length, 1);
   proposals.expire(100 + deposedWaitMs);
   assert.equal(replies.length, 2);
+});
+
+test('a deposed leader gives up if no entries of the next one come', () => {
+  const { deposedWaitMs } = defaultRequestTiming;
+  for (const at of [4, 5]) propose(at, 2);
+  Object.assign(view, { deposedAtMs: 100, leader: successor, leaderFoundAtMs: 600 });
+  const lastMs = 599 + deposedWaitMs;
+  proposals.expire(lastMs);
+  proposals.applied(entryOf(4, 2), OK);
+  proposals.expire(lastMs);
+  proposals.expire(lastMs + deposedWaitMs - 1);
+  assert.deepEqual(replies, ['2/4 OK']);
+  proposals.expire(lastMs + deposedWaitMs);
+  assert.deepEqual(replies, ['2/4 OK', '2/5 UNKNOWN']);
 });

@@ -40,6 +40,7 @@ export class LeaderSearch {
   private preVoteSinceMs: number;
   private wasLeader = false;
   private stoppedLeadingMs = Number.POSITIVE_INFINITY;
+  private foundMs = Number.NEGATIVE_INFINITY;
 
   constructor(state: RaftState, nowMs: number) {
     this.state = state;
@@ -51,6 +52,11 @@ export class LeaderSearch {
   /** When this node last stopped leading; Infinity while it leads, and if it never has. */
   get deposedAtMs(): number {
     return this.stoppedLeadingMs;
+  }
+
+  /** When the last search ended, because a leader became known. */
+  get leaderFoundAtMs(): number {
+    return this.foundMs;
   }
 
   /** Until then a leader may be elected; Infinity while one is known. The time is short if a
@@ -83,6 +89,7 @@ export class LeaderSearch {
       this.stoppedLeadingMs = isLeader ? Number.POSITIVE_INFINITY : nowMs;
     }
     if (state.leaderId !== NOBODY) {
+      if (this.leaderlessSinceMs !== Number.POSITIVE_INFINITY) this.foundMs = nowMs;
       this.leaderlessSinceMs = Number.POSITIVE_INFINITY;
       this.unansweredSinceMs = Number.POSITIVE_INFINITY;
       this.patientUntilMs = Number.NEGATIVE_INFINITY;

@@ -171,6 +171,10 @@ export class ReplicaView implements NodeView {
     return this.raft?.search.deposedAtMs ?? Number.POSITIVE_INFINITY;
   }
 
+  get leaderFoundAtMs(): number {
+    return this.raft?.search.leaderFoundAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
   get reachableMembers(): number | null {
     return this.raft?.search.reachableVoters ?? null;
   }

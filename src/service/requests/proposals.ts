@@ -140,9 +140,14 @@ export class Proposals {
     const oldest = this.queue.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const { outcomeWaitMs, deposedWaitMs } = this.timing;
-    const { deposedAtMs, hopefulUntilMs } = this.view;
-    const sinceMs = Math.max(oldest.arrivedMs, this.progressMs);
-    return Math.min(sinceMs + outcomeWaitMs, Math.max(deposedAtMs + deposedWaitMs, hopefulUntilMs));
+    const { deposedAtMs, hopefulUntilMs, leader, leaderFoundAtMs } = this.view;
+    const lateMs = Math.max(oldest.arrivedMs, this.progressMs) + outcomeWaitMs;
+    if (leader === null) {
+      return Math.min(lateMs, Math.max(deposedAtMs + deposedWaitMs, hopefulUntilMs));
+    }
+    // The next leader may not hear this node. Then its entries never come.
+    const newsMs = Math.max(deposedAtMs, leaderFoundAtMs, this.progressMs);
+    return Math.min(lateMs, newsMs + deposedWaitMs);
   }
 
   /** Answers the requests that have waited for too long. Their entries may still be committed.
