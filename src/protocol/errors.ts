@@ -228,6 +228,13 @@ export const unknownSubcommand = (command: string, subcommand: Uint8Array): Erro
       `Try ${command.toUpperCase()} HELP.`,
   );
 
+/** What Redis answers if some of its subcommands have too many arguments. */
+export const subcommandUsage = ([command, subcommand]: readonly Uint8Array[]): ErrorReply =>
+  error(
+    `ERR unknown subcommand or wrong number of arguments for '${byteString(subcommand!)}'. ` +
+      `Try ${byteString(command!).toUpperCase()} HELP.`,
+  );
+
 /** Redis has the subcommand, DKVS doesn't. */
 export const unsupportedSubcommand = (command: string, subcommand: Uint8Array): ErrorReply =>
   error(

@@ -333,7 +333,7 @@ test('each command is listed once, in lower case, with syntax and summary', () =
     if (spec.where === 'connection') assert.equal(spec.keys.first, spec.name === 'watch' ? 1 : 0);
     if (spec.where === 'replicated') {
       const { group, keys, syntax, name } = spec;
-      const first = /^[A-Z_ ]+ (<.*?> )?(?:key|destkey|source|destination)\b/.exec(syntax);
+      const first = /^[A-Z_ ]+ (<.*?> )?(?:key1?|destkey|source|destination)\b/.exec(syntax);
       const place = name.includes('|') || first?.[1] !== undefined ? 2 : 1;
       assert.equal(keys.first, first === null ? 0 : place, name);
       assert.equal(keys.countAt !== undefined, syntax.includes('numkeys'), name);

@@ -24,7 +24,7 @@ describe('COMMAND', () => {
   test('LIST filters', () => {
     assert.equal(
       ask('COMMAND LIST FILTERBY PATTERN CONFIG*'),
-      '[$config $config|get $config|help $config|set]',
+      '[$config $config|get $config|help $config|resetstat $config|set]',
     );
     const blocking = ask('COMMAND LIST FILTERBY ACLCAT blocking').slice(1, -1).split(' ');
     for (const name of ['$blpop', '$wait', '$changes']) assert.ok(blocking.includes(name), name);
@@ -82,6 +82,7 @@ test('HELP is generated from the table of commands', () => {
     '[+CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are: ' +
       '+GET pattern [pattern ...] +    Returns the settings whose names match a pattern. ' +
       '+HELP +    Lists the subcommands of CONFIG. ' +
+      '+RESETSTAT +    Sets the counters in the section Stats of INFO to 0. ' +
       '+SET parameter value [parameter value ...] +    Changes settings of the whole cluster.]',
   );
   for (const word of ['CLIENT', 'CLUSTER', 'COMMAND']) {

@@ -116,13 +116,7 @@ describe('names', () => {
 test('commands of Redis that DKVS lacks are refused with a clear reason', () => {
   const world = started(6);
   const client = world.client(world.elect());
-  for (const line of [
-    'CLIENT PAUSE',
-    'CLIENT unpause',
-    'CLUSTER LINKS',
-    'CONFIG REWRITE',
-    'CONFIG RESETSTAT',
-  ]) {
+  for (const line of ['CLIENT PAUSE', 'CLIENT unpause', 'CLUSTER LINKS', 'CONFIG REWRITE']) {
     const expected = `-ERR ${line.toUpperCase()} is not supported by DKVS`;
     assert.equal(client.ask(...line.split(' '), 'x'), expected);
   }

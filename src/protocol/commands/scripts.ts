@@ -21,7 +21,6 @@ export const scriptCommands = defineConnectionCommands([
   {
     ...noFunctions,
     name: 'function|list',
-    argumentsMax: 4,
     summary: 'Returns an empty list.',
     syntax: 'FUNCTION LIST [LIBRARYNAME pattern] [WITHCODE]',
   },

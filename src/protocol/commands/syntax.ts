@@ -25,7 +25,7 @@ export type ArgumentType =
   | 'oneof'
   | 'block';
 
-const KEYS = words('key newkey source destination');
+const KEYS = words('key key1 key2 newkey source destination');
 const INTEGERS = words(
   'client-id count cursor decrement end increment index milliseconds numreplicas offset protover revision ' +
     'seconds slot snapshot-id start timeout version',

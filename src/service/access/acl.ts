@@ -4,7 +4,7 @@ import { array, bulk, type ErrorReply, error, OK } from '../../base/reply.ts';
 import { aclCategories, CATEGORIES } from '../../kv/access/categories.ts';
 import { refusalOf } from '../../kv/access/refusal.ts';
 import { commands, resolveCommand } from '../../protocol/commands/command-table.ts';
-import { notAnInteger, reasonIn } from '../../protocol/errors.ts';
+import { notAnInteger, reasonIn, subcommandUsage } from '../../protocol/errors.ts';
 import type { ConnectionHandler } from '../clients/client.ts';
 import { isFree } from './identity.ts';
 
@@ -22,7 +22,7 @@ const badBits = error(
 
 /** ACL GENPASS [bits]: four bits for each character. */
 export const generatePassword: ConnectionHandler = (_connection, { passwords }, args) => {
-  if (args.length > 3) return tooManyArguments(args);
+  if (args.length > 3) return subcommandUsage(args);
   const bits = args[2] === undefined ? BITS_DEFAULT : parseInt64(byteString(args[2]));
   if (bits === null) return notAnInteger;
   if (typeof bits !== 'number' || bits < 1 || bits > BITS_MAX) return badBits;
@@ -34,11 +34,6 @@ const notFound = (what: string, name: Uint8Array): ErrorReply =>
     `ERR ${what} '${byteString(name)
       .slice(0, 128)
       .replace(/[\r\n]/g, ' ')}' not found`,
-  );
-
-const tooManyArguments = (args: readonly Uint8Array[]): ErrorReply =>
-  error(
-    `ERR unknown subcommand or wrong number of arguments for '${byteString(args[1]!)}'. Try ACL HELP.`,
   );
 
 /** ACL DRYRUN username command [arg ...] */
@@ -58,7 +53,7 @@ export const dryRun: ConnectionHandler = (_connection, { machine }, args) => {
 /** ACL CAT [category] */
 export const categories: ConnectionHandler = (_connection, { machine }, args) => {
   if (args.length === 2) return array(CATEGORIES.map(bulk));
-  if (args.length > 3) return tooManyArguments(args);
+  if (args.length > 3) return subcommandUsage(args);
   const category = byteString(args[2]!).toLowerCase();
   if (!CATEGORIES.includes(category)) {
     return error(`ERR Unknown category '${category.slice(0, 128).replace(/[\r\n]/g, ' ')}'`);

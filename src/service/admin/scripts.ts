@@ -1,6 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { array, error, OK } from '../../base/reply.ts';
 import { isWord } from '../../protocol/commands/words.ts';
+import { subcommandUsage } from '../../protocol/errors.ts';
 import type { ConnectionHandler } from '../clients/client.ts';
 
 const notBusy = error('NOTBUSY No scripts in execution right now.');
@@ -9,8 +10,12 @@ const noDebugger = error('ERR DKVS has no debugger for scripts');
 
 const flushUsage = error('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
 
-export const flushFunctions: ConnectionHandler = (_connection, _context, args) =>
-  args.length === 2 || isWord(args[2]!, 'async') || isWord(args[2]!, 'sync') ? OK : flushUsage;
+export const flushFunctions: ConnectionHandler = (_connection, _context, args) => {
+  if (args.length > 3) return subcommandUsage(args);
+  return args.length === 2 || isWord(args[2]!, 'async') || isWord(args[2]!, 'sync')
+    ? OK
+    : flushUsage;
+};
 
 export const listFunctions: ConnectionHandler = (_connection, _context, args) => {
   for (let i = 2; i < args.length; i++) {

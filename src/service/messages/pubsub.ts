@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { array, bulk, error, integer, NULL, push, type Reply } from '../../base/reply.ts';
+import { subcommandUsage } from '../../protocol/errors.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Client, ConnectionHandler } from '../clients/client.ts';
 import { ChannelPattern } from './channel-pattern.ts';
@@ -63,12 +64,7 @@ export const sunsubscribe = unsubscribing('sunsubscribe', 'shard');
 const listing =
   (kind: SubscriptionKind): ConnectionHandler =>
   ({ rights }, { subscriptions }, args) => {
-    if (args.length > 3) {
-      return error(
-        `ERR unknown subcommand or wrong number of arguments for '${byteString(args[1]!)}'. ` +
-          'Try PUBSUB HELP.',
-      );
-    }
+    if (args.length > 3) return subcommandUsage(args);
     const pattern = args[2] === undefined ? null : new ChannelPattern(byteString(args[2]));
     const found: Reply[] = [];
     for (const name of subscriptions.names(kind)) {

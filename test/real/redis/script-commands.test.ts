@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { sha1Hex } from '../../../src/base/sha1.ts';
 import { amount } from '../../amount.ts';
 import { missingTool } from '../../tools.ts';
@@ -49,8 +50,11 @@ interface ScriptRequest {
 class ScriptRequests {
   readonly random: CommandGenerator['random'];
   private readonly generator: CommandGenerator;
+  private readonly omitted: RegExp;
 
-  constructor(seed: number) {
+  /** @param omitted the names of commands */
+  constructor(seed: number, omitted: RegExp) {
+    this.omitted = omitted;
     this.generator = new CommandGenerator(seed);
     this.random = this.generator.random;
   }
@@ -78,9 +82,8 @@ class ScriptRequests {
     if (this.random.chance(0.1)) return this.generator.pick(SPECIAL);
     const words = this.generator.next();
     // In scripts of Redis, the name of a command ends at its first NUL. Hashes (collections.test.ts) have
-    // an order of their own, and tell the type of a key before the limit on memory. Bits need a cluster
-    // of a later feature level.
-    return /\0|^h|bit/i.test(words[0]!) ? this.command() : words;
+    // an order of their own, and tell the type of a key before the limit on memory.
+    return /\0|^h/i.test(words[0]!) || this.omitted.test(words[0]!) ? this.command() : words;
   }
 }
 
@@ -152,17 +155,26 @@ describe('scripts get the same replies from DKVS and Redis', () => {
     }
   }
 
-  it(`to the commands of ${COUNT} generated scripts`, { skip }, async () => {
-    const node = new InProcess();
-    const requests = new ScriptRequests(SEED);
+  // Later levels have more commands, but larger pages of SCAN than Redis, and a more exact limit on memory.
+  it(
+    `to the commands of ${COUNT} generated scripts, at level 3 and at the limit on memory`,
+    { skip },
+    () => compareGenerated(new InProcess(3), new ScriptRequests(SEED, /bit|^lcs$/i), 0.05),
+  );
+  it(`to the commands of ${COUNT} generated scripts, at the current level`, { skip }, () =>
+    compareGenerated(new InProcess(FEATURE_LEVEL), new ScriptRequests(SEED, /^scan$/i), 0),
+  );
+
+  async function compareGenerated(node: InProcess, requests: ScriptRequests, fullChance: number) {
     const both = async (words: Words) => {
       node.ask(words);
       await redis.ask([words]);
     };
+    await both(['FLUSHALL']);
     let compared = 0;
     for (let i = 0; i < COUNT; i++) {
       const request = requests.next();
-      const isFull = requests.random.chance(0.05);
+      const isFull = requests.random.chance(fullChance);
       const isTransaction = !isFull && requests.random.chance(0.2);
       const { words } = request;
       if (isFull) {
@@ -192,7 +204,7 @@ describe('scripts get the same replies from DKVS and Redis', () => {
       if (isFull) await both(['CONFIG', 'SET', 'maxmemory', '0']);
     }
     assert.ok(compared > COUNT * 0.8, `${compared} compared`);
-  });
+  }
 
   it('to wrong uses of EVAL, EVALSHA and SCRIPT', { skip }, async () => {
     const source = "return {KEYS[1] or '', ARGV[1] or ''}";
