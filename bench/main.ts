@@ -14,6 +14,7 @@ import { expiry } from './expiry.ts';
 import { failover } from './failover/failover.ts';
 import { guard } from './guard.ts';
 import { hostile } from './hostile/hostile.ts';
+import { jobs } from './jobs/jobs.ts';
 import { join as joinBenchmark } from './join.ts';
 import { journey } from './journey/journey.ts';
 import { latency } from './latency.ts';
@@ -44,6 +45,7 @@ export const benchmarks: readonly Benchmark[] = [
   journey,
   cost,
   client,
+  jobs,
   replication,
   memory,
   collections,
