@@ -55,7 +55,9 @@ export async function runPackages(args) {
   );
   let code = 0;
   for (const client of clients) {
-    const tried = packages.filter((p) => p.libraries.includes(client.library) && wanted(p));
+    const accepts = (p) =>
+      p.libraries.includes(client.library) && (client.isPlain || !p.isOnlyPlain);
+    const tried = packages.filter((p) => accepts(p) && wanted(p));
     if (tried.length === 0) continue;
     const outcomes = await tryPackages(FOLDER, tried, client, kills);
     for (const [i, { recoveriesMs, problem }] of outcomes.entries()) {

@@ -19,12 +19,27 @@ export const clients = {
 
 /** Clients of both libraries need this listener: without it, a broken connection ends the process. */
 export function logged(emitter) {
-  return emitter.on('error', () => {});
+  return emitter.on('error', (error) => console.error(String(error)));
 }
 
 export async function connected(client) {
   await logged(client).connect();
   return client;
+}
+
+/** Another client of ioredis with the settings of docs/guide/job-queues.md. */
+export function forWorkers(client) {
+  const redisOptions = {
+    maxRetriesPerRequest: null,
+    enableReadyCheck: false,
+    reconnectOnError: ({ message }) =>
+      /^(UNKNOWN|NOTAPPLIED|CLUSTERDOWN|TRYAGAIN)/.test(message) ? 2 : false,
+  };
+  return logged(
+    client instanceof Cluster
+      ? client.duplicate([], { redisOptions, clusterRetryStrategy: () => 100 })
+      : client.duplicate(redisOptions),
+  );
 }
 
 export const isIoredis = (client) => client instanceof Cluster || client instanceof Redis;

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { promisify } from 'node:util';
 import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import { RedisStore } from 'rate-limit-redis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
+import Limiter from 'ratelimiter';
 import { isIoredis, isNodeRedisCluster } from './clients.mjs';
 
 export const limiters = {
@@ -21,6 +23,12 @@ export const limiters = {
       if (refusal instanceof Error) throw refusal;
       assert.ok(refusal.msBeforeNext > 0);
     };
+  },
+
+  ratelimiter: (client) => async (id) => {
+    const limiter = new Limiter({ id, db: client, max: 2 });
+    const get = promisify(limiter.get.bind(limiter));
+    for (const remaining of [2, 1, 0]) assert.equal((await get()).remaining, remaining);
   },
 
   /** An HTTP server that counts the requests of each user. */

@@ -2,11 +2,15 @@
 
 const both = ['ioredis', 'node-redis'];
 
-/** `file` has the package's quick start. */
+/** `file` has the package's quick start. `isOnlyPlain`: the package accepts no cluster client. */
 export const packages = [
   { name: 'connect-redis', file: 'stores', libraries: ['node-redis'] },
   { name: '@keyv/redis', file: 'stores', libraries: ['node-redis'] },
   { name: 'cache-manager', file: 'stores', libraries: ['node-redis'] },
+  { name: 'async-cache-dedupe', file: 'stores', libraries: ['ioredis'] },
+  { name: '@fortedigital/nextjs-cache-handler', file: 'stores', libraries: both },
+  { name: '@launchdarkly/node-server-sdk-redis', file: 'stores', libraries: ['ioredis'] },
+  { name: 'ratelimiter', file: 'limiters', libraries: ['ioredis'] },
   { name: 'rate-limiter-flexible', file: 'limiters', libraries: both },
   { name: 'rate-limit-redis', file: 'limiters', libraries: both },
   { name: 'redlock', file: 'locks', libraries: ['ioredis'] },
@@ -17,7 +21,13 @@ export const packages = [
   { name: 'redis-leader', file: 'elections', libraries: ['ioredis'] },
   { name: 'safe-redis-leader', file: 'elections', libraries: ['ioredis'] },
   { name: '@socket.io/redis-adapter', file: 'messages', libraries: both },
+  { name: '@socket.io/redis-streams-adapter', file: 'messages', libraries: both },
   { name: 'graphql-redis-subscriptions', file: 'messages', libraries: ['ioredis'] },
+  { name: 'bullmq', file: 'queues', libraries: ['ioredis'] },
+  { name: 'bull', file: 'queues', libraries: ['ioredis'] },
+  { name: 'bee-queue', file: 'queues', libraries: ['ioredis'], isOnlyPlain: true },
+  { name: 'agenda', file: 'queues', libraries: ['ioredis'] },
+  { name: 'bottleneck', file: 'queues', libraries: ['ioredis'] },
 ];
 
 /** Plain clients need nodes that forward commands. */

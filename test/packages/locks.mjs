@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createLock } from '@microfleet/ioredis-lock';
 import { Redlock } from '@sesamecare-oss/redlock';
-import { Mutex } from 'redis-semaphore';
+import { Mutex, Semaphore } from 'redis-semaphore';
 import Redlock4 from 'redlock';
 import { tryLock } from 'simple-redis-mutex';
 
@@ -35,11 +35,14 @@ export const locks = {
 
   'redis-semaphore': (client) => async (id) => {
     const mutex = new Mutex(client, `lockingResource:${id}`);
-    await mutex.acquire();
+    const semaphore = (options) => new Semaphore(client, `resource:${id}`, 2, options);
+    const holders = [mutex, semaphore(), semaphore()];
+    for (const holder of holders) await holder.acquire();
     try {
-      assert.ok(mutex.isAcquired);
+      assert.ok(holders.every((holder) => holder.isAcquired));
+      assert.equal(await semaphore({ acquireAttemptsLimit: 1 }).tryAcquire(), false);
     } finally {
-      await mutex.release();
+      for (const holder of holders) await holder.release();
     }
   },
 
