@@ -2,18 +2,29 @@
 // process ends, even by a signal.
 
 import { spawn } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  cpSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import process from 'node:process';
+import { transform } from 'esbuild';
 import { bundle } from './bundle.mjs';
 import { checkout } from './freshness.mjs';
 import { verdictOfSuite } from './mutant-hunt.mjs';
+import { patched, readPatch } from './patch.mjs';
 
 const TREE = ['src', 'bench', 'test', 'bin', 'docs', 'scripts'];
 const FILES = /^(package.*|tsconfig.*)\.json$|\.md$/;
 const NO_ASSERTIONS = 'no-assertions';
-const ASSERT = join('build', 'src', 'base', 'assert.js');
 const PROGRAM_MAX_MS = 180_000;
 /** Far more than any suite takes without a bug. A test that takes longer has failed. */
 const SUITE_MAX_MS = 90_000;
@@ -36,10 +47,7 @@ export class Lab {
     process.on('exit', this.#onExit);
   }
 
-  /**
-   * Copies and builds the source, so that later edits change nothing. Types aren't checked, because
-   * those of a planted bug may be wrong.
-   */
+  /** Copies and builds the source, so that later edits change nothing. */
   async prepare() {
     const { sound } = this;
     mkdirSync(sound);
@@ -48,31 +56,29 @@ export class Lab {
       cpSync(join(checkout, part), join(sound, part));
     }
     symlinkSync(join(checkout, 'node_modules'), join(sound, 'node_modules'));
-    await this.#build(sound);
-    await this.plant({ name: NO_ASSERTIONS, file: `${NO_ASSERTIONS}.patch` });
+    await this.#run(join(checkout, 'node_modules', '.bin', 'tsc'), ['-b', '--noCheck'], sound);
+    await bundle(sound);
   }
 
   get sound() {
     return join(this.root, 'sound');
   }
 
-  /** Copies the sound source and its build, applies the patch, and compiles the changes.
-   *  @returns the folder. */
+  /**
+   * Copies the sound source and its build, and compiles the files that the patch changes. The bundles stay
+   * sound, so a test that starts `dkvs` can't catch the bug.
+   * @returns {Promise<string>} the folder
+   */
   async plant({ name, file }) {
     const copy = join(this.root, name);
-    cpSync(this.sound, copy, {
-      recursive: true,
-      preserveTimestamps: true,
-      verbatimSymlinks: true,
-    });
-    await this.#run('git', ['apply', join(copy, 'test', 'mutants', file)], copy);
-    await this.#build(copy);
+    linkTree(this.sound, copy);
+    await this.#patch(copy, file);
     return copy;
   }
 
   /** Turns off the assertions of a copy. */
   disarm(copy) {
-    cpSync(join(this.root, NO_ASSERTIONS, ASSERT), join(copy, ASSERT));
+    return this.#patch(copy, `${NO_ASSERTIONS}.patch`);
   }
 
   remove(copy) {
@@ -105,11 +111,17 @@ export class Lab {
     return verdictOfSuite(suite, output);
   }
 
-  async #build(copy) {
-    const tsc = join(checkout, 'node_modules', '.bin', 'tsc');
-    await this.#run(tsc, ['-b', '--noCheck'], copy);
-    // For tests that start `dkvs`.
-    await bundle(copy);
+  async #patch(copy, file) {
+    for (const { path, hunks } of readPatch(
+      readFileSync(join(copy, 'test', 'mutants', file), 'utf8'),
+    )) {
+      const source = patched(readFileSync(join(copy, path), 'utf8'), hunks);
+      const { code } = await transform(source, { loader: 'ts', target: 'es2023' });
+      const compiled = join(copy, 'build', path.replace(/\.ts$/, '.js'));
+      // It is a link to the sound file.
+      rmSync(compiled);
+      writeFileSync(compiled, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
+    }
   }
 
   async #run(program, args, cwd) {
@@ -149,6 +161,17 @@ export class Lab {
         resolve({ code, output });
       });
     });
+  }
+}
+
+/** A copy of hard links takes a fraction of the time. */
+function linkTree(from, to) {
+  mkdirSync(to);
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), join(to, entry.name)];
+    if (entry.isDirectory()) linkTree(source, target);
+    else if (entry.isSymbolicLink()) symlinkSync(source, target);
+    else linkSync(source, target);
   }
 }
 

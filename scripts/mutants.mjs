@@ -166,7 +166,7 @@ class Run {
 
   async #hunt(row, copy, untilMs) {
     row.withAssertions = await this.#runSeeds(row, copy, 'all', untilMs);
-    this.#lab.disarm(copy);
+    await this.#lab.disarm(copy);
     // If no assertion has failed, the runs are the same without them.
     const byAssertion = row.withAssertions.some((found) => found.judge?.includes('assertion'));
     row.without = byAssertion
@@ -177,7 +177,7 @@ class Run {
 
   async #test(row, copy) {
     row.withAssertions = [await this.#lab.runSuite(copy, row.suite)];
-    this.#lab.disarm(copy);
+    await this.#lab.disarm(copy);
     row.without = [await this.#lab.runSuite(copy, row.suite)];
   }
 

@@ -1,4 +1,4 @@
-// Applies the small patches of test/mutants without git, which a build must not need.
+// Applies the small patches of test/mutants without git, which neither a build nor a test must need.
 
 /**
  * @param {string} text a unified diff, perhaps after other text

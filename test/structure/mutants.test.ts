@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
@@ -16,26 +15,20 @@ interface Mutant {
 const { readMutants }: { readMutants(): Mutant[] } = await import(
   join(ROOT, 'scripts', 'mutants.mjs')
 );
+const { patched, readPatch } = await import(join(ROOT, 'scripts', 'patch.mjs'));
 
 // `npm run mutants` checks that they are caught, which takes long.
 describe('the planted bugs', () => {
   const mutants = readMutants();
 
   it('all apply', () => {
-    const stale = mutants.filter(({ file }) => {
-      const args = ['apply', '--check', join(ROOT, 'test', 'mutants', file)];
-      try {
-        execFileSync('git', args, { cwd: ROOT, stdio: 'pipe' });
-        return false;
-      } catch {
-        return true;
-      }
-    });
     assert.ok(mutants.length > 40);
-    assert.deepEqual(
-      stale.map(({ file }) => file),
-      [],
-    );
+    const read = (...path: string[]) => readFileSync(join(ROOT, ...path), 'utf8');
+    for (const { file } of mutants) {
+      for (const { path, hunks } of readPatch(read('test', 'mutants', file))) {
+        assert.doesNotThrow(() => patched(read(path), hunks), file);
+      }
+    }
   });
 
   it('have a description, a source and a row in results.md', () => {
