@@ -5,7 +5,7 @@ import { Histogram } from './load/histogram.ts';
 import { LoadRefused, runLoad } from './load/load.ts';
 import { Pipe } from './load/pipe.ts';
 import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
+import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
 import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
 import { BenchCluster } from './servers/cluster.ts';
 import { NewNode } from './servers/new-node.ts';
@@ -53,9 +53,10 @@ export const neighbours: Benchmark = {
     count('elements', 'N', 'elements of each collection', 1_000_000),
     count('seconds', 'S', 'duration of each measurement', 5),
     count('rounds', 'N', 'measurements of each command', 3),
+    text('only', 'PATTERN', 'only the rows whose names match this regular expression'),
   ],
   quick: { elements: '20000', seconds: '1', rounds: '1' },
-  examples: ['--elements 100000'],
+  examples: ['--elements 100000', '--only EXPIRE'],
   run: measure,
 };
 
@@ -127,6 +128,7 @@ async function measure(context: BenchContext): Promise<Report> {
   const elements = settings.count('elements', 1, 10_000_000);
   const seconds = settings.count('seconds', 1, 600);
   const rounds = settings.count('rounds', 1, 100);
+  const only = new RegExp(settings.has('only') ? settings.text('only') : '');
   // Other work on the machine must not change the leader. A long command still shows in the latencies.
   const cluster = await BenchCluster.start(context, { flags: () => ['--election-timeout=3s'] });
   const dkvs = new Server('DKVS', async () => cluster.portOf((await cluster.steady()).name));
@@ -169,7 +171,9 @@ async function measure(context: BenchContext): Promise<Report> {
   };
 
   const compared: Compared[] = [];
-  for (const deed of deeds(context, cluster, dkvs, elements)) compared.push(await compare(deed));
+  for (const deed of deeds(context, cluster, dkvs, elements)) {
+    if (only.test(deed.title)) compared.push(await compare(deed));
+  }
 
   const servers = [dkvs];
   if ((await missingRedisTools(['redis-server'])) === null) {
@@ -181,7 +185,7 @@ async function measure(context: BenchContext): Promise<Report> {
   }
   for (const server of servers) await server.ask('COPY list other REPLACE');
   const took = new Map<string, string[]>();
-  for (const command of slow) {
+  for (const command of slow.filter((line) => only.test(line))) {
     const cells: string[] = [];
     for (const server of servers) {
       let tookMs = 0;
@@ -262,6 +266,10 @@ function deeds(
     { title: 'COPY', act: eachType(({ key }) => [`COPY ${key} other REPLACE`, 'DEL other']) },
     {
       title: 'snapshot of the leader',
+      act: async () => cluster.takeSnapshot((await cluster.steady()).name),
+    },
+    {
+      title: 'dkvs backup of the leader',
       act: async () => {
         rmSync(file, { force: true });
         await cluster.backUp((await cluster.steady()).name, file);

@@ -3,12 +3,14 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { assert } from '../../src/base/assert.ts';
 import { CliError, ExitCode } from '../../src/cli/exit.ts';
 import { localMembers } from '../../src/cli/local/local-ports.ts';
 import { Supervisor, type SupervisorOptions } from '../../src/cli/local/supervisor.ts';
 import { askStatus, type MemberStatus } from '../../src/cli/monitor/node-status.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import { type Client, type ClientTls, connect } from '../../src/node/client.ts';
+import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { LoadRefused, type Target } from '../load/load.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { here } from './checkout.ts';
@@ -119,6 +121,21 @@ export class BenchCluster implements Target {
       const status = await this.status(name);
       return (status?.lastApplied ?? -1) >= index ? status : null;
     });
+  }
+
+  /** Makes the leader take a snapshot, as a backup does, but doesn't read it. */
+  async takeSnapshot(leader: string): Promise<void> {
+    const ask = (...args: readonly string[]) =>
+      this.client.commandTo(this.addressOf(leader), ['BACKUP', ...args], {
+        deadlineMs: PATIENCE_MS,
+      });
+    const digitsOf = (reply: RespValue | undefined) => {
+      assert(reply?.kind === 'integer', () => `BACKUP returned ${reply?.kind}, not a number`);
+      return String(reply.value);
+    };
+    const begun = await ask('BEGIN', 'AFTER', digitsOf(await ask('POINT')));
+    // After `index`, `term` and their values comes `id`.
+    await ask('END', digitsOf(begun.kind === 'array' ? begun.items[5] : begun));
   }
 
   /** Writes a backup of a node, which makes it take a snapshot. */
