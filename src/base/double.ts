@@ -31,12 +31,19 @@ function place(digits: string, exponent: number): string {
   return `${digits[0]}${fraction}e${exponent < 0 ? '-' : '+'}${distance}`;
 }
 
+/** Numbers are converted here. A view of each short array would take longer than all else that is done
+ *  with a score, because V8 would first have to move the array out of its heap. */
+const scratch = new DataView(new ArrayBuffer(8));
+
 /** As 8 bytes, big-endian. */
 export function doubleBytes(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setFloat64(0, value);
+  scratch.setFloat64(0, value);
+  for (let i = 0; i < 8; i++) bytes[i] = scratch.getUint8(i);
   return bytes;
 }
 
-export const readDouble = (bytes: Uint8Array, at: number): number =>
-  new DataView(bytes.buffer, bytes.byteOffset).getFloat64(at);
+export function readDouble(bytes: Uint8Array, at: number): number {
+  for (let i = 0; i < 8; i++) scratch.setUint8(i, bytes[at + i]!);
+  return scratch.getFloat64(0);
+}

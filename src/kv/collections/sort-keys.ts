@@ -2,8 +2,7 @@ import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { doubleBytes, readDouble } from '../../base/double.ts';
 import { murmur3 } from '../murmur3.ts';
 
-/** Keys of entries that begin with what they are sorted by, so that their bytes are in the right order.
- *  */
+// Keys of entries that begin with what they are sorted by, so that their bytes are in the right order.
 
 /** In trees sorted by hash: u32, big-endian. */
 export const HASH_BYTES = 4;
@@ -43,7 +42,7 @@ export function readScore(bytes: Uint8Array, from: number): number {
 
 /** The hash at the start of a key, which begins at bytes[from]. */
 export const readHash = (bytes: Uint8Array, from: number): number =>
-  new DataView(bytes.buffer, bytes.byteOffset).getUint32(from);
+  readBigEndian(bytes, from, HASH_BYTES);
 
 /**
  * Turns the bytes of a floating-point number into bytes that sort like it, or back: positive numbers get
@@ -56,10 +55,8 @@ function flip(bytes: Uint8Array, positive: 0 | 0x80): void {
 }
 
 /** The deadline at the start of a key, which begins at bytes[from]. */
-export function readDeadline(bytes: Uint8Array, from: number): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
-  return view.getUint32(from) * 2 ** 32 + view.getUint32(from + 4);
-}
+export const readDeadline = (bytes: Uint8Array, from: number): number =>
+  readBigEndian(bytes, from, DEADLINE_BYTES);
 
 function after(prefix: Uint8Array, name: Uint8Array): Uint8Array {
   const key = new Uint8Array(prefix.length + name.length);
@@ -73,4 +70,10 @@ function bigEndian(value: number, length: number): Uint8Array {
   let rest = value;
   for (let at = length - 1; rest > 0; at--, rest = Math.floor(rest / 256)) bytes[at] = rest % 256;
   return bytes;
+}
+
+function readBigEndian(bytes: Uint8Array, from: number, length: number): number {
+  let value = 0;
+  for (let at = from; at < from + length; at++) value = value * 256 + bytes[at]!;
+  return value;
 }
