@@ -160,6 +160,11 @@ export class Store {
     this.spent += bytes / BYTES_PER_UNIT;
   }
 
+  /** The cost of copying a key's cell, or of hashing it again. That of a large collection has only a summary. */
+  spendOnCell(key: Uint8Array): void {
+    this.spendOnBytes(this.currentKeyspace.value(key)?.length ?? 0);
+  }
+
   /** Runs `action`. @returns what it has cost, as `work`. The sum starts at 0, so that all nodes come to
    *  exactly the same. */
   costOf(action: () => void): number {

@@ -122,8 +122,7 @@ function startBelow(node: Node): number {
   return startOf(bytes, entry.keyFrom, entry.valueFrom);
 }
 
-/** The first six bytes of the key bytes[from, to) as a big-endian number, with zeros for missing ones.
- *  */
+/** The first six bytes of the key bytes[from, to) as a big-endian number. Missing ones are 0. */
 export function startOf(bytes: Uint8Array, from: number, to: number): number {
   let start = 0;
   for (let at = from; at < from + START_BYTES; at++)

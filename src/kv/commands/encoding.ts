@@ -60,8 +60,7 @@ export type SetCondition = (typeof CONDITIONS)[number];
 /** In the order of their codes. */
 export const CONDITIONS = ['none', 'nx', 'xx', ...COMPARISONS, 'ifrev'] as const;
 
-/** What happens to the deadline of a key. `after` and `at` have a time in ms: from now, or since 1970.
- *  */
+/** What happens to a key's deadline. `after` and `at` have a time in ms: from now, or since 1970. */
 export type Expiry = (typeof EXPIRIES)[number];
 /** In the order of their codes. */
 const EXPIRIES = ['never', 'keep', 'after', 'at'] as const;

@@ -155,7 +155,7 @@ describe('scripts get the same replies from DKVS and Redis', () => {
     }
   }
 
-  // Later levels have more commands, but larger pages of SCAN than Redis, and a more exact limit on memory.
+  // Later levels have more commands. Unlike Redis, they have large pages of SCAN and an exact limit.
   it(
     `to the commands of ${COUNT} generated scripts, at level 3 and at the limit on memory`,
     { skip },

@@ -54,7 +54,7 @@ export const expire = defineCommand({
     if (!state.keyspace.has(key)) return integer(0);
     const deadlineMs = deadlineAfter(state, key, command);
     if (!holds(command, state.deadlineOf(key), deadlineMs)) return integer(0);
-    spendOnValue(state, key);
+    state.spendOnCell(key);
     state.setDeadline(key, deadlineMs);
     return integer(1);
   },
@@ -112,11 +112,6 @@ function parseExpire(
 const unsupportedOption = (option: Uint8Array): ErrorReply =>
   error(`ERR Unsupported option ${byteString(option).replace(/[\r\n]/g, ' ')}`);
 
-/** The value is hashed with the new revision. */
-function spendOnValue(state: State, key: Uint8Array): void {
-  state.spendOnBytes(state.keyspace.get(key)?.valueLength ?? 0);
-}
-
 export const persist = defineCommand({
   ...oneKey('persist'),
   syntax: 'PERSIST key',
@@ -132,7 +127,7 @@ export const persist = defineCommand({
   stored: '"session"',
   apply(state, { key }) {
     if (state.deadlineOf(key) === null) return integer(0);
-    spendOnValue(state, key);
+    state.spendOnCell(key);
     state.setDeadline(key, null);
     return integer(1);
   },

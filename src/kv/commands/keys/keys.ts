@@ -92,14 +92,9 @@ export const renamenx = defineCommand({
   },
 });
 
-/** A large collection isn't copied, but shared. */
-function spendOnCopy(state: State, key: Uint8Array): void {
-  state.spendOnBytes(state.keyspace.value(key)?.length ?? 0);
-}
-
 /** The new key has the value and the deadline of the old one. */
 function move(state: State, key: Uint8Array, newKey: Uint8Array): void {
-  spendOnCopy(state, key);
+  state.spendOnCell(key);
   const item = state.copyOf(key);
   state.delete(key);
   state.put(newKey, item, item.deadlineMs);
@@ -144,7 +139,7 @@ export const copy = defineCommand({
     if (bytesEqual(source, destination)) return SAME_OBJECT;
     if (!state.keyspace.has(source)) return integer(0);
     if (state.keyspace.has(destination) && !replace) return integer(0);
-    spendOnCopy(state, source);
+    state.spendOnCell(source);
     const item = state.copyOf(source);
     state.put(destination, item, item.deadlineMs);
     state.tell('n', 'new', destination);
