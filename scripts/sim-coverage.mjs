@@ -13,7 +13,7 @@ import { parseArgs } from 'node:util';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { checkout } from './freshness.mjs';
 
-const FOLDERS = ['raft', 'storage', 'kv', 'replica'];
+const FOLDERS = ['raft', 'storage', 'kv', 'replica', 'service'];
 const SEEDS = '1..100';
 const EXCERPT_MAX = 90;
 const HELP = `node scripts/sim-coverage.mjs [OPTIONS] [FOLDER…]

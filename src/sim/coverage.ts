@@ -24,7 +24,7 @@ import {
 } from './observer.ts';
 
 /** What happens where the members change, the most frequent first. */
-export const MEMBER_EVENTS = [
+const MEMBER_EVENTS = [
   'voters changed by joint consensus',
   'learner got a vote',
   'refused: removed',

@@ -1,8 +1,8 @@
 import { readdirSync } from 'node:fs';
 import { sep } from 'node:path';
 
-/** What needs real processes, browsers or other programs, and more time. */
-const ONLY_WITH_ALL = ['real/', 'page/browser/'];
+/** What needs real processes, browsers or other programs, or a gigabyte of memory. */
+const ONLY_WITH_ALL = ['real/', 'page/browser/', 'kv/long-replies'];
 /** Of those, a few that show the whole. */
 const BASIC = 'real/basic/';
 

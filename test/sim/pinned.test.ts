@@ -9,8 +9,8 @@ prepareForRuns();
 
 // Seeds that once failed, some because a judge was wrong, in their smaller form. liveness.test.ts
 // has more.
-// Those of seven nodes take as long as all others together.
-const NODES_MAX = amount('DKVS_SIM_NODES', 5, 7);
+// Those of many nodes take most of the time.
+const NODES_MAX = amount('DKVS_SIM_NODES', 3, 7);
 const pinned = [
   {
     what: 'D1: a snapshot replaces a log that ends at the same index, with another term',

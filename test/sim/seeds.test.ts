@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { RunThread } from '../../src/cli/sim/pool.ts';
 import { commandOf, Report } from '../../src/cli/sim/report.ts';
+import { drawPlan } from '../../src/sim/draw-plan.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
 import { amount } from '../amount.ts';
@@ -13,9 +14,10 @@ import { ROOT } from '../structure/sources.ts';
 
 prepareForRuns();
 
+const SEEDS_MIN = 6;
 /** The same seeds in each run, so that a failure is caused by a change. `npm test -- --all`
  *  takes more. */
-const SEEDS = amount('DKVS_SIM_SEEDS', 10, 300);
+const SEEDS = amount('DKVS_SIM_SEEDS', SEEDS_MIN, 300);
 const FIRST = amount('DKVS_SIM_FIRST', 1);
 /** More seeds than this run on several threads, which stay until the end. */
 const HERE_MAX = 10;
@@ -48,6 +50,14 @@ describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, 
       assert.deepEqual(failed, []);
     });
   }
+});
+
+test('the first seeds include changes of members, and collections', () => {
+  const plans = Array.from({ length: SEEDS_MIN }, (_, i) =>
+    drawPlan({ ...defaultSettings, seed: i + 1 }),
+  );
+  assert.ok(plans.some(({ changesMembers, nodes }) => changesMembers && nodes >= 3));
+  assert.ok(plans.some(({ workload }) => workload.collectors > 0));
 });
 
 test('so many simulated clusters cover everything that they should', {

@@ -1,17 +1,22 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { amount } from '../../amount.ts';
 import { OneNode } from './one-node.ts';
+
+const CALLS = amount('DKVS_BURST_CALLS', 20_000, 50_000);
 
 const node = new OneNode();
 
 describe('a new client', () => {
-  it('carries out 50,000 calls that begin at once', async () => {
+  it(`carries out ${CALLS} calls that begin at once`, async () => {
     const db = node.connect();
     const { signal } = new AbortController();
-    const writes = Array.from({ length: 25_000 }, () => db.increment('burst'));
-    const others = Array.from({ length: 25_000 }, () => db.command(['INCR', 'burst'], { signal }));
+    const writes = Array.from({ length: CALLS / 2 }, () => db.increment('burst'));
+    const others = Array.from({ length: CALLS / 2 }, () =>
+      db.command(['INCR', 'burst'], { signal }),
+    );
     await Promise.all([...writes, ...others]);
-    assert.equal(await db.get('burst'), '50000');
+    assert.equal(await db.get('burst'), String(CALLS));
   });
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withCluster } from '../cluster.ts';
+import { withCluster } from './cluster.ts';
 
 /** It has many ways to fail to match, so it runs until its steps are used up. That takes longer than an
  *  election timeout. */
