@@ -31,11 +31,17 @@ describe('what a process has used', () => {
   });
 
   it('increases as the process works', { skip: process.platform !== 'linux' }, () => {
+    const usedMs = () => {
+      const { system, user } = process.cpuUsage();
+      return (system + user) / 1000;
+    };
+    const fromMs = usedMs();
     const before = processFigures(process.pid);
-    const untilMs = process.cpuUsage().user / 1000 + 100;
-    while (process.cpuUsage().user / 1000 < untilMs);
+    const untilMs = usedMs() + 100;
+    while (usedMs() < untilMs);
     const spent = cpuMs(processFigures(process.pid)) - cpuMs(before);
-    assert.ok(spent >= 80 && spent <= 1000, `${spent}`);
+    // Both parts of the time are rounded to 10 ms.
+    assert.ok(spent >= 80 && spent <= usedMs() - fromMs + 20, `${spent}`);
     assert.ok(residentBytes(process.pid) > 10e6);
   });
 });
