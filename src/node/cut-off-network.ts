@@ -10,7 +10,7 @@ export class CutOffNetwork extends NodeNetwork {
   private readonly peerPort: number;
   private readonly peers = new Set<NodeStream>();
 
-  /** @param peerPort where the node listens for other members. It dials nobody else. */
+  /** @param peerPort where the node listens for other members. It dials only members. */
   constructor(peerPort: number, ...options: ConstructorParameters<typeof NodeNetwork>) {
     super(...options);
     this.peerPort = peerPort;

@@ -89,5 +89,5 @@ export class PatientClock implements Clock {
 /** That of this process. */
 export const patientClock: PatientClock = new PatientClock();
 
-/** The same for what nobody waits for. The process may end before its timers are due. */
+/** The same for background work. The process may end before its timers are due. */
 export const idleClock: PatientClock = new PatientClock(false);

@@ -76,7 +76,7 @@ async function act(node: string, action: NodeAction): Promise<void> {
   }
 }
 
-/** Asks for the slowest commands now and then, while somebody can see the page. */
+/** Asks for the slowest commands now and then, while the page is visible. */
 async function showSlowest(): Promise<void> {
   if (isConnected && document.visibilityState === 'visible') {
     try {

@@ -3,7 +3,7 @@ import { Observer, type SimNode, type SimWorldView, Violation } from '../sim/obs
 import type { SimServer } from '../sim/server.ts';
 
 /**
- * L3 while a cluster runs: nobody deposes a leader that a majority follows. `dkvs sim` judges that only
+ * L3 while a cluster runs: no node deposes a leader that a majority follows. `dkvs sim` judges that only
  * after its faults have stopped, because during some of them a leader may well lose its place.
  */
 export class StabilityJudge extends Observer {

@@ -67,7 +67,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   D2: {
     title: 'After a restart, a node has forgotten what it had promised',
-    meaning: 'Others have counted its vote or its copy. Nobody can rely on that any more.',
+    meaning: 'Others have counted its vote or its copy. They can’t rely on that any more.',
   },
   R1: {
     title: 'A client has read an old value',
@@ -87,7 +87,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   L3: {
     title: 'A leader that worked was deposed',
-    meaning: 'A majority followed it. The election interrupts all clients, and helps nobody.',
+    meaning: 'A majority followed it. The election interrupts all clients for no reason.',
   },
   LIN: {
     title: 'The answers to clients contradict each other',

@@ -37,7 +37,7 @@ export interface Postmaster {
 }
 
 /**
- * Sits between the nodes and their simulated network. As long as nobody interferes, the nodes receive
+ * Sits between the nodes and their simulated network. Until the user interferes, the nodes receive
  * exactly the same bytes at the same time. TCP never loses or reorders single messages, but Raft
  * tolerates both.
  */

@@ -48,7 +48,7 @@ export interface NodeView {
   readonly isSettled: boolean;
   readonly role: Role;
   readonly term: Term;
-  /** Who has this node's vote in this term; null: nobody. */
+  /** The member that has this node's vote in this term; null: none. */
   readonly votedFor: Member | null;
   readonly commitIndex: Index;
   readonly lastApplied: Index;

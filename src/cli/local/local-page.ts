@@ -52,7 +52,7 @@ export interface LocalPage {
   close(): void;
 }
 
-/** Why nobody can write; null if the cluster can serve, as far as `reports` say. */
+/** Why clients can't write; null if the cluster can serve, as far as `reports` say. */
 export function whyNotReady(reports: readonly MemberReport[]): string | null {
   if (leaderAmong(reports) !== null) return null;
   // Once the cluster has users, a node only says that it answers. A majority that does has a leader soon.

@@ -152,7 +152,7 @@ function withCommand(user: User, rule: string): User | WrongRule {
  *  DKVS. */
 export const knownCommands: Set<string> = new Set(redisNames);
 
-/** Whether the rule has no effect in any user: here, nobody has selectors. */
+/** Whether the rule has no effect in any user: DKVS has no selectors. */
 export const isWithoutEffect = (rule: string): boolean => rule.toLowerCase() === 'clearselectors';
 
 /** Why a rule can't be meant, though it could be stored; null if it can. */

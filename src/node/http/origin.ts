@@ -18,7 +18,7 @@ export function checkHost(request: IncomingMessage, names: readonly string[]): v
 }
 
 /**
- * Node has checked the certificate. Without `--tls-client-auth`, nobody is asked for one.
+ * Node has checked the certificate. Without `--tls-client-auth`, no client is asked for one.
  * @throws HttpError
  */
 export function checkCertificate({ socket }: IncomingMessage): void {

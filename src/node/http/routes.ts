@@ -24,7 +24,7 @@ type Handler = (request: IncomingMessage, response: Reply) => Promise<void> | vo
 
 interface Route {
   readonly method: 'GET' | 'POST';
-  /** Anybody may ask, under any host name: the reply has nothing to protect. */
+  /** Any client may ask, under any host name: the reply has nothing to protect. */
   readonly isHealth?: boolean;
   readonly handle: Handler;
 }

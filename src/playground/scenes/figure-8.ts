@@ -66,7 +66,7 @@ export const figure8: Scene = {
     director.say(
       isCommitted
         ? `${rival} could win again, because its last entry is of a later term. It has replaced entry ${at} on all nodes. A committed write is gone.`
-        : `${rival} could win again, because its last entry is of a later term. It has replaced entry ${at} on all nodes. No harm is done: nobody was told that the write is safe.`,
+        : `${rival} could win again, because its last entry is of a later term. It has replaced entry ${at} on all nodes. No harm is done: no client was told that the write is safe.`,
     );
     yield* director.wait(100);
   },

@@ -21,7 +21,7 @@ interface Report {
 /**
  * Whether the cluster has the disk space for more data. Each member says how much of its disk it
  * can use, and the leader refuses what a majority couldn't store. So a single full disk stops
- * nobody, and full disks never stop deletes. This is decided before a command enters the log: what
+ * no write, and full disks never stop deletes. This is decided before a command enters the log: what
  * an entry does must not depend on a disk.
  */
 export class GrowthLimit {

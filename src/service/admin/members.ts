@@ -69,7 +69,7 @@ export class Members {
             : `${taken.name} has this address: choose another one`;
         return error(`ERR ${text}`);
       }
-      // Only the reply was lost, if nobody has started the new member yet.
+      // Only the reply was lost, if the new member hasn't been started yet.
       if (taken !== undefined && this.isUnheard(taken.id)) return configuration;
       // A directory that was lost before the member had a vote has promised nothing.
       const before = taken === undefined ? configuration : withoutMember(configuration, taken.id);

@@ -195,7 +195,7 @@ export class WaitingCommand implements Deferred, Requester {
   leaderChanged(): void {
     const { client, command, services } = this;
     if (isForwarded(client, services)) return;
-    // This node answers it, whoever leads.
+    // This node answers it, whichever node leads.
     if (command.spec.isRead && readLevelOf(client, services, null) !== 'log') return;
     const slot = commandSlot(command.spec, command.args);
     const elsewhere = services.router.redirectTo(

@@ -135,7 +135,7 @@ export const DAMAGE_FAULTS = {
       const then = stateIn((name) => copy.get(name) ?? null)?.incarnation ?? 0;
       const now = durableState(server)?.incarnation ?? 0;
       // Once it has left, no member may be left that knows it. An old copy from a time when it was the
-      // only voter would then lead a cluster of its own, and nobody would stop it.
+      // only voter would then lead a cluster of its own, and no other node would stop it.
       if (!world.roster.isStaying(server.id)) return;
       if (then === 0 || then === now || !isKnownToAll(world, server)) return;
       if (mayForget(world, server)) replaceDirectory(world, server, 'restored', copy);

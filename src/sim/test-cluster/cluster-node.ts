@@ -136,7 +136,7 @@ export class ClusterNode {
     this.network.resetAll(this.member.host);
   }
 
-  /** Like SIGSTOP: its connections stay open, and nobody answers. */
+  /** Like SIGSTOP: its connections stay open, but it doesn't answer. */
   freeze(): void {
     this.process?.pause();
     this.isFrozen = true;
