@@ -55,8 +55,8 @@ export class DiskUpkeep {
   }
 
   /**
-   * While the disk is full, tries again to allocate the next segment, also after a start at which
-   * nothing could be written at all.
+   * While the disk is full or tight, tries again to allocate the next segment, also after a start at
+   * which nothing could be written at all.
    */
   private retryAllocation(nowMs: number): void {
     if (!this.storage.wantsRoom) {

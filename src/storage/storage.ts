@@ -122,6 +122,8 @@ export class Storage {
    * log.
    */
   private waitsForReserve = false;
+  /** The next segment had to wait, perhaps long before the log needs it. */
+  private isSpareDeferred = false;
   private closing: (() => void) | null = null;
 
   /** Whether this is a first start, so that `create` has to create the data directory. */
@@ -216,14 +218,15 @@ export class Storage {
     return this.spare.lacksRoom || this.resetLacksRoom ? 'full' : 'ok';
   }
 
-  /** Whether `retryAllocation` may help. */
+  /** Whether `retryAllocation` may help. A leader may hold back all commands until then, so no write
+   *  would lead to another attempt. */
   get wantsRoom(): boolean {
-    return this.space === 'full' || this.waitsForReserve;
+    return this.space === 'full' || this.isSpareDeferred;
   }
 
   /** Whether the log can't grow before `retryAllocation` succeeds. */
   get isBlocked(): boolean {
-    return this.wantsRoom && this.needsNextSegment();
+    return (this.space === 'full' || this.waitsForReserve) && this.needsNextSegment();
   }
 
   /** What is left on the disk; Infinity: unknown. */
@@ -267,7 +270,8 @@ export class Storage {
     const isWaiting = this.needsNextSegment();
     const { missingBytes } = spare;
     const verdict = this.segmentRule({ freeBytes: this.disk.freeBytes(), missingBytes, isWaiting });
-    this.waitsForReserve = isWaiting && verdict === 'wait';
+    this.isSpareDeferred = verdict === 'wait';
+    this.waitsForReserve = isWaiting && this.isSpareDeferred;
     if (verdict === 'take') spare.allocate();
     else if (verdict === 'full') spare.postpone();
   }

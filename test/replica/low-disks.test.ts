@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { smallLimits, World } from './world.ts';
+import { show, smallLimits, World } from './world.ts';
 
 const KIB = 1024;
 const VALUE = 'x'.repeat(4 * KIB);
@@ -103,6 +103,25 @@ describe('disks that fill up together', () => {
     world.startAll();
     const again = world.client(world.elect());
     assert.equal(again.ask('DEL', 'k0'), ':1');
+  });
+
+  test('stop holding commands back as soon as others have freed space', () => {
+    const { world, leader, client } = clusterOn(39, 8 * CAPACITY, 8 * CAPACITY, 8 * CAPACITY);
+    const { disk } = leader;
+    const isAnswered = () => {
+      const count = client.replies.length;
+      client.send('SET', 'k', 'x'.repeat(KIB));
+      return world.until(() => client.replies.length > count, 100);
+    };
+    for (let i = 0; i < 100; i++) assert.ok(isAnswered());
+    // There is room for a snapshot, but not for the next segment.
+    disk.capacityBytes -= disk.freeBytes() - limits.segmentBytes / 2;
+    for (let i = 0; isAnswered(); i++) assert.ok(i < 400, 'no command has to wait');
+    world.run(200);
+    disk.capacityBytes = 8 * CAPACITY;
+    world.run(1000);
+    assert.ok(isAnswered());
+    assert.equal(show(client.replies.at(-1)!), '+OK');
   });
 
   test('of which others take the rest still accept deletes, and recover when there is space', () => {
