@@ -22,6 +22,7 @@ import { EtcdCluster } from '../../bench/servers/etcd.ts';
 import { EtcdClient } from '../../bench/servers/etcd-client.ts';
 import { freePorts } from '../cli/ports.ts';
 import { missingTool } from '../tools.ts';
+import { exactly } from './orders.ts';
 
 const undo: (() => Promise<void>)[] = [];
 const context = { onEnd: (step: () => Promise<void>) => void undo.push(step) };
@@ -126,12 +127,18 @@ describe('a load on the HTTP/2 server of Node.js', () => {
   });
 
   it('sends valid calls, and counts every answer', async () => {
-    const shape = { port, protocol: 'etcd', connections: 64, valueBytes: 3, seconds: 0.3 } as const;
+    const shape = {
+      port,
+      protocol: 'etcd',
+      connections: 64,
+      valueBytes: 3,
+      ...exactly(500),
+    } as const;
     const { requests, errors, abandoned, cpuMs } = await runLoad(context, {
       ...shape,
       getPercent: 50,
     });
-    assert.ok(requests > 100, `${requests}`);
+    assert.equal(requests, 500);
     assert.deepEqual([errors, abandoned], [0, 0]);
     assert.ok(cpuMs > 0);
     const put = decodeFields(bodies.get('/etcdserverpb.KV/Put')!.subarray(5));
@@ -143,7 +150,7 @@ describe('a load on the HTTP/2 server of Node.js', () => {
 
   it('notices a refusal', async () => {
     status = '14';
-    const order = { port, protocol: 'etcd', seconds: 0.1 } as const;
+    const order = { port, protocol: 'etcd', ...exactly(10) } as const;
     await assert.rejects(runLoad(context, order), /gRPC status 14/);
   });
 });
@@ -169,8 +176,7 @@ describe('a load on etcd', { skip: missingTool('etcd') }, () => {
     const cluster = await EtcdCluster.start({ ...context, directory, port });
     const before = await cluster.steady();
     const order = { port: before.port, protocol: 'etcd', connections: 4, keys: 2000 } as const;
-    const all = { pipeline: 16, keyOrder: 'once', seconds: Number.POSITIVE_INFINITY } as const;
-    await runClean(context, { ...order, ...all });
+    await runClean(context, { ...order, pipeline: 16, ...exactly(2000) });
     const { requests } = await runClean(context, { ...order, seconds: 0.3 });
     const after = await cluster.steady();
     assert.equal(await cluster.keyCount(), 2000);

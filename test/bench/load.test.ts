@@ -8,6 +8,7 @@ import { Arrivals } from '../../bench/load/arrivals.ts';
 import { baseOrder, fill, runLoad } from '../../bench/load/load.ts';
 import { LoadCommands } from '../../bench/load/load-commands.ts';
 import { RespCounter } from '../../bench/load/resp-counter.ts';
+import { exactly } from './orders.ts';
 
 describe('the commands of an open loop', () => {
   it('are due at even intervals, and none is skipped after a delay', () => {
@@ -111,7 +112,7 @@ describe('a load', () => {
       most = Math.max(most, count);
       setTimeout(() => socket.write('+OK\r\n'.repeat(count)), 20);
     };
-    const order = { port, connections: 3, pipeline: 4, seconds: 0.2 };
+    const order = { port, connections: 3, pipeline: 4, ...exactly(120) };
     const { requests, latency, perSecond, abandoned } = await runLoad(context, order);
     assert.equal(most, 4);
     assert.equal(requests, commands);
@@ -122,12 +123,17 @@ describe('a load', () => {
 
   it('counts no command of the lead-in', async () => {
     answer = (socket, count) => setTimeout(() => socket.write('+OK\r\n'.repeat(count)), 10);
-    const begunAtMs = performance.now();
-    const order = { port, connections: 2, leadInSeconds: 0.3, seconds: 0.2 };
+    const order = { port, connections: 2, leadInSeconds: 0.3, ...exactly(100) };
     const { requests } = await runLoad(context, order);
+    // Each connection sends one command at once, and then one every 9 ms at most.
+    const uncounted = commands - requests;
+    assert.ok(uncounted >= 2 && uncounted <= 2 * (300 / 9 + 1), `${uncounted} of ${commands}`);
+  });
+
+  it('runs for its time after the lead-in', async () => {
+    const begunAtMs = performance.now();
+    await runLoad(context, { port, leadInSeconds: 0.3, seconds: 0.2 });
     assert.ok(performance.now() - begunAtMs >= 500);
-    assert.ok(commands >= requests + 4, `${commands} sent, ${requests} counted`);
-    assert.ok(requests > 0 && requests <= 2 * (200 / 10 + 1), `${requests}`);
   });
 
   it('keeps sending in an open loop while the server stalls', async () => {
@@ -174,11 +180,11 @@ describe('a load', () => {
     answer = (socket, count) => {
       for (let i = 0; i < count; i++) socket.write(n++ % 2 === 0 ? '+OK\r\n' : '-TRYAGAIN x\r\n');
     };
-    const { requests, errors, firstError } = await runLoad(context, { port, seconds: 0.1 });
+    const { requests, errors, firstError } = await runLoad(context, { port, ...exactly(100) });
     assert.equal(errors, Math.floor(requests / 2));
     assert.equal(firstError, 'TRYAGAIN x');
     answer = (socket, count) => socket.write('-MOVED 1 h:2\r\n'.repeat(count));
-    const all = runLoad(context, { port, seconds: 0.1 });
+    const all = runLoad(context, { port, ...exactly(100) });
     await assert.rejects(all, /every command was answered with an error: MOVED/);
   });
 
@@ -189,7 +195,7 @@ describe('a load', () => {
       socket.write(n++ % 2 === 0 ? '+OK\r\n' : '-NOREPLICAS x\r\n');
       setTimeout(() => socket.write(':1\r\n'), 20);
     };
-    const order = { port, replicas: 1, seconds: 0.2 };
+    const order = { port, replicas: 1, ...exactly(10) };
     const { requests, errors, latency } = await runLoad(context, order);
     assert.equal(requests, commands / 2);
     assert.equal(errors, Math.floor(requests / 2));
