@@ -24,6 +24,14 @@ describe('a set', () => {
     assert.deepEqual(told.plain('SDIFF s sorted none'), []);
   });
 
+  it('has each integer once, also if it becomes large during one command', () => {
+    const told = newTold();
+    const numbers = Array.from({ length: 2000 }, (_, i) => `${(i * 7919) % 2000}`);
+    assert.equal(plain(told.tellWords(['SADD', 's', ...numbers, ...numbers])), 2000);
+    assert.deepEqual(told.plain(`SMISMEMBER s ${numbers.join(' ')}`), Array(2000).fill(1));
+    assert.equal(told.plain(`SREM s ${numbers.join(' ')}`), 2000);
+  });
+
   it('keeps its members and their order through a snapshot, small or large', () => {
     const told = newTold();
     told.tell('SADD numbers 3 1 2');
