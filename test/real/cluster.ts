@@ -210,6 +210,16 @@ export class Cluster extends Supervisor {
     return await until(find, () => `a leader among ${among.join(', ')}`);
   }
 
+  /** Hands the leadership to this node. On a busy machine, even `electsFirst` may elect another one. */
+  async makeLeader(name: string): Promise<void> {
+    const leads = async () => {
+      const leader = await this.leader();
+      if (leader !== name) await this.ask(leader, 'TRANSFER', name);
+      return leader === name || null;
+    };
+    await until(leads, () => `${name} to lead`);
+  }
+
   /** Waits until every node knows that the cluster has the feature level of their builds. It rises with
    *  the first heartbeats. */
   async levelRaised(): Promise<void> {

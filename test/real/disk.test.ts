@@ -24,7 +24,7 @@ describe('a failing fsync', { skip: missingStrace() }, () => {
     const program = (name: string, directory: string) =>
       name === VICTIM && fails ? traced(trace(directory), ...failing) : null;
     await withCluster({ program, flags: electsFirst(VICTIM) }, async (cluster) => {
-      assert.equal(await cluster.leader(), VICTIM);
+      await cluster.makeLeader(VICTIM);
       const load = cluster.startWriters(4, 'eio');
       const exit = await until(
         () => cluster.exits.get(VICTIM) ?? null,
@@ -75,7 +75,7 @@ describe('a full disk', { skip: missingMount() }, () => {
       const prepare = (directory: string) => symlinkSync(disk.path, join(directory, VICTIM));
       const options = { prepare, program: () => DKVS, flags: electsFirst(VICTIM, '1s') };
       await withCluster(options, async (cluster) => {
-        assert.equal(await cluster.leader(), VICTIM);
+        await cluster.makeLeader(VICTIM);
         await fillLog(cluster);
         // Without room for its log, it still answers, follows and reports the problem.
         const leader = await cluster.leader(cluster.others(VICTIM));

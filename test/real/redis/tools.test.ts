@@ -99,7 +99,7 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
     cluster = await Cluster.start({
       flags: (name) => [...first(name), ...(name === 'n3' ? ['--follower=proxy'] : [])],
     });
-    assert.equal(await cluster.leader(), 'n1');
+    await cluster.makeLeader('n1');
   });
   after(() => cluster.close());
 

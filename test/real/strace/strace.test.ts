@@ -31,7 +31,7 @@ describe('under strace', { skip: missingStrace() }, () => {
         `inject=fdatasync,fsync:delay_enter=${SYNC_DELAYS[name]}`,
       );
     await withCluster({ program, flags: electsFirst(LEADER) }, async (cluster) => {
-      assert.equal(await cluster.leader(), LEADER);
+      await cluster.makeLeader(LEADER);
       const clientPort = await writeSlowly(cluster, LEADER);
       await cluster.caughtUp();
       // Tracers exit with their processes, which completes the traces.
