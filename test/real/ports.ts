@@ -12,16 +12,29 @@ export interface PortBlock {
 }
 
 const RANGE_FIRST = 21_000;
-const BLOCKS = 50;
+const BLOCKS = 88;
 const BLOCK_PORTS = 20;
 export const BLOCK_SIZE: number = BLOCK_PORTS - 1;
+
+const locks = new Set<Server>();
+
+/** Called when a test file has ended. Many files run in one process, which would take all blocks. */
+export function releaseAllPorts(): void {
+  for (const lock of locks) release(lock);
+}
+
+function release(lock: Server): void {
+  if (locks.delete(lock)) lock.close();
+}
 
 export async function reservePorts(): Promise<PortBlock> {
   const start = Math.floor(Math.random() * BLOCKS);
   for (let i = 0; i < BLOCKS; i++) {
     const lockPort = RANGE_FIRST + ((start + i) % BLOCKS) * BLOCK_PORTS;
     const lock = await listen(lockPort);
-    if (lock !== null) return { first: lockPort + 1, release: () => lock.close() };
+    if (lock === null) continue;
+    locks.add(lock);
+    return { first: lockPort + 1, release: () => release(lock) };
   }
   throw new Error('every block of ports is taken');
 }

@@ -2,6 +2,7 @@ import { AsyncResource } from 'node:async_hooks';
 import { readFileSync } from 'node:fs';
 import { describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { releaseAllPorts } from '../real/ports.ts';
 import { leftovers, rememberState } from './leftovers.ts';
 import { receiveFile, send } from './messages.ts';
 
@@ -29,6 +30,7 @@ export function runNextFile(): void {
 /** Called after the last hook of a file. @param problem that its tests haven't reported */
 export async function fileHasEnded(problem: string | null): Promise<void> {
   const found = problem ?? (await leftovers());
+  releaseAllPorts();
   const nowMs = processorMs();
   const ms = nowMs === null ? null : nowMs - processorMsBefore;
   processorMsBefore = nowMs ?? 0;

@@ -102,9 +102,9 @@ export async function nodeRedisCluster(
     [...map].map(([from, to]) => [`${HOST}:${from}`, { host: HOST, port: to }]),
   );
   const rootNodes = ports.map((port) => ({ url: url(port) }));
-  const cluster = createCluster({ ...options, rootNodes, nodeAddressMap });
+  const cluster = closableCluster({ ...options, rootNodes, nodeAddressMap });
   cluster.on('error', () => {});
-  closing.push(() => destroyForGood(cluster));
+  closing.push(() => cluster.destroy());
   await cluster.connect();
   return {
     name: 'node-redis cluster',
@@ -116,15 +116,25 @@ export async function nodeRedisCluster(
       for (const command of commands) multi.addCommand(command[1], false, [...command]);
       return multi.exec();
     },
-    close: () => destroyForGood(cluster),
+    close: () => cluster.destroy(),
   };
 }
 
 /**
- * Closes a cluster client of node-redis. If it is looking for the nodes, it connects to them afterwards
- * all the same, which would keep the process running. So it is closed again and again.
+ * A cluster client of node-redis that leaves nothing open after `destroy`. If it is looking for the nodes,
+ * it connects to them afterwards all the same, so it is closed again and again. It can also lose track of
+ * a node's client, which would dial a dead node for ever.
  */
-export function destroyForGood(cluster: { destroy(): void }): void {
-  cluster.destroy();
-  setInterval(() => cluster.destroy(), 200).unref();
+export function closableCluster(options: Parameters<typeof createCluster>[0]) {
+  let isClosed = false;
+  const reconnectStrategy = (retries: number) => !isClosed && Math.min(50 * 2 ** retries, 2000);
+  const defaults = { ...options.defaults, socket: { reconnectStrategy } };
+  const cluster = createCluster({ ...options, defaults });
+  const destroy = cluster.destroy.bind(cluster);
+  cluster.destroy = () => {
+    isClosed = true;
+    destroy();
+    setInterval(destroy, 200).unref();
+  };
+  return cluster;
 }

@@ -10,11 +10,11 @@ import session from 'express-session';
 import { Cluster as IoredisCluster } from 'ioredis';
 import { Keyv } from 'keyv';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
-import { createClient, createCluster } from 'redis';
+import { createClient } from 'redis';
 import Leader from 'redis-leader';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
-import { destroyForGood } from './client-drivers.ts';
+import { closableCluster } from './client-drivers.ts';
 
 // Popular packages, each set up as its own documentation shows. docs/guide/packages.md says
 // which client to give them. `npm run packages` tries more of them.
@@ -35,14 +35,14 @@ describe('popular packages', () => {
     const leader = await cluster.leader();
     const follower = cluster.members.findIndex(({ name }) => name !== leader);
     const plain = createClient({ url: urls[follower]! });
-    const whole = createCluster({
+    const whole = closableCluster({
       rootNodes: urls.map((url) => ({ url })),
       topologyRefreshOnReconnectionAttemptStrategy: 50,
     });
     const ioredis = new IoredisCluster(urls);
     closing.push(
       () => plain.destroy(),
-      () => destroyForGood(whole),
+      () => whole.destroy(),
       () => ioredis.disconnect(),
     );
     clients.push(plain, whole, ioredis);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { Cluster as IoredisCluster, Redis } from 'ioredis';
-import { createClient, createCluster } from 'redis';
+import { createClient } from 'redis';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';
-import { destroyForGood } from './client-drivers.ts';
+import { closableCluster } from './client-drivers.ts';
 
 /** A client that puts what it gets into `heard`. */
 interface Listener {
@@ -40,7 +40,7 @@ async function ofNodeRedis(name: string, client: NodeRedisSubscriber): Promise<L
   await client.connect();
   await client.subscribe(CHANNEL, (text, channel) => heard.push(`${channel} ${text}`));
   await client.pSubscribe('n*', (text, channel) => heard.push(`n* ${channel} ${text}`));
-  return { name, heard, close: () => destroyForGood(client) };
+  return { name, heard, close: () => client.destroy() };
 }
 
 describe('subscribers', () => {
@@ -70,7 +70,7 @@ describe('subscribers', () => {
       await ofIoredis('ioredis Cluster', new IoredisCluster(nodes)),
       await ofNodeRedis('node-redis', createClient({ url })),
       await ofNodeRedis('node-redis with RESP3', createClient({ url, RESP: 3 })),
-      await ofNodeRedis('node-redis cluster', createCluster({ rootNodes })),
+      await ofNodeRedis('node-redis cluster', closableCluster({ rootNodes })),
     ];
     const [program, ...first] = DKVS;
     const args = ['subscribe', CHANNEL, '--connect', `${host}:${port}`];
@@ -120,7 +120,7 @@ describe('subscribers', () => {
 
   it('get the messages of SPUBLISH from a cluster client', async () => {
     const rootNodes = cluster.members.map(({ host, port }) => ({ url: `redis://${host}:${port}` }));
-    const client = createCluster({ rootNodes });
+    const client = closableCluster({ rootNodes });
     client.on('error', () => {});
     await client.connect();
     const heard: string[] = [];
@@ -131,6 +131,6 @@ describe('subscribers', () => {
       () => 'a message',
     );
     assert.deepEqual(heard, ['hello']);
-    destroyForGood(client);
+    client.destroy();
   });
 });

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
-import { Cluster, electsFirst } from '../cluster.ts';
+import { Cluster } from '../cluster.ts';
 import { Program } from '../program.ts';
 
 const run = promisify(execFile);
@@ -95,9 +95,9 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
   let cluster: Cluster;
   const portOf = (name: string) => cluster.member(name).port;
   before(async () => {
-    const first = electsFirst('n1');
+    // The patient n3 keeps n1 in office on a busy machine. When n1 dies, n2 soon repeats a split vote.
     cluster = await Cluster.start({
-      flags: (name) => [...first(name), ...(name === 'n3' ? ['--follower=proxy'] : [])],
+      flags: (name) => (name === 'n3' ? ['--follower=proxy', '--election-timeout=3s'] : []),
     });
     await cluster.makeLeader('n1');
   });

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { Redis, Cluster as RedisCluster } from 'ioredis';
-import { createCluster } from 'redis';
 import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
-import { destroyForGood } from './client-drivers.ts';
+import { closableCluster } from './client-drivers.ts';
 import type { Words } from './generated-commands.ts';
 import { RawLink, RedisServer } from './redis-server.ts';
 
@@ -110,7 +109,7 @@ describe('clients that wait', () => {
       return client;
     };
     const workers = Array.from({ length: 4 }, open);
-    const other = createCluster({
+    const other = closableCluster({
       rootNodes: ports.map((port) => ({ url: `redis://127.0.0.1:${port}` })),
     });
     other.on('error', () => {});
@@ -151,7 +150,7 @@ describe('clients that wait', () => {
     isOver = true;
     await Promise.all(work);
     for (const client of [...workers, producer, plain]) client.disconnect();
-    destroyForGood(other);
+    other.destroy();
     const missing = [...pushed].filter((element) => !taken.includes(element));
     assert.ok(missing.length <= broken, `lost: ${missing.join(' ')}, ${broken} broken connections`);
     assert.deepEqual(

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Cluster as IoredisCluster } from 'ioredis';
-import { createCluster } from 'redis';
+import { closableCluster } from '../client-drivers.ts';
 
 type Words = readonly [name: string, key: string, ...args: string[]];
 
@@ -38,7 +38,7 @@ export function ioredis(ports: readonly number[]): ClusterClient {
 
 export async function nodeRedis(ports: readonly number[]): Promise<ClusterClient> {
   const rootNodes = ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
-  const client = createCluster({ rootNodes });
+  const client = closableCluster({ rootNodes });
   client.on('error', () => {}); // those from which it recovers
   await client.connect();
   return {
