@@ -79,8 +79,9 @@ describe('a full disk', { skip: missingMount() }, () => {
         await fillLog(cluster);
         // Without room for its log, it still answers, follows and reports the problem.
         const leader = await cluster.leader(cluster.others(VICTIM));
-        const status = await cluster.runningStatus(VICTIM);
-        assert.deepEqual([status.role, status.storage], ['follower', 'full']);
+        const follows = async () => (await cluster.status(VICTIM))?.role === 'follower' || null;
+        await until(follows, () => `${VICTIM} to step down`);
+        await storageIs(cluster, 'full');
         await cluster.client.command(['SET', 'without', VICTIM]);
         const { commitIndex, followers } = await cluster.runningStatus(leader);
         const victim = followers.find(({ name }) => name === VICTIM)!;
