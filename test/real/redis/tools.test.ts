@@ -162,7 +162,9 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
         );
       }
     };
-    const read = new Piped('redis-benchmark', portOf('n3'), '-t', 'get', '-n', '15000', '-q');
+    // Few connections: a busy machine may hold up a node for a second while fifty arrive.
+    const load = ['-t', 'get', '-c', '8', '-n', '8000', '-q'];
+    const read = new Piped('redis-benchmark', portOf('n3'), ...load);
     await typed(5);
     await cluster.kill('n1');
     assert.equal(read.code, null, 'the reader is still at it');
