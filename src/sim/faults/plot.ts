@@ -78,7 +78,7 @@ export function demandLeader(
   withinMs: number,
   when: string,
 ): void {
-  whileMembersStay(world, withinMs, () => {
+  whileMembersStay(world, among, withinMs, () => {
     const { leader } = world;
     if (leader !== null && among.includes(leader)) return;
     const names = among.map(({ name }) => name).join(', ');
@@ -87,8 +87,13 @@ export function demandLeader(
 }
 
 /** Requires a leader that has applied everything before its term, so that it can answer clients. */
-export function demandServingLeader(world: FaultWorld, withinMs: number, when: string): void {
-  whileMembersStay(world, withinMs, () => {
+export function demandServingLeader(
+  world: FaultWorld,
+  among: readonly SimServer[],
+  withinMs: number,
+  when: string,
+): void {
+  whileMembersStay(world, among, withinMs, () => {
     const { leader } = world;
     if (leader?.replica?.view.isSettled === true) return;
     const who = leader === null ? 'there is no leader' : `${leader.name} leads without its data`;
@@ -96,13 +101,21 @@ export function demandServingLeader(world: FaultWorld, withinMs: number, when: s
   });
 }
 
-/** Calls `judge` after this time, unless the members have changed by then. */
-function whileMembersStay(world: FaultWorld, forMs: number, judge: () => void): void {
+/** Calls `judge` after this time, unless the members have changed by then, or an operator has stopped one
+ *  of those that are needed. */
+function whileMembersStay(
+  world: FaultWorld,
+  needed: readonly SimServer[],
+  forMs: number,
+  judge: () => void,
+): void {
   const { roster, servers } = world;
   const isFirst = ({ abandoned, id }: SimServer) =>
     !abandoned && roster.membership.voters.includes(id);
   const areSame = () => !roster.isChanging && servers.every(isFirst);
-  if (areSame()) world.later(forMs, () => areSame() && judge());
+  const runs = needed.map(({ run }) => run);
+  const haveRun = () => needed.every(({ isServing, run }, at) => isServing && run === runs[at]);
+  if (areSame()) world.later(forMs, () => areSame() && haveRun() && judge());
 }
 
 export function restart(server: SimServer): void {

@@ -253,7 +253,8 @@ function leaderGoesDuringLoad(world: FaultWorld, random: Prng): void {
         world.coverage.count('leader gone while a follower loads its data');
         if (isStop) leader.stop();
         else restart(leader);
-        demandServingLeader(world, SERVE_MS, `${leader.name} stopped`);
+        const others = world.servers.filter((server) => server !== leader);
+        demandServingLeader(world, others, SERVE_MS, `${leader.name} stopped`);
       });
     });
   });
