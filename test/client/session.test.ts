@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
-import { UnknownOutcomeError } from '../../src/client/errors.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { FakeCluster, reset, type Script, statusReply } from './fake-cluster.ts';
 
@@ -82,6 +82,20 @@ describe('a write with a session', () => {
       assert.equal(sent.length, 2);
       assert.equal(sent[0], sent[1]);
     }
+  });
+
+  it('is reported as not applied if a leader has cancelled the copy whose reply was lost', async () => {
+    const cluster = new FakeCluster();
+    const counter = new Counter();
+    let copies = 0;
+    cluster.node(1, (args, time) => {
+      if (!args.includes('INCR')) return counter.answer(args, time);
+      return copies++ === 0 ? reset : lines('-CANCELLED the command was not applied');
+    });
+    const incr = start(cluster)('INCR', 'n');
+    await cluster.run(3000);
+    assert.ok(incr.result instanceof UnavailableError, String(incr.result));
+    assert.equal(copies, 2);
   });
 
   it('takes no more round trips than a plain one', async () => {

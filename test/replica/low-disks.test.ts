@@ -89,6 +89,30 @@ describe('disks that fill up together', () => {
     assert.equal(client.ask('ONCE', session, '4', 'SET', 'b', '1'), '+OK');
   });
 
+  test('make a follower say TRYAGAIN if the refusal was lost, and there is room again', () => {
+    const world = new World(40, 3, limits);
+    world.follower = 'proxy';
+    for (const { disk } of world.nodes) disk.capacityBytes = CAPACITY;
+    world.startAll();
+    const leader = world.elect();
+    world.upgraded();
+    fill(world.client(leader), 0);
+    const client = world.client(world.followers[0]!);
+    assert.match(client.ask('SET', 'b', '1'), REFUSED);
+    const { lastIndex } = leader.replica!.view;
+    client.send('SET', 'b', '1');
+    world.until(() => world.followers.every(({ replica }) => replica!.view.lastIndex > lastIndex));
+    // A node that starts looks at its disk at once.
+    for (const node of [leader, world.followers[1]!]) {
+      world.kill(node);
+      node.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      world.start(node);
+    }
+    assert.ok(world.until(() => client.replies.length === 2));
+    assert.match(show(client.replies[1]!), /^-TRYAGAIN .*nothing was applied$/);
+    assert.equal(client.ask('GET', 'b'), '(nil)');
+  });
+
   test('keep their reserve while the log goes on and on', () => {
     const { world, leader, client } = clusterOn(33, CAPACITY, CAPACITY, CAPACITY);
     const { term } = leader.replica!.view;

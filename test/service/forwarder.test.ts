@@ -21,6 +21,7 @@ import type { ClientConnection } from '../../src/service/clients/client-connecti
 import type { FollowerMode, NodeOptions } from '../../src/service/options.ts';
 import { defaultRequestTiming } from '../../src/service/options.ts';
 import { Forwarder } from '../../src/service/requests/forwarder.ts';
+import { LocalReads } from '../../src/service/requests/local-reads.ts';
 import type { Proposals } from '../../src/service/requests/proposals.ts';
 import { Request } from '../../src/service/requests/request.ts';
 import { SessionPlace } from '../../src/service/requests/session-place.ts';
@@ -87,7 +88,11 @@ class Stage {
       refusal: () => clusterDown('no node leads'),
     };
     const context = { options, turns, view } as Partial<ServiceContext> as ServiceContext;
-    this.forwarder = new Forwarder(context, proposals as Proposals);
+    this.forwarder = new Forwarder(
+      context,
+      proposals as Proposals,
+      new LocalReads(context, () => assert.fail()),
+    );
   }
 
   submit(...requests: Request[]): void {

@@ -96,6 +96,16 @@ describe('read levels', () => {
     assert.match(reply!, /^\[\$1 :\d+\]$/);
   });
 
+  test('stale reads never go back after one that the leader has answered', () => {
+    const { world, follower } = startWorld(11, 'proxy');
+    const client = world.client(follower);
+    assert.equal(client.ask('READS', 'stale'), '+OK');
+    for (let i = 0; i < 20; i++) {
+      const replies = pipeline(world, client, [`SET key ${i}`, 'GET key']);
+      assert.deepEqual([...replies, client.ask('GET', 'key')], ['+OK', `$${i}`, `$${i}`]);
+    }
+  });
+
   test('without a majority, index is refused, and stale says how old the state is', () => {
     const { world, leader } = startWorld(5);
     for (const other of world.followers) world.kill(other);

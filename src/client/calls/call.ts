@@ -411,7 +411,8 @@ export class Call {
   /** If no copy of the write can have been applied, it starts again with another session. */
   private sessionRefused(refusal: SessionRefusal, text: string): void {
     this.reason = text;
-    if (!this.mayBeApplied && refusal !== 'forgotten') {
+    if (refusal === 'cancelled') this.finish({ kind: 'unavailable', reason: text });
+    else if (!this.mayBeApplied && refusal !== 'forgotten') {
       (this.request as Write).restart(refusal === 'lost');
       this.tried.clear();
       this.askNext();

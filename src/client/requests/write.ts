@@ -19,14 +19,16 @@ const RESTARTS_MAX = 3;
 
 /**
  * What an error reply says about the session, not about the command. `lost` and `unsupported`: this
- * copy was not applied. `forgotten`: the command was applied, but its reply is gone.
+ * copy was not applied. `cancelled`: no copy was, because a leader with full disks has refused an earlier
+ * one. `forgotten`: the command was applied, but its reply is gone.
  */
-export type SessionRefusal = 'lost' | 'unsupported' | 'forgotten';
+export type SessionRefusal = 'lost' | 'unsupported' | 'cancelled' | 'forgotten';
 
 /** @returns null if the error is that of the command. */
 export function sessionRefusal(text: string): SessionRefusal | null {
   const code = errorCode(text);
   if (code === 'NOSESSION') return 'lost';
+  if (code === 'CANCELLED') return 'cancelled';
   if (code === 'REPLYTOOLONG' || code === 'ACKNOWLEDGED') return 'forgotten';
   const isUnsupported = code === 'ONCEFULL' || isTooNew(text, 'ONCE');
   return isUnsupported ? 'unsupported' : null;

@@ -18,6 +18,7 @@ import type { Turns } from '../../replica/turns.ts';
 import type { NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { LeaderConnection } from './leader-connection.ts';
+import type { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
 import { ELSEWHERE, type Request, type Requester } from './request.ts';
 import { ForwardingSessions } from './session-place.ts';
@@ -65,6 +66,7 @@ export class Forwarder {
   private readonly view: NodeView;
   private readonly turns: Turns;
   private readonly proposals: Proposals;
+  private readonly reads: LocalReads;
   private readonly sessions: ForwardingSessions;
   /** Requests that have to be sent, oldest first. */
   private waiting = new Queue<Request>();
@@ -78,13 +80,14 @@ export class Forwarder {
   private retryAtMs: number | null = null;
   private closed = false;
 
-  constructor(context: ServiceContext, proposals: Proposals) {
+  constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads) {
     const { options, turns, view } = context;
     this.sessions = new ForwardingSessions(context);
     this.options = options;
     this.view = view;
     this.turns = turns;
     this.proposals = proposals;
+    this.reads = reads;
   }
 
   submit(request: Request): void {
@@ -232,7 +235,8 @@ export class Forwarder {
         this.refuseEarlier(request.connection);
         request.connection.lastIndex = ELSEWHERE;
       }
-      request.answer(reply);
+      if (request.isStale && reply.kind !== 'error') this.reads.answerOnceCaughtUp(request, reply);
+      else request.answer(reply);
     }
     if (this.held.length > 0 && this.link!.unanswered === 0) this.requeueHeld();
     this.progress();

@@ -45,10 +45,29 @@ export class LocalReads {
       this.stale.push(request);
       return true;
     }
-    const { raft } = log;
-    const round = raft.clusterLevel < LEVEL_WITH_READ_ROUNDS ? null : raft.beginRead();
-    if (round === null) return false;
+    if (!this.awaitRound(request)) return false;
     this.context.options.probe?.readBegan(request);
+    return true;
+  }
+
+  /**
+   * The leader has answered a read of a client that reads at level `stale`. The client's next read comes
+   * from this node and must not go back, so the reply waits until this node has caught up with it (R11).
+   */
+  answerOnceCaughtUp(request: Request, reply: Reply): void {
+    const { view } = this.context;
+    request.heldReply = reply;
+    // A node that stops answers no more reads itself.
+    if (view.phase === 'stopping') request.answer(reply);
+    else if (!this.awaitRound(request)) request.answer(catchingUp(view));
+  }
+
+  /** @returns false if this node can't confirm that its state is recent */
+  private awaitRound(request: Request): boolean {
+    const raft = this.context.view.log?.raft;
+    if (raft === undefined || raft.clusterLevel < LEVEL_WITH_READ_ROUNDS) return false;
+    const round = raft.beginRead();
+    if (round === null) return false;
     const last = this.batches.length === 0 ? null : this.batches.at(this.batches.length - 1);
     if (last?.round === round) last.requests.push(request);
     else {
@@ -80,6 +99,10 @@ export class LocalReads {
         return;
       }
       const request = queue.shift()!;
+      if (request.heldReply !== null) {
+        request.answer(request.heldReply);
+        continue;
+      }
       const reply = machine.read(request.record, timeMs, request.level === 'stale');
       if (reply === null) this.toLog(request);
       else {

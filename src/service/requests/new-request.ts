@@ -5,7 +5,7 @@ import { hasKey } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Client, OuterCommand, Services } from '../clients/client.ts';
-import { readLevelOf } from './read-level.ts';
+import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { needsUpgrade } from './refusals.ts';
 import { Request, type Requester } from './request.ts';
 
@@ -47,7 +47,10 @@ export function newRequest(
       : forwardedForm(connection, services, () => outer?.args ?? args),
   );
   if (outer !== null) request.takesPlace = false;
-  if (!needsEntry) request.level = readLevelOf(connection, services, outer?.level ?? null);
+  if (needsEntry) return request;
+  const asked = outer?.level ?? null;
+  request.level = readLevelOf(connection, services, asked);
+  request.isStale = usualLevelOf(connection, services, asked) === 'stale';
   return request;
 }
 

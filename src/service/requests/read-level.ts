@@ -2,20 +2,28 @@ import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { Client, Services } from '../clients/client.ts';
 
 /**
- * How a read is answered. A follower answers it itself if the client has asked for the level, or if it
- * would forward the read. Otherwise it redirects the client to the leader.
+ * The level of a client's reads when nothing stands in the way. A follower answers a read itself if the
+ * client has asked for the level, or if it would forward the read. Otherwise it redirects the client.
  * @param asked what the command says; null: nothing
  */
-export function readLevelOf(
-  { counts, profile }: Client,
+export function usualLevelOf(
+  { profile }: Client,
   { router, view }: Services,
   asked: ReadLevel | null,
 ): ReadLevel {
   const wanted = asked ?? profile.reads ?? (profile.readonly ? 'index' : null);
-  const level = wanted ?? router.readLevel;
+  const isHere = view.role === 'leader' || wanted !== null || router.forwards;
+  return isHere ? (wanted ?? router.readLevel) : 'log';
+}
+
+/** How a read is answered that arrives now. */
+export function readLevelOf(
+  client: Client,
+  services: Services,
+  asked: ReadLevel | null,
+): ReadLevel {
   // The read follows commands that are on their way to the log, so it must go through the log too.
-  if (level === 'log' || counts.entries > 0) return 'log';
-  if (view.role === 'leader') return level;
-  const isHere = view.phase === 'running' && (wanted !== null || router.forwards);
-  return isHere ? level : 'log';
+  if (client.counts.entries > 0) return 'log';
+  const { phase, role } = services.view;
+  return role === 'leader' || phase === 'running' ? usualLevelOf(client, services, asked) : 'log';
 }

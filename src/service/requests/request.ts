@@ -1,10 +1,12 @@
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import type { Reply } from '../../base/reply.ts';
+import { isCancelled } from '../../kv/commands/once.ts';
 import {
   type ErrorReply,
   errorCode,
   NOT_APPLIED_CODES,
   reasonIn,
+  tryAgain,
   unknownOutcome,
 } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
@@ -31,6 +33,9 @@ const withDoubt = (reply: Reply): Reply =>
   reply.kind === 'error' && OF_LATEST_COPY.has(errorCode(reply.text))
     ? unknownOutcome(reasonIn(reply.text))
     : reply;
+
+/** A leader has refused an earlier copy (proposals.ts), and that reply was lost. */
+const cancelledInPlace = tryAgain('the disks were almost full when this arrived');
 
 /** The client of a request. */
 export interface Requester {
@@ -80,6 +85,10 @@ export class Request implements PipelinedCommand {
   isSent = false;
   /** How a read is answered. Only `log` makes an entry. */
   level: ReadLevel = 'log';
+  /** The client reads at level `stale`, even if this read has to go through the log. */
+  isStale = false;
+  /** The leader's reply to such a read, while it waits for this node to catch up. */
+  heldReply: Reply | null = null;
   /** Times the command; null: nothing does. */
   trace: CommandTrace | null = null;
   /** Makes the reply for the client from that of the command; null: they are the same. */
@@ -107,10 +116,17 @@ export class Request implements PipelinedCommand {
   /** Must be called exactly once. */
   answer(given: Reply): void {
     this.place?.end();
-    const outcome = this.isDoubtful ? withDoubt(given) : given;
+    const outcome = this.outcomeOf(given);
     const told = this.isLeaderless(outcome) ? this.connection.detourOf(this, outcome) : outcome;
     const reply = this.convert === null ? told : this.convert(told);
     if (this.trace === null || !this.trace.answered(this, reply)) this.finish(reply);
+  }
+
+  /** What is true of the command, given the reply to its latest copy. */
+  private outcomeOf(reply: Reply): Reply {
+    // The client knows nothing of the place, so the command is as good as new for it.
+    if (this.place !== null && isCancelled(reply)) return cancelledInPlace;
+    return this.isDoubtful ? withDoubt(reply) : reply;
   }
 
   /** The client could look for a leader at another node. */

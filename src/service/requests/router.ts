@@ -55,7 +55,7 @@ export class Router {
     this.proposals = proposals;
     this.reads = new LocalReads(context, (request) => this.toLog(request));
     this.readLevel = options.reads ?? 'log';
-    this.forwarder = new Forwarder(context, proposals);
+    this.forwarder = new Forwarder(context, proposals, this.reads);
     this.forwards = options.follower === 'proxy';
   }
 
