@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { acceptDataLoss } from '../../src/storage/recovery/accept-data-loss.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { amount } from '../amount.ts';
-import { Writer } from './workload.ts';
+import { CountingClient } from './counting-client.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
 const SEGMENT = 'wal-0000000001';
@@ -177,8 +177,8 @@ test('repeated power loss of all nodes leaves half-written tails, but no corrupt
   for (let seed = 1; seed <= BLACKOUT_SEEDS; seed++) {
     const world = new World(seed, 3);
     world.startAll();
-    const writers: Writer[] = [];
-    for (let i = 0; i < 3; i++) writers.push(new Writer(world, `w${i}`, () => writers));
+    const writers: CountingClient[] = [];
+    for (let i = 0; i < 3; i++) writers.push(new CountingClient(world, `w${i}`, writers));
     for (const writer of writers) writer.start();
     for (let blackout = 0; blackout < 10; blackout++) {
       // Batches of many sectors, so that they tear.

@@ -4,8 +4,7 @@ import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { Prng } from '../../src/base/prng.ts';
 import type { FollowerMode } from '../../src/service/options.ts';
 import { amount } from '../amount.ts';
-import { Pipeliner } from '../replica/pipeliner.ts';
-import { Writer } from '../replica/workload.ts';
+import { CountingClient } from '../replica/counting-client.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 function startWorld(
@@ -377,15 +376,17 @@ function torture(seed: number, follower: FollowerMode): void {
     return among[random.below(among.length)]!;
   };
   world.startAll();
-  const writers: Writer[] = [];
-  for (let i = 0; i < 2; i++) writers.push(new Writer(world, `w${i}`, () => writers, pick));
   const hidesKeys = follower === 'redirect';
   if (hidesKeys) {
     world.elect();
     world.upgraded(); // scripts need that
   }
-  const pipeliners = [0, 1, 2].map((i) => new Pipeliner(world, `p${i}`, pick, hidesKeys));
-  for (const each of [...writers, ...pipeliners]) each.start();
+  const pipelining = { pick, batchMax: 12, stays: true, hidesKeys };
+  const clients: CountingClient[] = [];
+  for (const habits of [{ pick }, { pick }, pipelining, pipelining, pipelining]) {
+    clients.push(new CountingClient(world, `w${clients.length}`, clients, habits));
+  }
+  for (const each of clients) each.start();
   const untilMs = world.scheduler.nowMs + ATTACK_MS;
   while (world.scheduler.nowMs < untilMs) {
     world.run(20 + random.below(500));
@@ -394,31 +395,28 @@ function torture(seed: number, follower: FollowerMode): void {
   world.network.healAll();
   for (const node of world.nodes) node.process?.resume();
   world.run(2000);
-  for (const each of [...writers, ...pipeliners]) each.stop();
+  for (const each of clients) each.stop();
   world.run(4000);
-  judge(world, writers, pipeliners);
+  judge(world, clients);
 }
 
-function judge(world: World, writers: readonly Writer[], pipeliners: readonly Pipeliner[]): void {
+function judge(world: World, clients: readonly CountingClient[]): void {
   for (const { trace } of world.nodes) {
     coverage.elections += trace.filter((e) => e.kind === 'role' && e.role === 'leader').length;
   }
   world.elect();
   const client = world.client(world.leader!);
-  for (const { name, bounds } of [...writers, ...pipeliners]) {
+  for (const { acked, bounds, name, possibleValues, refused, unknown } of clients) {
     const count = Number(client.ask('GET', `count-${name}`).replace('(nil)', '$0').slice(1));
     assert.ok(count >= bounds.least, `${name}: ${count} < ${bounds.least}`);
     assert.ok(count <= bounds.most, `${name}: ${count} > ${bounds.most}`);
     assert.ok(bounds.least > 0, `${name} was never answered`);
-  }
-  for (const pipeliner of pipeliners) {
-    const answer = client.ask('GET', `value-${pipeliner.name}`);
+    const answer = client.ask('GET', `value-${name}`);
     const value = answer === '(nil)' ? null : answer.slice(1);
-    const { possibleValues } = pipeliner;
     assert.ok(possibleValues.includes(value), `${value} not in ${possibleValues.join(' ')}`);
-    coverage.acked += pipeliner.acked;
-    coverage.unknown += pipeliner.unknown;
-    coverage.refused += pipeliner.refused;
+    coverage.acked += acked;
+    coverage.unknown += unknown;
+    coverage.refused += refused;
   }
 }
 
