@@ -39,6 +39,9 @@ export class SnapshotSending {
   sentOffset = 0;
   /** The last piece has not been answered. */
   isWaiting = false;
+  /** The follower hasn't taken the last piece, and no heartbeat has come since. If its disk is full, it
+   *  drops every piece, so the leader doesn't repeat one at once. */
+  isPaused = false;
   /** The follower has said how much it has. Until then, no bytes are sent. */
   isStarted = false;
 
@@ -50,6 +53,7 @@ export class SnapshotSending {
   interrupted(): void {
     this.sentOffset = this.offset;
     this.isWaiting = false;
+    this.isPaused = false;
     this.isStarted = false;
   }
 }

@@ -112,6 +112,29 @@ describe('a follower that is far behind', () => {
     assert.ok(harness.raft(1).commitIndex >= at, `committed with node 3, ${lag(harness)} behind`);
   });
 
+  test('owes nothing for what it received while it was needed', () => {
+    const harness = withLaggard({}, 100);
+    pass(harness, 1000);
+    harness.isolate(2);
+    while (lag(harness) > 50) {
+      harness.timeout(1);
+      harness.deliverAll();
+      harness.answerRead(1);
+      harness.persist(3);
+    }
+    harness.heal();
+    // Node 2 answers again before node 3 gets more.
+    for (const endMs = harness.nowMs + 200; harness.nowMs < endMs; harness.deliverAll()) {
+      harness.timeout(1);
+    }
+    pass(harness, 1000);
+    const before = reached(harness);
+    assert.ok(lag(harness) > 10);
+    pass(harness, 4000);
+    const fed = reached(harness) - before;
+    assert.ok(fed >= 7 && fed <= 9, `${fed} entries in four seconds`);
+  });
+
   test('has no limit when it is to become the leader', () => {
     const harness = withLaggard();
     pass(harness, 1000);
@@ -137,6 +160,27 @@ describe('a follower that is far behind', () => {
     harness.isolate(2);
     pass(harness, 500);
     assert.equal(lag(harness), 0, 'needed, and there');
+  });
+
+  test('receives one piece for each heartbeat if it drops them all, as with a full disk', () => {
+    const harness = withLaggard({ snapshotChunkBytesMax: 100, catchUpBytesPerSecond: 1e9 });
+    harness.snapshots.apply(1);
+    harness.snapshots.write(1, 3000);
+    harness.snapshots.publish(1);
+    harness.snapshots.compact(1, true);
+    let pieces = 0;
+    for (let heartbeat = 0; heartbeat < 10; heartbeat++) {
+      harness.timeout(1);
+      for (let exchange = 0; exchange < 20; exchange++) {
+        harness.snapshots.answerRead(1);
+        harness.deliverAll();
+        for (const chunk of harness.node(3).chunks.splice(0)) {
+          if (chunk.bytes.length > 0) pieces++;
+          harness.act(3, (raft) => raft.chunkTaken(chunk, 0));
+        }
+      }
+    }
+    assert.ok(pieces >= 5 && pieces <= 10, `${pieces} pieces`);
   });
 });
 

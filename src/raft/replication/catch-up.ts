@@ -31,7 +31,7 @@ export class Pace {
   private grownCost = 0;
   private hasBegun = false;
 
-  /** Time before the next call of `waitMs` earns no credit. */
+  /** Nothing before the next call of `waitMs` counts: neither time, nor what was sent. */
   begin(): void {
     this.hasBegun = false;
   }
@@ -64,7 +64,12 @@ export class Pace {
  *  comes when it may. */
 export function mayFeed(state: RaftState, nowMs: number, progress: Progress): boolean {
   const waitMs = progress.pace.waitMs(nowMs, state);
-  if (waitMs === 0 || isNeeded(state, nowMs, progress)) return true;
+  if (waitMs === 0) return true;
+  if (isNeeded(state, nowMs, progress)) {
+    // What it gets now is no debt. Otherwise, it would get nothing for long once it isn't needed.
+    progress.pace.begin();
+    return true;
+  }
   state.feedDueMs = Math.min(state.feedDueMs, nowMs + waitMs);
   return false;
 }

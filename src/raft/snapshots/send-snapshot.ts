@@ -16,7 +16,10 @@ import type { RaftState } from '../state.ts';
  *  pieces. */
 export function sendSnapshot(state: RaftState, progress: Progress): void {
   const sending = sendingTo(state, progress);
-  if (state.heartbeatDue) sendHeartbeat(state, progress);
+  if (state.heartbeatDue) {
+    sendHeartbeat(state, progress);
+    sending.isPaused = false;
+  }
   // An empty piece asks how much the follower has. It is repeated with each heartbeat while there
   // is no answer, so a piece is sent again only if it was lost.
   const asks = sending.isWaiting ? state.heartbeatDue : !sending.isStarted;
@@ -59,6 +62,7 @@ function sendPiece(
 ): void {
   sending.sentOffset = offset + bytes.length;
   sending.isWaiting = true;
+  if (bytes.length > 0) sending.isPaused = true;
   progress.pace.spend(bytes.length);
   state.outbox.send({
     kind: 'InstallSnapshot',
@@ -80,7 +84,7 @@ export function readSnapshots(state: RaftState, nowMs: number): void {
     const progress = peers[(Math.max(first, 0) + i) % peers.length]!;
     const { sending } = progress;
     if (progress.state !== 'snapshot' || sending === null || progress.readFailed) continue;
-    const isReady = sending.isStarted && !sending.isWaiting;
+    const isReady = sending.isStarted && !sending.isWaiting && !sending.isPaused;
     if (!isReady) continue;
     if (sending.offset === sending.snapshot.bytes) {
       // The follower has all of it, and will say what it did with it.
@@ -136,6 +140,7 @@ export function snapshotAnswered(progress: Progress, response: InstallSnapshotRe
   // The answer is about another file, or about an earlier piece.
   if (response.snapshotIndex !== snapshot.index || response.snapshotId !== snapshot.id) return;
   if (response.sentOffset !== sending.sentOffset || response.offset > snapshot.bytes) return;
+  if (response.offset >= sending.sentOffset) sending.isPaused = false;
   sending.offset = response.offset;
   sending.isStarted = true;
   sending.isWaiting = false;
