@@ -15,6 +15,9 @@ const AFTERMATH_MS = 5000;
 const ELECTIONS = 10;
 const COMMIT_MS = 3000;
 const CONVERGE_MS = 8000;
+/** Progress extends a wait, but not beyond this time after the faults: checks of the state add entries for
+ *  ever, so a cluster with a member that is stuck never stands still. */
+const PROGRESS_MAX_MS = 20 * 60_000;
 const QUIET_MS = 2000;
 /** An operator repeats what the cluster can't do yet, and waits for each reply. */
 const OPERATOR_MS = 15_000;
@@ -318,7 +321,10 @@ export class Liveness extends Observer {
   }
 
   private *within(invariant: string, mostMs: number, what: string, done: () => boolean): Course {
-    const { scheduler } = this.world;
+    const { plan, scheduler } = this.world;
+    if (scheduler.nowMs > plan.healAtMs + PROGRESS_MAX_MS) {
+      throw new Violation(invariant, `${what}, although entries are committed; ${this.describe()}`);
+    }
     const untilMs = scheduler.nowMs + mostMs;
     // Not checked at each event, because it looks at all nodes.
     for (this.followMembers(); !done(); this.followMembers()) {

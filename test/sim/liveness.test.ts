@@ -17,6 +17,7 @@ const BACKLOG = 1000;
 class Pair {
   readonly scheduler = new Scheduler(1);
   readonly plan = {
+    healAtMs: 0,
     raftTiming: defaultTiming,
     workload: { deadlineMs: 1000 },
     pipe: { delayMaxMs: 1 },
@@ -118,6 +119,19 @@ describe('L2, if the majority needs a follower that is far behind', () => {
   test('seed 5, with two operations a second: holds if no client asks for anything', () => {
     const { failure } = runSeed({ ...defaultSettings, seed: 5, nodes: 3, operationsPerSecond: 2 });
     assert.equal(failure, null);
+  });
+});
+
+describe('L4', () => {
+  test('is broken if a follower is stuck, although the others go on committing', () => {
+    const pair = new Pair();
+    const { machine, raftState } = pair.leader;
+    const commit = (second: number) => {
+      assert.ok(second < 3600, 'the judge waits for ever');
+      raftState.commitIndex = ++raftState.log.lastIndex;
+      machine.lastApplied = raftState.commitIndex;
+    };
+    assert.throws(() => pair.judge(commit), { invariant: 'L4' });
   });
 });
 
