@@ -15,8 +15,8 @@ const AFTERMATH_MS = 5000;
 const ELECTIONS = 10;
 const COMMIT_MS = 3000;
 const CONVERGE_MS = 8000;
-/** Progress extends a wait, but not beyond this time after the faults: checks of the state add entries for
- *  ever, so a cluster with a member that is stuck never stands still. */
+/** Progress extends a wait, but not beyond this time after the faults. Checks of the state add entries
+ *  for ever, so a cluster with a member that is stuck never stands still. */
 const PROGRESS_MAX_MS = 20 * 60_000;
 const QUIET_MS = 2000;
 /** An operator repeats what the cluster can't do yet, and waits for each reply. */

@@ -31,8 +31,9 @@ type Step =
   | { readonly kind: 'look'; readonly at: CountingClient; readonly least: number };
 
 /**
- * A client in a simulation, with a counter and a value of its own. It judges each reply as it comes: on one
- * connection, what is acknowledged later took effect later, and a read sees what any client was told before.
+ * A client in a simulation, with a counter and a value of its own. It judges each reply as it comes: on
+ * one connection, what is acknowledged later took effect later, and a read sees what any client was told
+ * before.
  */
 export class CountingClient {
   readonly name: string;

@@ -46,6 +46,7 @@ class Pair {
       earliestDeadlineMs: Number.POSITIVE_INFINITY,
     },
     clockRate: 1,
+    diskBusyUntilMs: 0,
   }));
 
   get leader() {
