@@ -23,6 +23,7 @@ executed (${FOLDERS.join(', ')}). Messages of assertions are left out. Build fir
 Ctrl-C ends it early, with a report on the seeds so far.
 
   --seeds A..B    these seeds (${SEEDS})
+  --seconds S     simulated time with faults in each run, as for "dkvs sim"
   --core          the consensus cores alone, as "dkvs sim --core" runs them
   --sum FILE      adds the seeds to those of earlier runs of the same build, which FILE keeps`;
 
@@ -92,7 +93,7 @@ function countLines(ranges, source) {
 }
 
 /** A thread: runs every so-many-th seed while V8 counts, until it is told to stop. */
-async function runSeeds({ first, last, step, isCore }) {
+async function runSeeds({ first, last, step, isCore, seconds }) {
   const module = (path) => import(pathToFileURL(join(checkout, 'build', 'src', path)).href);
   let isStopped = false;
   parentPort.once('message', () => {
@@ -109,7 +110,8 @@ async function runSeeds({ first, last, step, isCore }) {
   const { runSeed } = await module('sim/run.js');
   const { defaultSettings } = await module('sim/plan.js');
   for (let seed = first; seed <= last && !isStopped; seed += step) {
-    const { failure } = isCore ? runCores({ seed }) : runSeed({ ...defaultSettings, seed });
+    const settings = { ...defaultSettings, seed, seconds: seconds ?? defaultSettings.seconds };
+    const { failure } = isCore ? runCores({ seed }) : runSeed(settings);
     const trouble = failure === null ? null : `${failure.invariant}, ${failure.text}`;
     parentPort.postMessage({ seed, trouble });
     // The message to stop is read between two seeds.
@@ -155,10 +157,10 @@ function reportOf(path, source, ranges) {
 }
 
 /** Runs the seeds on all cores. @returns what no thread has executed, by file. */
-async function runThreads(first, last, isCore, onSeed) {
+async function runThreads(first, last, how, onSeed) {
   const threads = Math.min(availableParallelism(), last - first + 1);
   const workers = Array.from({ length: threads }, (_, i) => {
-    const what = { first: first + i, last, step: threads, isCore };
+    const what = { first: first + i, last, step: threads, ...how };
     return new Worker(new URL(import.meta.url), { workerData: what });
   });
   const stop = () => {
@@ -184,13 +186,15 @@ async function main() {
     allowPositionals: true,
     options: {
       seeds: { type: 'string', default: SEEDS },
+      seconds: { type: 'string' },
       core: { type: 'boolean', default: false },
       sum: { type: 'string' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
   const range = /^(\d+)\.\.(\d+)$/.exec(values.seeds);
-  if (values.help || range === null) {
+  const seconds = values.seconds === undefined ? null : Number(values.seconds);
+  if (values.help || range === null || !(seconds === null || seconds > 0)) {
     console.log(HELP);
     return values.help ? 0 : 2;
   }
@@ -201,7 +205,8 @@ async function main() {
     if (trouble !== null) console.error(`seed ${seed}: ${trouble}`);
     if (seeds % 50 === 0) console.error(`${seeds} seeds`);
   };
-  let all = await runThreads(Number(range[1]), Number(range[2]), values.core, onSeed);
+  const how = { isCore: values.core, seconds };
+  let all = await runThreads(Number(range[1]), Number(range[2]), how, onSeed);
   if (values.sum !== undefined) {
     if (existsSync(values.sum)) {
       const earlier = JSON.parse(readFileSync(values.sum, 'utf8'));
