@@ -1,6 +1,7 @@
 import type { Entry } from '../base/entry.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Outcome } from '../client/outcome.ts';
+import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import type { Message } from '../raft/messages.ts';
 import type { TraceEvent } from '../raft/trace.ts';
 import type { Failure } from '../replica/failure.ts';
@@ -9,6 +10,7 @@ import {
   type DurableChange,
   Observer,
   type SimDamageReport,
+  type SimMemberChange,
   type SimNode,
   type SimOperation,
   type SimRecovery,
@@ -92,6 +94,15 @@ export class TraceLog extends Observer {
     const { client, id } = operation;
     this.add(8, client, id, outcome.kind.length);
     this.line(null, { client, id, outcome }, sayReturned);
+  }
+
+  override membersAsked({ args }: SimMemberChange): void {
+    this.line(null, `an operator asks for MEMBER ${args.join(' ')}`, String);
+  }
+
+  override membersAnswered({ args }: SimMemberChange, reply: RespValue): void {
+    const outcome = reply.kind === 'error' ? `is refused: ${reply.text}` : 'is done';
+    this.line(null, `MEMBER ${args.join(' ')} ${outcome}`, String);
   }
 
   override damaged(node: SimNode, report: SimDamageReport): void {
