@@ -4,8 +4,10 @@ import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
 import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
 import { index, nodeId, term } from '../../src/base/ids.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
+import { withLearner } from '../../src/raft/configuration-change.ts';
 import type { TraceEvent } from '../../src/raft/trace.ts';
 import { Fleet, type FleetWorld } from '../../src/sim/members/fleet.ts';
+import { Roster } from '../../src/sim/members/roster.ts';
 import type { SimNode } from '../../src/sim/observer.ts';
 
 test('a machine that joins has a build for the cluster, also while all nodes are down', () => {
@@ -24,4 +26,15 @@ test('a machine that joins has a build for the cluster, also while all nodes are
   fleet.traced(node, { kind: 'append', from: index(1), to: index(1) } as TraceEvent);
   fleet.join(nodeId(1), encodeConfiguration({ clusterId: new Uint8Array(16), members: [member] }));
   assert.deepEqual(joined, [7]);
+});
+
+test('a configuration that was overwritten is not committed once a snapshot covers its index', () => {
+  const member = { id: nodeId(1), name: 'n1', host: 'n1', port: 1, peerPort: 2 };
+  const first = { clusterId: new Uint8Array(16), members: [member] };
+  const roster = new Roster([member.id]);
+  roster.appended(5, 1, encodeConfiguration(withLearner(first, { ...member, name: 'n2' })));
+  roster.committedUpTo(6, () => false);
+  // A log says of every entry before its start that it matches.
+  roster.committedUpTo(9, () => true);
+  assert.equal(roster.has(nodeId(2)), false);
 });

@@ -15,6 +15,7 @@ interface Appended {
 export class Roster {
   private readonly first: Membership;
   private committed: Appended | null = null;
+  private commitIndex = 0;
   private later: readonly Appended[] = [];
   /** Voters that may leave at any time, because their removal was asked for. */
   private readonly leaving = new Set<NodeId>();
@@ -66,9 +67,14 @@ export class Roster {
     return configuration;
   }
 
-  /** A node has committed its log up to this entry. */
+  /** A node has committed its log up to this entry. Only the first to commit an entry is asked about
+   *  it: the others may have a snapshot in its place. */
   committedUpTo(index: number, isThere: (index: number, term: number) => boolean): void {
-    const latest = this.later.findLast((one) => one.index <= index && isThere(one.index, one.term));
+    const from = this.commitIndex;
+    this.commitIndex = Math.max(from, index);
+    const latest = this.later.findLast(
+      (one) => one.index > from && one.index <= index && isThere(one.index, one.term),
+    );
     if (latest === undefined) return;
     this.committed = latest;
     this.later = this.later.filter((one) => one.index > latest.index);

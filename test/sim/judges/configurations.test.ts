@@ -122,6 +122,25 @@ describe('S24: members change as asked', () => {
     catches('S24', () => commit(stage, next), /n6 has a vote, but n1 still has its own/);
   });
 
+  test('a successor is removed, and added again in no other’s place', () => {
+    const stage = begin();
+    ask(stage, `ADD n6 ${place} REPLACE n1`, replacing);
+    const without = withoutMember(replacing, six);
+    ask(stage, 'REMOVE n6', without);
+    const again = withLearner(without, added);
+    ask(stage, `ADD n6 ${place}`, again);
+    commit(stage, withVote(again, nodeId(7)));
+  });
+
+  test('a successor is added again, and forgets whose place it takes', () => {
+    const stage = begin();
+    ask(stage, `ADD n6 ${place} REPLACE n1`, replacing);
+    const again = withLearner(withoutMember(replacing, six), added);
+    ask(stage, `ADD n6 ${place}`, again);
+    const next = withVote(again, nodeId(7));
+    catches('S24', () => commit(stage, next), /n6 has a vote, but n1 still has its own/);
+  });
+
   test('a member is somewhere else than asked', () => {
     const stage = begin();
     const moved = withAddress(configuration, { ...configuration.members[0]!, host: 'other' });

@@ -38,6 +38,8 @@ export class MemberJudge extends Judge {
   private readonly open = new Set<Request>();
   /** All that ever were in a committed configuration. */
   private readonly known = new Map<NodeId, Member>();
+  /** The names of members that may have joined in no other's place. */
+  private readonly additional = new Set<string>();
   private members: readonly Member[] | null = null;
   private membership: Membership | null = null;
 
@@ -77,6 +79,7 @@ export class MemberJudge extends Judge {
     for (const request of this.open) this.findLeaving(request);
     if (before === null || earlier === null) return;
     const step = { before, after: membership, members: configuration.members };
+    this.findAdditional(earlier, step);
     for (const member of earlier) this.judgeStaying(member, step);
     for (const request of this.requests.values()) this.judgeSuccession(request, step);
     for (const member of configuration.members) {
@@ -92,6 +95,15 @@ export class MemberJudge extends Judge {
     for (const earlier of this.requests.values()) {
       if (earlier.action !== 'ADD' || earlier.name !== leaves) continue;
       for (const id of earlier.leaving) leaving.add(id);
+    }
+  }
+
+  /** A learner that is added again keeps its task, unless it was removed in between. */
+  private findAdditional(earlier: readonly Member[], { members }: Step): void {
+    for (const { action, leaves, name } of this.requests.values()) {
+      const hasName = (member: Member) => member.name === name;
+      const isNew = members.some(hasName) && !earlier.some(hasName);
+      if (isNew && action === 'ADD' && leaves === undefined) this.additional.add(name);
     }
   }
 
@@ -116,7 +128,7 @@ export class MemberJudge extends Judge {
     { action, leaving, name }: Request,
     { before, after, members }: Step,
   ): void {
-    if (action !== 'ADD' || leaving.size === 0) return;
+    if (action !== 'ADD' || leaving.size === 0 || this.additional.has(name)) return;
     const heir = members.find((member) => member.name === name);
     if (heir === undefined || !after.voters.includes(heir.id)) return;
     const stay = [...leaving].filter((id) => after.voters.includes(id));
