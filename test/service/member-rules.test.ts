@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import type { Member } from '../../src/raft/configuration.ts';
 import { type Node, type SimClient, World } from '../replica/world.ts';
 
 /** Asks until no other change is in progress. */
@@ -127,6 +128,44 @@ describe('a learner that takes the place of a member', () => {
     assert.match(client.ask('MEMBER', 'ADD', 'n5', 'n5:7001', 'REPLACE', 'n4'), /^\[/);
     const list = rolesIn(client.ask('MEMBER', 'LIST'));
     assert.equal(list, 'n1 voter, n2 voter, n3 voter, n5 learner');
+  });
+});
+
+describe('a second MEMBER ADD for a learner that was never started', () => {
+  /** The learners after these commands, as in `4 n4:7001 for n3`. */
+  function learnersAfter(...commands: readonly string[]): string {
+    const { world, client, leader } = started();
+    for (const words of commands) {
+      assert.match(change(world, client, 'ADD', ...words.split(' ')), /^\[/, words);
+    }
+    const { members, replacements } = leader.replica!.view.raft!.configuration!;
+    const describe = ({ host, id, port }: Member) =>
+      `${id} ${host}:${port}${replacements!.has(id) ? ` for n${replacements!.get(id)}` : ''}`;
+    return members.slice(3).map(describe).join(', ');
+  }
+
+  it('changes nothing if it repeats the first', () => {
+    const replace = 'n4 n4:7001 REPLACE n3';
+    assert.equal(learnersAfter(replace, replace), '4 n4:7001 for n3');
+    const again = 'n5 n5:7001 REPLACE n4';
+    assert.equal(learnersAfter(replace, again, again), '5 n5:7001 for n3');
+  });
+
+  it('corrects its address', () => {
+    assert.equal(learnersAfter('n4 typo:7001', 'n4 n4:7001'), '5 n4:7001');
+    assert.equal(learnersAfter('n4 n4:7009 REPLACE n3', 'n4 n4:7001'), '5 n4:7001 for n3');
+  });
+
+  it('corrects whose place it takes', () => {
+    assert.equal(learnersAfter('n4 n4:7001', 'n4 n4:7001 REPLACE n3'), '5 n4:7001 for n3');
+    const twice = ['n4 n4:7001 REPLACE n2', 'n4 n4:7001 REPLACE n3'];
+    assert.equal(learnersAfter(...twice), '5 n4:7001 for n3');
+  });
+
+  it('is refused with the address of another learner', () => {
+    const { world, client } = started();
+    for (const name of ['n4', 'n5']) change(world, client, 'ADD', name, `${name}:7001`);
+    assert.match(change(world, client, 'ADD', 'n4', 'n5:7001'), /^-ERR n5 has this address/);
   });
 });
 

@@ -60,17 +60,15 @@ export class Members {
   /** @param replaces the name of the member whose place it takes; null: none */
   add(added: NewMember, replaces: string | null): Plan {
     return (configuration) => {
-      const taken = configuration.members.find((member) => isTaken(member, added));
-      const isRepeated = taken?.name === added.name && this.roleOf(taken.id) === 'learner';
-      if (taken !== undefined && !isRepeated) {
-        const text =
-          taken.name === added.name
-            ? `${taken.name} is a member already: ${howToReplace(taken.name)}`
-            : `${taken.name} has this address: choose another one`;
-        return error(`ERR ${text}`);
+      const taken = configuration.members.find(({ name }) => name === added.name);
+      if (taken !== undefined && this.roleOf(taken.id) !== 'learner') {
+        return error(`ERR ${taken.name} is a member already: ${howToReplace(taken.name)}`);
       }
-      // Only the reply was lost, if the new member hasn't been started yet.
-      if (taken !== undefined && this.isUnheard(taken.id)) return configuration;
+      const refusal = addressError(configuration, added);
+      if (refusal !== null) return refusal;
+      // Only the reply was lost, if the new member is as asked and hasn't been started yet.
+      const isRepeated = taken !== undefined && isAsAsked(configuration, taken, added, replaces);
+      if (isRepeated && this.isUnheard(taken.id)) return configuration;
       // A directory that was lost before the member had a vote has promised nothing.
       const before = taken === undefined ? configuration : withoutMember(configuration, taken.id);
       if (replaces !== null) return this.addInPlaceOf(before, added, replaces);
@@ -131,16 +129,12 @@ export class Members {
     return raft?.role === 'leader' && hasMajority(voters) && hasMajority(left);
   }
 
-  move({ name, ...address }: NewMember): Plan {
+  move(moved: NewMember): Plan {
     return (configuration) => {
-      const member = configuration.members.find((one) => one.name === name);
-      if (member === undefined) return noSuchMember(name, configuration);
-      const other = configuration.members.find(
-        (one) => one !== member && isTaken(one, { name, ...address }),
-      );
-      if (other !== undefined)
-        return error(`ERR ${other.name} has this address: choose another one`);
-      return withAddress(configuration, { ...member, ...address });
+      const member = configuration.members.find(({ name }) => name === moved.name);
+      if (member === undefined) return noSuchMember(moved.name, configuration);
+      const next = withAddress(configuration, { ...member, ...moved });
+      return addressError(configuration, moved) ?? next;
     };
   }
 
@@ -265,7 +259,27 @@ const noSuchMember = (name: string, { members }: Pick<Configuration, 'members'>)
   );
 };
 
-const isTaken = (member: Member, added: NewMember): boolean =>
-  member.name === added.name ||
-  (member.host === added.host &&
-    (member.port === added.port || member.peerPort === added.peerPort));
+/** Null: no member of another name has this address. */
+function addressError({ members }: Configuration, wanted: NewMember): ErrorReply | null {
+  const other = members.find(
+    ({ host, name, peerPort, port }) =>
+      name !== wanted.name &&
+      host === wanted.host &&
+      (port === wanted.port || peerPort === wanted.peerPort),
+  );
+  if (other === undefined) return null;
+  return error(`ERR ${other.name} has this address: choose another one`);
+}
+
+/** Whether the learner has this address, and takes the place of this member unless that has left. */
+function isAsAsked(
+  configuration: Configuration,
+  learner: Member,
+  { host, peerPort, port }: NewMember,
+  replaces: string | null,
+): boolean {
+  const { members, replacements } = whole(configuration);
+  const old = members.find((member) => member.name === replaces && member !== learner);
+  const isThere = learner.host === host && learner.port === port && learner.peerPort === peerPort;
+  return isThere && (old === undefined || replacements.get(learner.id) === old.id);
+}
