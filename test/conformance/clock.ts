@@ -9,7 +9,10 @@ export interface ClockWorld {
   until(done: () => boolean, what: string): Promise<void>;
 }
 
-/** The tests that every Clock must pass. */
+/** No test waits that long. */
+const HOUR_MS = 3_600_000;
+
+/** The tests that every Clock must pass, also if the process stalls between two statements. */
 export function clockConformance(name: string, { clock, until }: ClockWorld): void {
   describe(`${name}: the clock's contract`, () => {
     it('never goes back', async () => {
@@ -54,12 +57,12 @@ export function clockConformance(name: string, { clock, until }: ClockWorld): vo
     it('keeps the order of timers', async () => {
       const calls: string[] = [];
       const nowMs = clock.now();
-      clock.timer(nowMs + 30, () => calls.push('late'));
-      clock.timer(nowMs + 5, () => calls.push('early'));
+      const late = clock.timer(nowMs + HOUR_MS, () => calls.push('late'));
       clock.timer(nowMs - 1000, () => calls.push('past'));
+      clock.timer(nowMs + 5, () => calls.push('early'));
       assert.deepEqual(calls, []);
-      await until(() => calls.length === 3, 'three timers');
-      assert.deepEqual(calls, ['past', 'early', 'late']);
+      await until(() => calls.length === 2, 'two timers').finally(() => late.cancel());
+      assert.deepEqual(calls, ['past', 'early']);
     });
 
     it('does not call a cancelled timer, and ignores a late cancel', async () => {
@@ -87,15 +90,15 @@ export function clockConformance(name: string, { clock, until }: ClockWorld): vo
 
     it('calls soon back later, in order, before any wait', async () => {
       const calls: string[] = [];
-      clock.timer(clock.now() + 20, () => calls.push('timer'));
+      const timer = clock.timer(clock.now() + HOUR_MS, () => calls.push('timer'));
       clock.soon(() => {
         calls.push('first');
         clock.soon(() => calls.push('third'));
       });
       clock.soon(() => calls.push('second'));
       assert.deepEqual(calls, []);
-      await until(() => calls.length === 4, 'all of them');
-      assert.deepEqual(calls, ['first', 'second', 'third', 'timer']);
+      await until(() => calls.length === 3, 'all of them').finally(() => timer.cancel());
+      assert.deepEqual(calls, ['first', 'second', 'third']);
     });
   });
 }

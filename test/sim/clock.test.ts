@@ -32,6 +32,19 @@ describe('the simulated clock of a process', () => {
     assert.equal(clock.now(), 1400);
   });
 
+  it('calls back in the order of the times, and takes no time for soon', () => {
+    const { scheduler } = new TestWorld(1);
+    const clock = new SimClock(scheduler, new SimProcess(scheduler));
+    const calls: string[] = [];
+    const note = (name: string) => () => calls.push(`${name} at ${clock.now()}`);
+    clock.timer(30, note('late'));
+    clock.timer(5, note('early'));
+    clock.timer(-1000, note('past'));
+    clock.soon(() => clock.soon(note('soon')));
+    scheduler.run(100);
+    assert.deepEqual(calls, ['past at 0', 'soon at 0', 'early at 5', 'late at 30']);
+  });
+
   it('holds callbacks while the process is paused, then runs them in order', () => {
     const { scheduler } = new TestWorld(1);
     const process = new SimProcess(scheduler);
