@@ -327,6 +327,12 @@ export abstract class Observer {
   /** A client has received the reply to WAIT. */
   waited(_report: SimWait): void {}
 
+  /** A client asks the node at this host to keep a snapshot for it. */
+  backupBegins(_host: string): void {}
+
+  /** That node has confirmed that it has released the snapshot. */
+  backupEnded(_host: string): void {}
+
   /** A client has received a whole backup. */
   backedUp(_report: SimBackup): void {}
 

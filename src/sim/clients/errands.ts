@@ -56,6 +56,8 @@ function* backup(operator: Operator): Errand {
   const command = (...words: string[]): Command => {
     return { node, args: ['BACKUP', ...words], withinMs: BACKUP_REPLY_MS };
   };
+  const { host } = operator.nodes[node]!;
+  operator.observer.backupBegins(host);
   const begun = yield command('BEGIN', 'AFTER', String(point.value));
   if (begun.kind !== 'array') return;
   const [, , , , , id, , bytes] = begun.items.map(textOf);
@@ -67,7 +69,8 @@ function* backup(operator: Operator): Errand {
     offset += piece.bytes.length;
   }
   operator.observer.backedUp({ args, node, bytes: concatBytes(pieces) });
-  yield command('END', id!);
+  const ended = yield command('END', id!);
+  if (ended.kind === 'simple') operator.observer.backupEnded(host);
 }
 
 function itemsOf(value: RespValue | undefined): readonly RespValue[] {

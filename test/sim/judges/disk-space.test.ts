@@ -139,6 +139,16 @@ describe('L8: what a data directory may contain', () => {
     }
   });
 
+  test('a snapshot that a client reads for a backup, until that ends', () => {
+    const keeper = Keeper.orderly();
+    keeper.stage.judges.backupBegins('host1');
+    keeper.take(300);
+    keeper.remove(segmentName(3), segmentName(4));
+    keeper.work(5000);
+    keeper.stage.judges.backupEnded('host1');
+    catches('L8', () => keeper.work(), /obsolete file snapshot-0{13}100/);
+  });
+
   test('reports a log that is never compacted', () => {
     const keeper = Keeper.orderly();
     keeper.segment(6, 280);

@@ -66,6 +66,8 @@ class DirectoryRecord {
   pins: readonly number[] = [];
   /** By a snapshot's last entry: when a piece of it was last sent. */
   readonly sentMs = new Map<number, number>();
+  /** Backups that have begun and may not have ended. Each may keep one snapshot, without its log. */
+  backups = 0;
   /**
    * After damage it is unknown which two snapshots the node considers intact. So many more must be
    * taken before it is known again.
@@ -97,6 +99,7 @@ class DirectoryRecord {
     this.compactedTo = 0;
     this.pins = [];
     this.sentMs.clear();
+    this.backups = 0;
     this.bases.clear();
     this.obsolete = null;
     this.overdue = null;
@@ -133,7 +136,7 @@ interface Contents {
  * L8, disk space: a data directory holds what docs/internals/snapshots.md allows and nothing else,
  * which bounds its size however much was ever written.
  *
- * - Two snapshots, those being sent to followers, and one being written or received.
+ * - Two snapshots, those being sent to followers or read for backups, and one being written or received.
  * - The log after the older of the two snapshots, or after one being sent, in whole segments. Once
  *   the log after the newest snapshot reaches 1.25 times the configured threshold, another snapshot
  *   is taken. So the log between the two snapshots has the same bound.
@@ -167,6 +170,20 @@ export class DiskSpaceJudge extends Judge {
   override sent(node: SimNode, message: Message): void {
     if (message.kind !== 'InstallSnapshot') return;
     this.of(node).sentMs.set(message.snapshot.index, this.chronicle.world.nowMs);
+  }
+
+  override backupBegins(host: string): void {
+    for (const node of this.nodesAt(host)) this.of(node).backups++;
+  }
+
+  override backupEnded(host: string): void {
+    for (const record of this.nodesAt(host).map((node) => this.of(node))) {
+      record.backups = Math.max(0, record.backups - 1);
+    }
+  }
+
+  private nodesAt(host: string): readonly SimNode[] {
+    return this.chronicle.world.nodes.filter((node) => node.host === host);
   }
 
   override traced(node: SimNode, event: TraceEvent): void {
@@ -336,12 +353,12 @@ export class DiskSpaceJudge extends Judge {
 
 /** Files that the node should have removed. */
 function obsoleteFiles(
-  { pins, snapshotsInDoubt, compactedTo, isTruncating, untruncatedFrom }: DirectoryRecord,
+  { backups, pins, snapshotsInDoubt, compactedTo, isTruncating, untruncatedFrom }: DirectoryRecord,
   { segments, snapshots }: Contents,
 ): readonly string[] {
   if (snapshotsInDoubt > 0) return [];
   const obsolete = snapshots.slice(0, -2).filter((index) => !pins.includes(index));
-  const names = obsolete.map((index) => snapshotName(index as Index));
+  const names = obsolete.slice(backups).map((index) => snapshotName(index as Index));
   if (compactedTo === 0 || isTruncating) return names;
   // The first segment to keep is the last one that starts at or before that entry, among those
   // without truncated entries. A segment that starts at the same entry as the next one is empty.
