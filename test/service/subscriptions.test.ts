@@ -128,6 +128,32 @@ describe('a subscriber', () => {
     assert.deepEqual(textsOf(client), []);
   });
 
+  for (const command of ['SUBSCRIBE', 'PSUBSCRIBE', 'SSUBSCRIBE']) {
+    it(`is refused if it loses the right while ${command} waits for a leader`, () => {
+      const world = cluster();
+      const leader = world.leader!;
+      const [follower, other] = world.followers as [Node, Node];
+      const admin = world.client(leader);
+      admin.ask(...'ACL SETUSER ann on >pw +@all &news'.split(' '));
+      for (let i = 0; i < 3; i++) admin.ask('SET', 'a', '1');
+      world.run(100);
+      world.kill(follower);
+      admin.ask('ACL', 'SETUSER', 'ann', 'resetchannels');
+      for (const node of [leader, other]) world.kill(node);
+      world.start(follower);
+      const client = world.client(follower);
+      assert.equal(client.ask('AUTH', 'ann', 'pw'), '+OK');
+      client.replies.length = 0;
+      client.send(command, 'news');
+      for (const node of [leader, other]) world.start(node);
+      assert.ok(world.until(() => client.replies.length > 0));
+      const publish = command === 'SSUBSCRIBE' ? 'SPUBLISH' : 'PUBLISH';
+      world.client(world.elect()).ask(publish, 'news', 'secret');
+      world.run(500);
+      assert.match(textsOf(client).join('\n'), /^-NOPERM [^\n]*$/);
+    });
+  }
+
   it('is disconnected when its node installs a snapshot, because messages are missing', () => {
     const world = cluster(3, {
       ...smallLimits,

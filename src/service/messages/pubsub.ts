@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { array, bulk, error, integer, NULL, push, type Reply } from '../../base/reply.ts';
+import { findCommand } from '../../protocol/commands/command-table.ts';
 import { subcommandUsage } from '../../protocol/errors.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Client, ConnectionHandler } from '../clients/client.ts';
@@ -33,9 +34,12 @@ const subscribing =
       );
     const { start } = subscriptions;
     if (start.isKnown) return subscribe();
+    const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
+    // The user may have lost the right meanwhile, when there was no subscription to end.
+    const refusal = () => connection.identity.refusalTo(findCommand(kept[0]!)!, kept);
     return new AwaitedReply(
       services.now() + router.timing.electionWaitMs,
-      (_nowMs, isLate) => (start.isKnown || isLate ? subscribe() : null),
+      (_nowMs, isLate) => (start.isKnown || isLate ? (refusal() ?? subscribe()) : null),
       { isBlocking: true },
     );
   };
