@@ -81,6 +81,9 @@ const EXAMPLES: readonly Words[] = [
   ['RANDOMKEY'],
   ['RANDOMKEY'],
   ['RANDOMKEY'],
+  ['HSET', 'fields', 'a', '1', 'b', '2', 'c', '3', 'd', '4'],
+  ['HRANDFIELD', 'fields', '-30'],
+  ['DEL', 'fields'],
   ['SET', 'f', '1000.1'],
   ['INCRBYFLOAT', 'f', '0.2'],
   ['SET', 'f', '1', 'PX', '1000000000'],
@@ -180,7 +183,8 @@ describe('the replies of DKVS and Redis', () => {
     }
     t.diagnostic(`${compared} compared, ${script.skipped} refused here and not sent`);
     for (const [why, count] of explained) t.diagnostic(`${count}: ${why}`);
-    assert.equal(explained.size, differences.length, 'a difference that is none any more');
+    const unseen = differences.map(({ why }) => why).filter((why) => !explained.has(why));
+    assert.deepEqual(unseen, [], 'a difference that is none any more');
     const left = commands
       .filter(({ name, where }) => where === 'replicated' && !asked.has(name))
       .filter(({ group }) => !OTHER_GENERATOR.has(group))
