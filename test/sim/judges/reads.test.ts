@@ -160,6 +160,17 @@ describe('R11: stale reads', () => {
     catches('R11', () => read(stage, '(nil)', 0), /from entry 3 to entry 2/);
   });
 
+  test('accepts a reply of the process before a restart only if the read was sent before it', () => {
+    const readAfterStart = (atMs: number) => {
+      const stage = begin();
+      stage.nowMs = atMs;
+      stage.start(2);
+      read(stage, '$3');
+    };
+    readAfterStart(360);
+    catches('R11', () => readAfterStart(340), /from entry 0 to entry 0/);
+  });
+
   test('reports keys that were never in these states together', () => {
     const stage = begin();
     const seen = [

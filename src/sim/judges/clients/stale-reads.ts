@@ -26,6 +26,13 @@ interface Arrival {
   readonly lateMs: number;
 }
 
+/** A node had the state after this entry, until a new process began with an earlier one. */
+interface FormerState {
+  readonly host: string;
+  readonly index: number;
+  readonly untilMs: number;
+}
+
 /**
  * R11, stale reads: a read of level `stale` is true of the state after some entry, and on one connection
  * it never goes back. If the node states an age, the state has everything that was committed so long
@@ -46,6 +53,7 @@ export class StaleReadJudge extends CommandJudge {
   private readonly arrivals = new Map<string, Arrival[]>();
   /** By host: the latest state that it has had. */
   private readonly reached = new Map<string, number>();
+  private readonly formerStates: FormerState[] = [];
   /** The slowest clock so far. */
   private slowestRate = 1;
 
@@ -65,6 +73,8 @@ export class StaleReadJudge extends CommandJudge {
   }
 
   override started({ host, machine }: SimNode): void {
+    const index = this.reached.get(host) ?? 0;
+    this.formerStates.push({ host, index, untilMs: this.chronicle.world.nowMs });
     this.reached.set(host, machine!.lastApplied);
   }
 
@@ -109,7 +119,7 @@ export class StaleReadJudge extends CommandJudge {
     const before = this.floors.get(connection) ?? 0;
     const floor = Math.max(before, ageMs === null ? 0 : this.committedBefore(read, ageMs));
     const index = this.oldestWith(seen, floor);
-    const latest = this.latestAt(read.node);
+    const latest = this.latestFor(read);
     if (index !== null && index <= latest) {
       this.floors.set(connection, index);
       return;
@@ -123,11 +133,16 @@ export class StaleReadJudge extends CommandJudge {
     );
   }
 
-  /** The last entry that a reply of this node can show. While it stops, others may have answered. */
-  private latestAt(host: string): number {
+  /**
+   * The last entry that the reply can show. While a node stops, others may have answered. And a reply may
+   * arrive after the process that sent it has been replaced.
+   */
+  private latestFor({ node: host, sentAtMs }: SimStaleRead): number {
     const { ledger, world } = this.chronicle;
     const isServing = world.nodes.some((node) => node.host === host && node.isServing);
-    return isServing ? (this.reached.get(host) ?? 0) : ledger.lastIndex;
+    if (!isServing) return ledger.lastIndex;
+    const former = this.formerStates.filter((was) => was.host === host && was.untilMs >= sentAtMs);
+    return Math.max(this.reached.get(host) ?? 0, ...former.map(({ index }) => index));
   }
 
   /** The last entry that a state of this age must have. */
