@@ -130,6 +130,16 @@ describe('dkvs member', () => {
     }
   });
 
+  it('exits with 6 and says where to look if the leader is lost before it answers', async () => {
+    reply = '-UNKNOWN the leader has changed\r\n';
+    const { code, err } = await output('remove', 'n3');
+    assert.equal(code, 6);
+    assert.match(
+      err,
+      /^dkvs: Outcome unknown: .*\n *The change may still happen\. See "dkvs status"/,
+    );
+  });
+
   it('waits until a removed member has left, and lists the rest', async () => {
     rows = [...THREE.slice(0, 2), [3, 'n3', '10.0.0.3:7001@17001', 'leaving']];
     const { io, code } = run('member', 'remove', 'n3');
