@@ -60,6 +60,8 @@ export async function killLeader(context: DemoContext): Promise<void> {
   const next = await cluster.leader();
   transcript.tell(`${next.name} is the new leader (term ${next.term})`);
   await sleep(loadMs);
+  const acknowledged = acknowledgements.atMs.length;
+  await cluster.until('another write', async () => acknowledgements.atMs[acknowledged] ?? null);
   reportGap(context, killMs);
   await catchUp(context, leader.name);
   await writers.stop();
