@@ -44,6 +44,8 @@ export class Applier {
   private readonly turns: Turns;
   private readonly bytesPerTurnMax: number;
   private commitIndex = INDEX_ZERO;
+  /** The last entry that this turn may apply. */
+  private last = INDEX_ZERO;
   /** The next entries to apply, left over from the last turn. */
   private ready: readonly Entry[] | null = null;
   /** The entries after `ready`, read from disk in the meantime. */
@@ -94,9 +96,10 @@ export class Applier {
     this.turns.soon();
   }
 
-  /** Applies what fits into one turn. */
-  run(): void {
-    if (this.held || this.machine.lastApplied >= this.commitIndex) return;
+  /** Applies what fits into one turn. @param upTo later entries wait for another call */
+  run(upTo: Index = this.commitIndex): void {
+    this.last = Math.min(upTo, this.commitIndex) as Index;
+    if (this.held || this.machine.lastApplied >= this.last) return;
     const entries = this.take();
     if (entries === null) return;
     let commandBytes = 0;
@@ -116,7 +119,7 @@ export class Applier {
       if (i + 1 < entries.length) this.ready = entries.slice(i + 1);
       break;
     }
-    if (this.machine.lastApplied < this.commitIndex) this.turns.soon();
+    if (this.machine.lastApplied < this.last) this.turns.soon();
   }
 
   /** The next entries; null while they are being read from disk. */
@@ -135,18 +138,18 @@ export class Applier {
   }
 
   private fromMemory(from: Index): readonly Entry[] | null {
-    return this.log.entriesInMemory(from, READ_BYTES, this.commitIndex);
+    return this.log.entriesInMemory(from, READ_BYTES, this.last);
   }
 
   /** Reads from disk while the entries before `from` are applied. */
   private readAhead(from: Index): void {
-    if (from <= this.commitIndex && this.fromMemory(from) === null) this.startReading(from);
+    if (from <= this.last && this.fromMemory(from) === null) this.startReading(from);
   }
 
   private startReading(from: Index): void {
     this.reading = true;
     const read = ++this.reads;
-    this.log.readFromDisk(from, this.commitIndex, READ_BYTES, (entries) => {
+    this.log.readFromDisk(from, this.last, READ_BYTES, (entries) => {
       if (read !== this.reads) return;
       this.reading = false;
       this.ahead = entries;

@@ -341,6 +341,11 @@ export class Storage {
     return this.segments.bytesBefore(upTo);
   }
 
+  /** The length of the segments that it would still need, with the one that is allocated in advance. */
+  bytesAfter(upTo: Index): number {
+    return this.segments.bytes + this.spare.bytes - this.bytesBefore(upTo);
+  }
+
   /** Whether `writeMark` has something to do. */
   get dirtySinceMark(): boolean {
     return this.dirty;

@@ -20,6 +20,8 @@ const ROOM = 10;
 
 let machine: { lastApplied: ReturnType<typeof index> };
 let state: { uncommittedBytes: number };
+/** How many records are committed, but not applied. */
+let waiting: number;
 let limit: GrowthLimit;
 
 function encodeCommandOf(...words: readonly string[]): Uint8Array {
@@ -43,7 +45,15 @@ beforeEach(() => {
   };
   state = raftState;
   const room = { usableBytes: ROOM * record.length, growthOn: (bytes: number) => bytes };
-  const raft = { role: 'leader', state: raftState };
+  waiting = 0;
+  const raft = {
+    role: 'leader',
+    state: raftState,
+    get commitIndex() {
+      return machine.lastApplied + waiting;
+    },
+    entriesInMemory: () => Array(waiting).fill({ record }),
+  };
   limit = new GrowthLimit(raft as unknown as Raft, room as unknown as DiskRoom, machine);
   hear(n2, ROOM * record.length);
   hear(n3, 0);
@@ -73,6 +83,11 @@ test('applied entries change what has room', () => {
   assert.deepEqual(fill(), [1, [n1, n2, n3]]);
   state.uncommittedBytes = 0;
   assert.deepEqual(fill(), [ROOM, [n1, n2, n3]]);
+});
+
+test('committed entries count until they are applied', () => {
+  waiting = 4;
+  assert.deepEqual(fill(), [ROOM - 4, [n1, n2, n3]]);
 });
 
 test('a member whose disk has filled up counts at once, and one that is silent soon', () => {

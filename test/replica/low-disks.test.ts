@@ -129,6 +129,22 @@ describe('disks that fill up together', () => {
     assert.equal(again.ask('DEL', 'k0'), ':1');
   });
 
+  test('keep their reserve while the disk hasn’t taken all of a snapshot yet', () => {
+    // Such snapshots need several writes, so the log asks for its next segment in between.
+    const scale = 16;
+    const world = new World(41, 3, { ...limits, segmentBytes: scale * limits.segmentBytes });
+    for (const { disk } of world.nodes) disk.capacityBytes = scale * CAPACITY;
+    world.startAll();
+    const client = world.client(world.elect());
+    world.upgraded();
+    fill(client, 0);
+    const message = 'x'.repeat(limits.valueBytesMax);
+    for (let i = 0; i * message.length < scale * CAPACITY; i++) {
+      assert.equal(client.ask('PUBLISH', 'news', message), ':0');
+    }
+    for (const { disk, member } of world.nodes) assert.equal(disk.timesFull, 0, member.name);
+  });
+
   test('stop holding commands back as soon as others have freed space', () => {
     const { world, leader, client } = clusterOn(39, 8 * CAPACITY, 8 * CAPACITY, 8 * CAPACITY);
     const { disk } = leader;
@@ -156,6 +172,73 @@ describe('disks that fill up together', () => {
     for (let i = 0; i < keys; i++) assert.equal(client.ask('DEL', `k${i}`), ':1');
     for (const { disk } of world.nodes) disk.capacityBytes = Number.POSITIVE_INFINITY;
     assert.ok(world.until(() => client.ask('SET', 'b', VALUE) === '+OK'));
+  });
+});
+
+describe('a node with a tight disk', () => {
+  const publish = (client: ReturnType<World['client']>, bytes: number) => {
+    for (let sent = 0; sent < bytes; sent += VALUE.length) {
+      assert.equal(client.ask('PUBLISH', 'news', VALUE), ':0');
+    }
+  };
+
+  test('applies only what its log has stored, unlike one with room', () => {
+    const appliesEarly = (capacity: number) => {
+      const { world, client } = clusterOn(42, capacity, capacity, capacity);
+      const slow = world.followers[0]!;
+      slow.diskDelayMs = 200;
+      publish(client, 3 * VALUE.length);
+      const { view } = slow.replica!;
+      const { lastIndex } = world.leader!.replica!.view;
+      assert.ok(world.until(() => view.lastApplied >= lastIndex));
+      return view.durableIndex < lastIndex;
+    };
+    assert.deepEqual([CAPACITY, 1000 * CAPACITY].map(appliesEarly), [false, true]);
+  });
+
+  test('keeps no snapshot for a follower that has no room for it', () => {
+    const { world, client } = clusterOn(43, CAPACITY, CAPACITY, CAPACITY);
+    const full = world.followers[0]!;
+    world.kill(full);
+    fill(client, 0);
+    publish(client, CAPACITY);
+    full.disk.capacityBytes = full.disk.usedBytes + 10 * KIB;
+    world.start(full);
+    world.run(1000);
+    publish(client, 2 * CAPACITY);
+    assert.ok(full.disk.timesFull > 0);
+  });
+
+  test('knows its size right after a start, with the segment that was allocated in advance', () => {
+    const { world } = clusterOn(44, CAPACITY, CAPACITY, CAPACITY);
+    const node = world.followers[0]!;
+    world.run(2000);
+    const { growthBytes } = node.replica!.view;
+    world.kill(node);
+    world.start(node);
+    world.run(100);
+    const lostBytes = growthBytes - node.replica!.view.growthBytes;
+    assert.ok(Math.abs(lostBytes) < KIB, `${lostBytes}`);
+  });
+
+  test('takes no snapshot that would free too little while it replays its log', () => {
+    const world = new World(45, 3, { ...limits, applyBytesPerTurnMax: VALUE.length });
+    world.startAll();
+    const client = world.client(world.elect());
+    world.upgraded();
+    for (let i = 0; i * VALUE.length < 2 * limits.segmentBytes; i++)
+      client.ask('SET', `k${i}`, VALUE);
+    publish(client, 1.5 * limits.segmentBytes);
+    world.run(1000);
+    const node = world.followers[0]!;
+    world.kill(node);
+    node.disk.capacityBytes = node.disk.usedBytes + 2.6 * limits.segmentBytes;
+    world.start(node);
+    world.run(2000);
+    const first = node.logs.find(({ event }) => event === 'snapshot')!;
+    const entriesPerSegment = limits.segmentBytes / VALUE.length;
+    const { lastIndex } = node.replica!.view;
+    assert.ok(Number(first.fields!['index']) > lastIndex - 2 * entriesPerSegment, first.message);
   });
 });
 

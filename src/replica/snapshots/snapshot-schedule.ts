@@ -131,7 +131,7 @@ export class SnapshotSchedule implements ReliefHost {
     const { room, storage } = this.context;
     const { raft } = this.driver;
     const upTo = this.needlessUpTo(covering);
-    if (upTo < indexPlus(storage.base.index, 1)) return;
+    if (storage.bytesBefore(upTo) === 0) return;
     storage.compact(upTo, () => {
       raft.compacted(storage.base);
       room.changed();
@@ -157,10 +157,14 @@ export class SnapshotSchedule implements ReliefHost {
     room.changed();
   }
 
-  /** A snapshot is about to get its final name, and older ones to be removed. */
+  /**
+   * A snapshot is about to get its final name, and older ones to be removed. A tight disk keeps nothing for
+   * a follower: the log would wait for that space, and all commands with it.
+   */
   pinWhatIsSent(): void {
-    const { snapshots } = this.context.storage;
-    const sent = this.driver.raft.snapshotPins(this.context.options.clock.now());
+    const { options, room, storage } = this.context;
+    const { snapshots } = storage;
+    const sent = room.isTight ? [] : this.driver.raft.snapshotPins(options.clock.now());
     for (const info of sent) snapshots.pin(info);
     for (const info of this.pinned) snapshots.unpin(info);
     this.pinned = sent;

@@ -79,7 +79,7 @@ export class SnapshotTaker {
   /** When `run` must be called even if no other event asks for a turn. */
   get nextDeadlineMs(): number {
     const mayBegin = this.taking === null && this.configuration !== null && !this.isStuck;
-    const waits = mayBegin && this.isWanted;
+    const waits = mayBegin && this.isWanted && !this.isEarly;
     return waits ? this.notBeforeMs : Number.POSITIVE_INFINITY;
   }
 
@@ -96,7 +96,8 @@ export class SnapshotTaker {
 
   /** Does one turn's part of the work. */
   run(nowMs: number): void {
-    if (this.taking === null && nowMs >= this.notBeforeMs && this.isDue) this.begin(nowMs);
+    const mayBegin = this.taking === null && nowMs >= this.notBeforeMs;
+    if (mayBegin && this.isDue && !this.isEarly) this.begin(nowMs);
     const { taking } = this;
     if (taking?.phase === 'walking') this.walk(taking);
     if (taking?.phase !== 'waiting') return;
@@ -129,6 +130,14 @@ export class SnapshotTaker {
    */
   private get isStuck(): boolean {
     return this.machine.lastApplied > this.raft.stableIndex && this.storage.isBlocked;
+  }
+
+  /** A snapshot now would use up the disk's reserve, and free too little. One of later entries frees more. */
+  private get isEarly(): boolean {
+    const { commitIndex, stableIndex } = this.raft;
+    const { lastApplied } = this.machine;
+    if (lastApplied >= Math.min(commitIndex, stableIndex)) return false;
+    return !this.context.room.leavesRoom(lastApplied);
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { SegmentRequest, SegmentRule, Storage } from '../../storage/storage.ts';
@@ -13,6 +14,8 @@ const SAMPLES = 3;
 /** Two snapshots, because the old one stays until the new one is verified. The rest is for the log that
  *  grows while it is written. */
 const SNAPSHOTS = 2.25;
+/** A snapshot may be so much longer than expected. Its size is estimated, and so is what a command adds. */
+const OVERSHOOT = 1.1;
 /** The segment that the log fills, and the next one. */
 const SEGMENTS = 2;
 /** A snapshot may be so much shorter than estimated. */
@@ -29,9 +32,10 @@ export const LOW_SHARE = 0.25;
  *
  * Deletes need space too: they are entries of the log. It only gets shorter once a snapshot covers
  * it. So a node must never fill its disk so far that neither another segment nor another snapshot
- * fits. It keeps that space in two ways:
+ * fits. It keeps that space in three ways:
  *
  * - The log takes another segment only if that leaves room for a snapshot (`judge`).
+ * - A snapshot must free enough of the log for the one after it (`leavesRoom`).
  * - The data may only grow as long as two snapshots of it and two segments fit (`growthOn`). The
  *   leader refuses commands that need more (growth-limit.ts).
  *
@@ -43,6 +47,8 @@ export class DiskRoom {
   private readonly machine: StateMachine;
   private readonly turns: Turns;
   private readonly segmentBytes: number;
+  /** How far the log in memory can be ahead of the one on the disk. */
+  private readonly unstoredBytesMax: number;
   /** What was left on the disk; Infinity: unknown. */
   freeBytes = Number.POSITIVE_INFINITY;
   /** When to measure again. */
@@ -59,15 +65,16 @@ export class DiskRoom {
   private samples: readonly number[] = [];
   private nextSampleMs = 0;
   /** The snapshot being written; null: none is. */
-  writing: { readonly writtenBytes: number } | null = null;
+  writing: { readonly index: Index; readonly writtenBytes: number } | null = null;
   /** The last snapshot had no room, although it should have had. */
   snapshotLackedRoom = false;
 
-  constructor(storage: Storage, machine: StateMachine, turns: Turns, { segmentBytes }: Limits) {
+  constructor(storage: Storage, machine: StateMachine, turns: Turns, limits: Limits) {
     this.storage = storage;
     this.machine = machine;
     this.turns = turns;
-    this.segmentBytes = segmentBytes;
+    this.segmentBytes = limits.segmentBytes;
+    this.unstoredBytesMax = limits.logWindowBytesMax + limits.uncommittedBytesMax;
     storage.segmentRule = (request) => this.judge(request);
   }
 
@@ -136,16 +143,42 @@ export class DiskRoom {
 
   /** Whether the next segment would take space that a snapshot may need. */
   get isTight(): boolean {
-    const { expectedFreeBytes, reservedBytes, storage } = this;
-    if (expectedFreeBytes === Number.POSITIVE_INFINITY) return false;
-    return expectedFreeBytes < storage.nextSegmentBytes + reservedBytes;
+    return this.lacks(0);
   }
 
-  /** What the next snapshot may need. The data can grow before it begins, as far as `growthOn` allows. */
+  /**
+   * Whether the log may soon wait for a snapshot. A snapshot in turn waits until the log has stored its last
+   * entry. So the node must not apply entries before they are stored: they might not fit any more.
+   */
+  get mayWaitForSnapshot(): boolean {
+    return this.storage.space === 'ok' && this.lacks(this.unstoredBytesMax);
+  }
+
+  /** Whether so much doesn't fit besides the next segment and the next snapshot. */
+  private lacks(bytes: number): boolean {
+    const { expectedFreeBytes, reservedBytes, storage } = this;
+    if (expectedFreeBytes === Number.POSITIVE_INFINITY) return false;
+    return expectedFreeBytes < storage.nextSegmentBytes + reservedBytes + bytes;
+  }
+
+  /**
+   * Whether another snapshot fits besides one at this entry and the log after it.
+   * @param moreBytes that the log takes meanwhile
+   */
+  leavesRoom(index: Index, moreBytes = 0): boolean {
+    const keptBytes = this.machine.snapshotBytes + this.storage.bytesAfter(index) + moreBytes;
+    return keptBytes + this.largestSnapshotBytes <= this.diskBytes;
+  }
+
+  /** The data can grow before a snapshot begins, as far as `growthOn` allows. */
+  private get largestSnapshotBytes(): number {
+    const allowedBytes = (this.diskBytes - SEGMENTS * this.segmentBytes) / SNAPSHOTS;
+    return OVERSHOOT * Math.max(allowedBytes, this.machine.snapshotBytes);
+  }
+
+  /** What the next snapshot may still need. */
   private get reservedBytes(): number {
-    const largestBytes = (this.diskBytes - SEGMENTS * this.segmentBytes) / SNAPSHOTS;
-    const snapshotBytes = Math.max(largestBytes, this.machine.snapshotBytes);
-    return Math.max(0, snapshotBytes - (this.writing?.writtenBytes ?? 0));
+    return Math.max(0, this.largestSnapshotBytes - (this.writing?.writtenBytes ?? 0));
   }
 
   /** What is free once all changes of the node's own files have reached the disk. */
@@ -176,11 +209,15 @@ export class DiskRoom {
     const { machine, writing } = this;
     const isUnlimited = freeBytes === Number.POSITIVE_INFINITY;
     this.isFreeingSpace = false;
-    if (isUnlimited || freeBytes >= missingBytes + this.reservedBytes) return 'take';
+    if (isUnlimited) return 'take';
+    const sparesNext = writing === null || this.leavesRoom(writing.index, missingBytes);
+    if (sparesNext && freeBytes >= missingBytes + this.reservedBytes) return 'take';
     const mayFit = freeBytes >= ESTIMATE_SHARE * machine.snapshotBytes && !this.snapshotLackedRoom;
     // A snapshot can begin as soon as this node has applied the first entry of the current segment.
     const willFree = this.wouldFree || this.storage.bytesBefore(this.storage.lastIndex) > 0;
-    if (writing !== null || (mayFit && willFree) || this.isFreeing(missingBytes)) {
+    // Space that is there already is worth waiting for only if more will come.
+    const wantedBytes = willFree ? missingBytes : Math.max(missingBytes, freeBytes + 1);
+    if (writing !== null || (mayFit && willFree) || this.isFreeing(wantedBytes)) {
       // The space must be there before the current segment is full.
       this.changed();
       this.isFreeingSpace = true;

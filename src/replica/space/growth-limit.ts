@@ -1,5 +1,5 @@
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index, type NodeId } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -61,12 +61,12 @@ export class GrowthLimit {
     return isHarmless ? NONE : this.shortMembers(record.length, nowMs);
   }
 
-  /** Whether a majority has room for so much more data, besides what isn't committed yet. */
+  /** Whether a majority has room for so much more data, besides what isn't applied yet. */
   private allows(bytes: number, nowMs: number): boolean {
-    const { machine, raft } = this;
+    const { machine } = this;
     const isOld = machine.lastApplied !== this.measuredAt || nowMs >= this.measureMs;
     if (isOld || bytes > this.spareBytes) {
-      this.spareBytes = this.growthOfMajority(nowMs) - raft.state.uncommittedBytes;
+      this.spareBytes = this.growthOfMajority(nowMs) - this.unappliedBytes;
       this.measuredAt = machine.lastApplied;
       this.measureMs = nowMs + MEASURE_MS;
     }
@@ -97,7 +97,16 @@ export class GrowthLimit {
   }
 
   private fits(bytes: number, diskBytes: number): boolean {
-    return this.room.growthOn(diskBytes) >= bytes + this.raft.state.uncommittedBytes;
+    return this.room.growthOn(diskBytes) >= bytes + this.unappliedBytes;
+  }
+
+  /** The entries that may add data yet. Committed ones wait too while this node's disk is tight. */
+  private get unappliedBytes(): number {
+    const { commitIndex, state } = this.raft;
+    const next = indexPlus(this.machine.lastApplied, 1);
+    if (next > commitIndex) return state.uncommittedBytes;
+    const committed = this.raft.entriesInMemory(next, Number.POSITIVE_INFINITY, commitIndex) ?? [];
+    return committed.reduce((sum, { record }) => sum + record.length, state.uncommittedBytes);
   }
 
   /** A member that has stopped answering stores nothing. One that hasn't answered yet may well do. */

@@ -31,6 +31,8 @@ export class SpareSegment {
   private file: DiskFile | null = null;
   private writtenBytes = 0;
   private isFirst = true;
+  /** The length of the file that an earlier run has left. */
+  private readonly leftBytes: number;
   private stopped: (() => void) | null = null;
 
   /** @param settled called after each `allocate`, perhaps at once: with null if `state` tells the
@@ -39,20 +41,20 @@ export class SpareSegment {
     this.disk = disk;
     this.segmentBytes = segmentBytes;
     this.settled = settled;
+    const left = openIfThere(disk, SPARE_NAME);
+    this.leftBytes = left?.size() ?? 0;
+    left?.close();
   }
 
-  /** The length of its file, if this run has written it. */
+  /** The length of its file, which may be one of an earlier run. */
   get bytes(): number {
+    if (this.isFirst) return this.leftBytes;
     return this.state === 'none' || this.state === 'full' ? 0 : this.writtenBytes;
   }
 
   /** What the disk must still have for it. */
   get missingBytes(): number {
-    if (!this.isFirst) return this.segmentBytes - this.bytes;
-    const file = openIfThere(this.disk, SPARE_NAME);
-    const bytes = file?.size() ?? 0;
-    file?.close();
-    return Math.max(0, this.segmentBytes - bytes);
+    return Math.max(0, this.segmentBytes - this.bytes);
   }
 
   /** The disk has no room, which `allocate` would only find out by filling it. */

@@ -21,6 +21,8 @@ interface Task {
 /** An unfinished file. It is written from start to end, synced repeatedly, and renamed once it is
  *  complete and durable. Calls are queued and carried out one after another. */
 export class GrowingFile {
+  /** What the disk has taken. Bytes that are still queued need space yet. */
+  writtenBytes = 0;
   private readonly disk: Disk;
   private readonly name: string;
   private readonly events: GrowingFileEvents;
@@ -47,6 +49,7 @@ export class GrowingFile {
       this.offset += bytes.length;
       this.unsyncedBytes += bytes.length;
       file.write(offset, bytes, (error) => {
+        if (error === null) this.writtenBytes += bytes.length;
         if (error !== null || this.over || this.unsyncedBytes < SYNC_EVERY_BYTES) ended(error);
         else step(ended, () => this.syncNow(ended));
       });

@@ -47,6 +47,11 @@ export class SnapshotReceiver {
     return this.verifier.offset;
   }
 
+  /** The length of the file on the disk. */
+  get writtenBytes(): number {
+    return this.file.writtenBytes;
+  }
+
   /**
    * Accepts a copy of the next complete pieces. Calls back when they have been written; for the
    * last ones, when the whole file is durable. If anything is wrong, it removes the file and says

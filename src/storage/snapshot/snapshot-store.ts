@@ -91,7 +91,7 @@ export class SnapshotStore {
       (sum, each) => sum + each.snapshot.bytes,
       0,
     );
-    return whole + (this.writer?.writtenBytes ?? 0) + (this.receiver?.offset ?? 0);
+    return whole + (this.writer?.writtenBytes ?? 0) + (this.receiver?.writtenBytes ?? 0);
   }
 
   /** Whether `keepOnlyNewest` would remove any. */

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ByteWriter } from '../../base/bytes.ts';
+import type { Index } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
 import { GrowingFile } from './growing-file.ts';
@@ -80,9 +81,14 @@ export class SnapshotWriter {
     this.openBlock();
   }
 
-  /** The length of the file so far. */
+  /** The last entry that the snapshot covers. */
+  get index(): Index {
+    return this.meta.index;
+  }
+
+  /** The length of the file on the disk. */
   get writtenBytes(): number {
-    return this.length;
+    return this.file.writtenBytes;
   }
 
   /** Appends a copy of these bytes. */
