@@ -10,7 +10,7 @@ import {
   FrameEncoder,
 } from '../../src/protocol/peer/frame-encoder.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
-import { Cluster } from '../real/cluster.ts';
+import { Cluster, USUAL_TIMING } from '../real/cluster.ts';
 import { DKVS } from '../real/program.ts';
 import { hostileBytes, stricter } from '../real/redis/hostile-bytes.ts';
 import { resetSocket } from '../reset-socket.ts';
@@ -80,6 +80,7 @@ export interface LiveRun {
 
 /** Options of a cluster whose nodes report delays of their event loops. */
 export const watched = {
+  ...USUAL_TIMING,
   program: () =>
     [
       process.execPath,

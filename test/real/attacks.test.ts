@@ -70,10 +70,7 @@ describe('a live cluster under attack', () => {
   it('keeps file descriptors for peers and files when clients use up their share', async () => {
     // Of 380 open files, 320 are reserved, which leaves 60 for clients.
     const crowded: ReturnType<typeof connect>[] = [];
-    // An election would be no fault, but the client stays with this leader.
-    const patience = (name: string) => `--election-timeout=${name === 'n1' ? '1s' : '10s'}`;
-    const options = { program: () => LIMITED, flags: (name: string) => [patience(name)] };
-    await withCluster(options, async (cluster) => {
+    await withCluster({ program: () => LIMITED }, async (cluster) => {
       const leader = await cluster.leader();
       const [follower] = cluster.others(leader) as [string];
       assert.match(cluster.log(leader), /Accepts at most 60 clients, not 10000/);

@@ -8,6 +8,7 @@ import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
 import { PEER_PORT_OFFSET, parseMembers } from '../../src/cli/serve/members.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import type { Client } from '../../src/client/client.ts';
+import { UnknownOutcomeError } from '../../src/client/errors.ts';
 import { type ClientTls, connect } from '../../src/node/client.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { explainFailures } from '../runner/evidence.ts';
@@ -15,12 +16,15 @@ import { until } from '../until.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { type PortBlock, reservePorts } from './ports.ts';
 import { type Command, lastLines } from './program.ts';
+import { STEADY_MS, USUAL_MS } from './timing.ts';
 
 export interface ClusterOptions {
   /** The number of nodes: n1, n2, … Three by default. */
   readonly size?: number;
   /** Connects the nodes through a LinkProxy. */
   readonly proxied?: boolean;
+  /** STEADY_MS by default. */
+  readonly electionTimeoutMs?: (name: string) => number;
   /** Additional flags of a node's `serve`. */
   readonly flags?: (name: string) => readonly string[];
   /** How clients connect with TLS. */
@@ -65,6 +69,9 @@ export const SMALL_DKVS: Command = [
   fileURLToPath(new URL('small-log.js', import.meta.url)),
 ];
 
+/** For tests of what the usual timeout achieves. The leader may change at any moment. */
+export const USUAL_TIMING: ClusterOptions = { electionTimeoutMs: () => USUAL_MS };
+
 /** With a proxy, nodes listen this far above the peer ports that the others know. */
 const BEHIND_PROXY = 10;
 /** Of clients that shouldn't give up on a busy machine. */
@@ -100,7 +107,7 @@ export class Cluster extends Supervisor {
     const cluster = await Cluster.create(options);
     try {
       await cluster.startAll();
-      await cluster.client.command(['SET', 'started', 'yes'], { deadlineMs: PATIENCE_MS });
+      await cluster.firstWrite();
       await cluster.levelRaised();
       return cluster;
     } catch (error) {
@@ -130,6 +137,7 @@ export class Cluster extends Supervisor {
       directory,
       flags: ({ name, port, peerPort }) => [
         ...(proxy === null ? [] : [`--listen=127.0.0.1:${port}@${peerPort + BEHIND_PROXY}`]),
+        `--election-timeout=${options.electionTimeoutMs?.(name) ?? STEADY_MS}ms`,
         ...(options.flags?.(name) ?? []),
       ],
       program: (name) => options.program?.(name, directory) ?? SMALL_DKVS,
@@ -145,6 +153,18 @@ export class Cluster extends Supervisor {
     this.client = this.connect();
     const logOf = (name: string) => lastLines(`${name} logged last`, this.log(name));
     this.isOver = explainFailures(() => this.names.map(logOf).join('\n'));
+  }
+
+  /** The first leader may lose its office before it answers. */
+  private async firstWrite(): Promise<void> {
+    const isLost = (error: unknown) => {
+      if (error instanceof UnknownOutcomeError) return null;
+      throw error;
+    };
+    await until(
+      () => this.client.command(['SET', 'started', 'yes']).catch(isLost),
+      () => 'the first write',
+    );
   }
 
   /** A client with its own connections. */
@@ -210,7 +230,7 @@ export class Cluster extends Supervisor {
     return await until(find, () => `a leader among ${among.join(', ')}`);
   }
 
-  /** Hands the leadership to this node. On a busy machine, even `electsFirst` may elect another one. */
+  /** Hands the leadership to this node. */
   async makeLeader(name: string): Promise<void> {
     const leads = async () => {
       const leader = await this.leader();
@@ -266,16 +286,6 @@ export class Cluster extends Supervisor {
     this.ports.release();
     rmSync(this.directory, { recursive: true, force: true });
   }
-}
-
-/**
- * Flags that make this node the first leader, because the others wait longer before an election.
- */
-export function electsFirst(
-  leader: string,
-  othersWait: string = '3s',
-): (name: string) => readonly string[] {
-  return (name) => (name === leader ? [] : [`--election-timeout=${othersWait}`]);
 }
 
 /** Runs `body` with a cluster. */

@@ -5,11 +5,12 @@ import { describe, it } from 'node:test';
 import type { Writers } from '../../src/cli/demo/writers.ts';
 import { connect } from '../../src/node/client.ts';
 import { until } from '../until.ts';
-import { type Cluster, electsFirst, withCluster } from './cluster.ts';
+import { type Cluster, withCluster } from './cluster.ts';
 import { DKVS } from './program.ts';
 import { missingMount, SmallDisk } from './small-disk.ts';
 import { Evidence } from './strace/evidence.ts';
 import { missingStrace, readTrace, traced } from './strace/strace.ts';
+import { STEADY_MS, USUAL_MS } from './timing.ts';
 
 /** The node whose disk fails while it leads. */
 const VICTIM = 'n3';
@@ -23,7 +24,7 @@ describe('a failing fsync', { skip: missingStrace() }, () => {
     let fails = true;
     const program = (name: string, directory: string) =>
       name === VICTIM && fails ? traced(trace(directory), ...failing) : null;
-    await withCluster({ program, flags: electsFirst(VICTIM) }, async (cluster) => {
+    await withCluster({ program }, async (cluster) => {
       await cluster.makeLeader(VICTIM);
       const load = cluster.startWriters(4, 'eio');
       const exit = await until(
@@ -73,8 +74,9 @@ describe('a full disk', { skip: missingMount() }, () => {
     const disk = new SmallDisk(24);
     try {
       const prepare = (directory: string) => symlinkSync(disk.path, join(directory, VICTIM));
-      const options = { prepare, program: () => DKVS, flags: electsFirst(VICTIM, '1s') };
-      await withCluster(options, async (cluster) => {
+      // It must be elected first: the leadership isn't handed to a node with so little room.
+      const electionTimeoutMs = (name: string) => (name === VICTIM ? USUAL_MS : STEADY_MS);
+      await withCluster({ prepare, program: () => DKVS, electionTimeoutMs }, async (cluster) => {
         await cluster.makeLeader(VICTIM);
         await fillLog(cluster);
         // Without room for its log, it still answers, follows and reports the problem.

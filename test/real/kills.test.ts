@@ -58,7 +58,11 @@ describe('three processes', () => {
       cluster.ask(leader, 'GET', 'before'),
     ]);
     for (const { text } of answers) assert.match(text, /^(UNKNOWN|CLUSTERDOWN) /);
-    // By now it has stepped down and accepts nothing.
+    // Once it has stepped down, it accepts nothing.
+    await until(
+      async () => (await cluster.runningStatus(leader)).role !== 'leader',
+      () => `${leader} to step down`,
+    );
     const later = await Promise.all([
       cluster.ask(leader, 'SET', 'refused', 'x'),
       cluster.ask(leader, 'GET', 'before'),

@@ -6,7 +6,7 @@ import { after, describe, it } from 'node:test';
 import { LockKey } from '../../src/client/lock/lock-key.ts';
 import { uniqueName } from '../../src/node/unique-name.ts';
 import { sleep, until } from '../until.ts';
-import { type Cluster, withCluster } from './cluster.ts';
+import { type Cluster, USUAL_TIMING, withCluster } from './cluster.ts';
 import { DKVS, Program } from './program.ts';
 
 /** Each SIGUSR2 moves the date of a node: an hour ahead, an hour back, and so on. */
@@ -19,6 +19,7 @@ const JUMPING_CLOCK = `
 const TTL_MS = 1500;
 
 const options = {
+  ...USUAL_TIMING,
   prepare: (directory: string) => writeFileSync(join(directory, 'clock.mjs'), JUMPING_CLOCK),
   program: (_: string, directory: string) =>
     [DKVS[0], '--import', join(directory, 'clock.mjs'), DKVS[1]] as const,

@@ -69,6 +69,7 @@ describe('a cluster in which only users may work', () => {
     assert.equal(await next(), '2');
     await assert.rejects(app.command(['GET', 'other']), /^ReplyError: NOPERM/);
     await cluster.start(leader);
+    await cluster.caughtUp([leader]);
     await changes.return(undefined);
   });
 

@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withCluster } from './cluster.ts';
+import { SMALL_DKVS, withCluster } from './cluster.ts';
 
 /** It has many ways to fail to match, so it runs until its steps are used up. That takes longer than an
  *  election timeout. */
 const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
+/** A fraction of a second, or a few seconds without V8's optimizer. */
+const SHORTER = "return ('a'):rep(25):find(('.-'):rep(6) .. 'b')";
+const electionTimeoutMs = () => 700;
 
 test('a leader stays in office during a long script, and other clients get their replies', async () => {
-  // All nodes run the script at the same time. On a busy machine, they don't end it at the same time.
-  const flags = () => ['--election-timeout=700ms'];
-  await withCluster({ flags }, async (cluster) => {
+  await withCluster({ electionTimeoutMs }, async (cluster) => {
     const leader = await cluster.leader();
     const { term } = await cluster.runningStatus(leader);
     for (let i = 1; i <= 2; i++) {
@@ -20,5 +21,20 @@ test('a leader stays in office during a long script, and other clients get their
     }
     await cluster.caughtUp();
     assert.equal((await cluster.runningStatus(leader)).term, term);
+  });
+});
+
+test('it stays if its followers need much longer for the script', async () => {
+  const leader = 'n1';
+  const withoutOptimizer = [SMALL_DKVS[0], '--no-opt', ...SMALL_DKVS.slice(1)] as const;
+  const program = (name: string) => (name === leader ? null : withoutOptimizer);
+  await withCluster({ electionTimeoutMs, program }, async (cluster) => {
+    await cluster.makeLeader(leader);
+    const { term } = await cluster.runningStatus(leader);
+    assert.equal((await cluster.ask(leader, 'EVAL', SHORTER, '0')).text, 'null');
+    await cluster.caughtUp();
+    const now = await cluster.runningStatus(leader);
+    assert.deepEqual([now.role, now.term], ['leader', term]);
+    assert.doesNotMatch(cluster.log(leader), /Lost the connection/);
   });
 });

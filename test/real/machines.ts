@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Operator } from './operator.ts';
 import type { Program } from './program.ts';
+import { STEADY_MS } from './timing.ts';
 
 /** A cluster whose members come and go, as an operator runs it: with `dkvs serve` and `dkvs member`. */
 export class Machines {
@@ -63,7 +64,14 @@ export class Machines {
   }
 
   private async serve(name: string, ...flags: readonly string[]): Promise<void> {
-    const command = ['dkvs serve --name', name, '--data', name, ...flags];
+    const command = [
+      'dkvs serve --name',
+      name,
+      '--data',
+      name,
+      `--election-timeout=${STEADY_MS}ms`,
+      ...flags,
+    ];
     this.nodes.set(name, await this.operator.serve(command.join(' ')));
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { textAt } from '../../src/cli/demo/writers.ts';
 import { until } from '../until.ts';
-import { Cluster } from './cluster.ts';
+import { Cluster, USUAL_TIMING, withCluster } from './cluster.ts';
 import type { LinkProxy } from './link-proxy.ts';
 
 describe('a partition', () => {
@@ -46,18 +46,20 @@ describe('a partition', () => {
     assert.equal(await textAt(cluster.client, 'key'), 'new');
   });
 
-  it('that is short lets the deposed leader report the outcome of its entries', async () => {
-    const deposed = await cluster.leader();
-    isolate(cluster, deposed);
-    const lost = cluster.ask(deposed, 'SET', 'lost', 'x');
-    const leader = await cluster.leader(cluster.others(deposed));
-    cluster.proxy!.heal();
-    const { text, afterMs } = await lost;
-    // Its entry was replaced, unless the election took too long.
-    assert.match(text, afterMs < 600 ? /^NOTAPPLIED / : /^(NOTAPPLIED|UNKNOWN) /);
-    assert.equal((await cluster.ask(leader, 'GET', 'lost')).text, 'null');
-    await cluster.caughtUp();
-  });
+  it('that is short lets the deposed leader report the outcome of its entries', () =>
+    withCluster({ ...USUAL_TIMING, proxied: true }, async (cluster) => {
+      await provesThatTheProxyKnowsEveryLink(cluster, cluster.proxy!);
+      const deposed = await cluster.leader();
+      isolate(cluster, deposed);
+      const lost = cluster.ask(deposed, 'SET', 'lost', 'x');
+      await cluster.leader(cluster.others(deposed));
+      cluster.proxy!.heal();
+      const { text, afterMs } = await lost;
+      // Its entry was replaced, unless the election took too long.
+      assert.match(text, afterMs < 600 ? /^NOTAPPLIED / : /^(NOTAPPLIED|UNKNOWN) /);
+      assert.equal(await textAt(cluster.client, 'lost'), null);
+      await cluster.caughtUp();
+    }));
 
   it('in one direction deposes a leader that receives nothing', async () => {
     const proxy = cluster.proxy!;

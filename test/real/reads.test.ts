@@ -5,7 +5,7 @@ import type { Client } from '../../src/client/client.ts';
 import { connect } from '../../src/node/client.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { sleep, until } from '../until.ts';
-import { Cluster } from './cluster.ts';
+import { Cluster, withCluster } from './cluster.ts';
 import { commandsOf } from './commands-of.ts';
 
 const textOf = (value: RespValue) =>
@@ -14,13 +14,13 @@ const textOf = (value: RespValue) =>
 describe('reads without a log entry', () => {
   let cluster: Cluster;
   const clients: Client[] = [];
-  const open = (reads: 'index' | 'stale') => {
-    const client = connect(cluster.addresses, { reads });
+  const open = (reads: 'index' | 'stale', addresses = cluster.addresses) => {
+    const client = connect(addresses, { reads });
     clients.push(client);
     return client;
   };
   before(async () => {
-    cluster = await Cluster.start({ proxied: true });
+    cluster = await Cluster.start();
   });
   afterEach(() => {
     for (const client of clients.splice(0)) client.close();
@@ -96,32 +96,33 @@ describe('reads without a log entry', () => {
     await cluster.verify(writers);
   });
 
-  it('need a majority at level index, but not at level stale, which tells its age', async () => {
-    await cluster.client.command(['SET', 'k', 'last']);
-    await cluster.caughtUp();
-    const ids = cluster.names.map((name) => cluster.id(name));
-    for (const a of ids) for (const b of ids) if (a < b) cluster.proxy!.cut(a, b);
-    const cutMs = performance.now();
-    const refusals = cluster.names.map((name) => cluster.ask(name, 'READS', 'INDEX', 'GET', 'k'));
-    for (const { text } of await Promise.all(refusals)) {
-      assert.match(text, /^CLUSTERDOWN .*nothing was applied$/);
-    }
-    await sleep(500);
-    for (const name of cluster.names) {
-      const address = cluster.address(name);
-      const alone = connect([address]);
-      clients.push(alone);
-      const sinceMs = performance.now() - cutMs;
-      const { value, ageMs } = await alone.readStale(['GET', 'k']);
-      assert.equal(textOf(value), 'last');
-      const limitMs = performance.now() - cutMs + 10_000;
-      assert.ok(
-        ageMs !== null && ageMs >= sinceMs - 200 && ageMs < limitMs,
-        `${name}: ${ageMs} ms`,
-      );
-    }
-    cluster.proxy!.heal();
-    await cluster.leader();
-    assert.equal(await textAt(open('index'), 'k'), 'last');
-  });
+  it('need a majority at level index, but not at level stale, which tells its age', () =>
+    withCluster({ proxied: true }, async (cluster) => {
+      await cluster.client.command(['SET', 'k', 'last']);
+      await cluster.caughtUp();
+      const ids = cluster.names.map((name) => cluster.id(name));
+      for (const a of ids) for (const b of ids) if (a < b) cluster.proxy!.cut(a, b);
+      const cutMs = performance.now();
+      const refusals = cluster.names.map((name) => cluster.ask(name, 'READS', 'INDEX', 'GET', 'k'));
+      for (const { text } of await Promise.all(refusals)) {
+        assert.match(text, /^CLUSTERDOWN .*nothing was applied$/);
+      }
+      await sleep(500);
+      for (const name of cluster.names) {
+        const address = cluster.address(name);
+        const alone = connect([address]);
+        clients.push(alone);
+        const sinceMs = performance.now() - cutMs;
+        const { value, ageMs } = await alone.readStale(['GET', 'k']);
+        assert.equal(textOf(value), 'last');
+        const limitMs = performance.now() - cutMs + 10_000;
+        assert.ok(
+          ageMs !== null && ageMs >= sinceMs - 200 && ageMs < limitMs,
+          `${name}: ${ageMs} ms`,
+        );
+      }
+      cluster.proxy!.heal();
+      await cluster.leader();
+      assert.equal(await textAt(open('index', cluster.addresses), 'k'), 'last');
+    }));
 });

@@ -8,6 +8,7 @@ import { until } from '../until.ts';
 import type { GuidePage, Step } from './guide-page.ts';
 import { type PortBlock, reservePorts } from './ports.ts';
 import { DKVS, PATIENT, Program } from './program.ts';
+import { STEADY } from './timing.ts';
 
 const nameIn = (script: string): string | undefined => /--name (\w+)/.exec(script)?.[1];
 
@@ -126,7 +127,7 @@ export class Site {
     const cwd = this.file(machine);
     mkdirSync(cwd, { recursive: true });
     const PATH = this.directory + delimiter + process.env['PATH'];
-    return new Program(['sh', '-ec', script], { cwd, env: { ...process.env, PATH } });
+    return new Program(['sh', '-ec', script], { cwd, env: { ...process.env, ...STEADY, PATH } });
   }
 
   /** Resolves when the nodes have ended. */

@@ -15,7 +15,7 @@ import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { backupOf } from '../cli/backup-file.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { sleep, until } from '../until.ts';
-import { Cluster, withCluster } from './cluster.ts';
+import { Cluster, USUAL_TIMING, withCluster } from './cluster.ts';
 import { type Command, DKVS, PATIENT } from './program.ts';
 import { buildRelease, missingRelease, RELEASES } from './upgrade-build.ts';
 
@@ -39,7 +39,7 @@ async function withOldCluster(
   const builds: Builds = new Map();
   const program = (name: string) => builds.get(name) ?? old;
   const flags = () => ['--follower=proxy'];
-  await withCluster({ program, flags }, (cluster) => body(cluster, builds));
+  await withCluster({ ...USUAL_TIMING, program, flags }, (cluster) => body(cluster, builds));
 }
 
 /** Writers, and a reader at each node. */

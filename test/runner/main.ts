@@ -11,12 +11,14 @@ import { filesNamed, isForEverybody, testFilesIn } from './test-files.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
+const STALLS = new URL('../real/stalls.js', import.meta.url);
 const HELP = `npm test [-- [FILES] [OPTIONS]]
 
 Runs the tests. FILES are parts of paths below test/, such as raft or raft/election.
 
   --all          runs every test, and some for longer: test/README.md
   --name TEXT    runs only tests whose names contain this text
+  --stalls       holds up real nodes now and then, as a busy machine does
   --times        prints how long each file took
 
   npm test -- raft/election --name 'a vote'
@@ -31,6 +33,7 @@ export async function runTests(args: readonly string[]): Promise<number> {
     options: {
       all: { type: 'boolean', default: false },
       name: { type: 'string' },
+      stalls: { type: 'boolean', default: false },
       times: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
@@ -54,7 +57,10 @@ export async function runTests(args: readonly string[]): Promise<number> {
       : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
   const { all: runsAll, times: showsTimes, name = null } = values;
   const report = new Report({ fileCount: files.length, showsTimes, runsAll, name }, process.stdout);
-  const env = values.all ? { [ALL_TESTS]: '1' } : {};
+  const env = {
+    ...(values.all ? { [ALL_TESTS]: '1' } : {}),
+    ...(values.stalls ? { NODE_OPTIONS: `--import=${STALLS}` } : {}),
+  };
   return await runFiles(files, { flags, env }, report);
 }
 

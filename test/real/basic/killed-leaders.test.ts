@@ -1,7 +1,7 @@
 import { after, before, describe, it } from 'node:test';
 import { amount } from '../../amount.ts';
 import { until } from '../../until.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, USUAL_TIMING } from '../cluster.ts';
 
 /** For a long run: DKVS_KILLS=200 */
 const KILLS = amount('DKVS_KILLS', 1, 3);
@@ -9,7 +9,7 @@ const KILLS = amount('DKVS_KILLS', 1, 3);
 describe('three processes', () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start();
+    cluster = await Cluster.start(USUAL_TIMING);
   });
   after(() => cluster.close());
 

@@ -43,9 +43,8 @@ describe('the examples in the documentation', () => {
   let addresses: readonly string[];
 
   before(async () => {
-    // `status` shows a leader at any moment, so a busy machine must not cause an election.
-    const patience = (name: string) => `--election-timeout=${name === 'n1' ? '1s' : '10s'}`;
-    cluster = await Cluster.start({ flags: (name) => ['--allow-flushall', patience(name)] });
+    cluster = await Cluster.start({ flags: () => ['--allow-flushall'] });
+    await cluster.makeLeader('n1');
     addresses = cluster.addresses;
     process.chdir(directory);
   });

@@ -4,8 +4,10 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
+import { until } from '../../until.ts';
 import { HOSTS, makeHosts } from '../cut-off/hosts.ts';
 import { DKVS, Program } from '../program.ts';
+import { STEADY } from '../timing.ts';
 
 // Run by new-cluster.test.ts in separate namespaces. An operator of three machines types what a refused
 // start prints.
@@ -23,7 +25,7 @@ const shellOn = (name: string, command: string) => {
 
 async function start(name: string, command: string): Promise<void> {
   const [program, args, options] = shellOn(name, command);
-  const node = new Program([program, ...args], options);
+  const node = new Program([program, ...args], { ...options, env: { ...process.env, ...STEADY } });
   nodes.push(node);
   await node.prints(new RegExp(`^ready ${name} `, 'm'));
 }
@@ -66,7 +68,11 @@ try {
   );
   const password = readFileSync(machine('n1/dkvs-secrets/admin-password'), 'utf8').trim();
   console.log(`stranger: ${await ask(null)}`);
-  console.log(`admin: ${await ask(password)}`);
+  const answered = async () => {
+    const answer = await ask(password);
+    return /^(no leader|TRYAGAIN|CLUSTERDOWN)$/.test(answer) ? null : answer;
+  };
+  console.log(`admin: ${await until(answered, () => 'a leader')}`);
 } finally {
   await Promise.all(nodes.map((node) => node.end('SIGKILL')));
   rmSync(directory, { recursive: true, force: true });

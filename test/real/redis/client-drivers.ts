@@ -55,7 +55,12 @@ export function ioredisCluster(
 function ofIoredis(name: string, client: Redis | Cluster): Driver {
   // Without a listener, the library prints errors from which it recovers.
   client.on('error', () => {});
-  closing.push(() => client.disconnect());
+  const close = () => {
+    // A cluster client that is asking for the slots just now would go on doing so after it is closed.
+    if (client instanceof Cluster) client.refreshSlotsCache = () => {};
+    client.disconnect();
+  };
+  closing.push(close);
   return {
     name,
     set: (key, value) => client.set(key, value),
@@ -67,7 +72,7 @@ function ofIoredis(name: string, client: Redis | Cluster): Driver {
       const replies = (await multi.exec()) ?? [];
       return replies.map(([error, value]) => error ?? value);
     },
-    close: () => client.disconnect(),
+    close,
   };
 }
 

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
-import { Cluster } from '../cluster.ts';
+import { Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { Program } from '../program.ts';
 
 const run = promisify(execFile);
@@ -53,19 +53,20 @@ describe('the tools of Redis', { skip }, () => {
     assert.match(shown, /CLUSTER COUNTKEYSINSLOT slot\r\n/);
   });
 
-  it('redis-benchmark causes no errors and no election', async () => {
-    const leader = await cluster.leader();
-    const before = (await cluster.status(leader, 2000))!;
-    const args = ['-t', 'set,get,incr', '-c', '64', '-n', '5000', '-d', '256', '-r', '10000'];
-    const port = String(cluster.member(leader).port);
-    const { stdout, stderr } = await run('redis-benchmark', ['-p', port, '-q', ...args]);
-    assert.equal(stderr, '');
-    assert.deepEqual(stdout.match(/^(SET|GET|INCR): [\d.]+ requests per second/gm)?.length, 3);
-    const now = (await cluster.status(leader, 2000))!;
-    assert.deepEqual([now.role, now.term], ['leader', before.term]);
-    assert.ok(now.commitIndex >= before.commitIndex + 15_000);
-    await cluster.caughtUp();
-  });
+  it('redis-benchmark causes no errors and no election', () =>
+    withCluster(USUAL_TIMING, async (cluster) => {
+      const leader = await cluster.leader();
+      const before = (await cluster.status(leader, 2000))!;
+      const args = ['-t', 'set,get,incr', '-c', '64', '-n', '5000', '-d', '256', '-r', '10000'];
+      const port = String(cluster.member(leader).port);
+      const { stdout, stderr } = await run('redis-benchmark', ['-p', port, '-q', ...args]);
+      assert.equal(stderr, '');
+      assert.deepEqual(stdout.match(/^(SET|GET|INCR): [\d.]+ requests per second/gm)?.length, 3);
+      const now = (await cluster.status(leader, 2000))!;
+      assert.deepEqual([now.role, now.term], ['leader', before.term]);
+      assert.ok(now.commitIndex >= before.commitIndex + 15_000);
+      await cluster.caughtUp();
+    }));
 });
 
 /** A program of Redis that runs, with pipes for input and output. */
@@ -95,9 +96,8 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
   let cluster: Cluster;
   const portOf = (name: string) => cluster.member(name).port;
   before(async () => {
-    // The patient n3 keeps n1 in office on a busy machine. When n1 dies, n2 soon repeats a split vote.
     cluster = await Cluster.start({
-      flags: (name) => (name === 'n3' ? ['--follower=proxy', '--election-timeout=3s'] : []),
+      flags: (name) => (name === 'n3' ? ['--follower=proxy'] : []),
     });
     await cluster.makeLeader('n1');
   });

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { connect } from '../../../src/node/database.ts';
 import { amount } from '../../amount.ts';
 import { sleep } from '../../until.ts';
-import { type Cluster, withCluster } from '../cluster.ts';
+import { type Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';
 import {
   counter,
   lockedSum,
@@ -71,7 +71,7 @@ async function restarted(
 
 describe('a service with three instances', () => {
   it('gets no error and no wrong result, whatever happens to the nodes', async (test) => {
-    await withCluster({}, async (cluster) => {
+    await withCluster(USUAL_TIMING, async (cluster) => {
       const nodes = cluster.addresses;
       const instances = Array.from({ length: INSTANCES }, () =>
         connect(nodes, { timeout: TIMEOUT }),

@@ -4,7 +4,7 @@ import { createConnection, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { sleep } from '../../until.ts';
-import { type Cluster, electsFirst, withCluster } from '../cluster.ts';
+import { type Cluster, withCluster } from '../cluster.ts';
 import { Evidence } from './evidence.ts';
 import { missingStrace, readTrace, traced } from './strace.ts';
 
@@ -30,7 +30,7 @@ describe('under strace', { skip: missingStrace() }, () => {
         '-e',
         `inject=fdatasync,fsync:delay_enter=${SYNC_DELAYS[name]}`,
       );
-    await withCluster({ program, flags: electsFirst(LEADER) }, async (cluster) => {
+    await withCluster({ program }, async (cluster) => {
       await cluster.makeLeader(LEADER);
       const clientPort = await writeSlowly(cluster, LEADER);
       await cluster.caughtUp();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { mayMiss, pythonWithRedis } from '../../../tools.ts';
 import { until } from '../../../until.ts';
-import { Cluster } from '../../cluster.ts';
+import { Cluster, USUAL_TIMING } from '../../cluster.ts';
 import {
   buildGoRedis,
   type ClusterClient,
@@ -29,7 +29,7 @@ describe('clients of Redis Cluster with default settings, which reach every node
   let clients: ClusterClient[] = [];
 
   before(async () => {
-    cluster = await Cluster.start({ proxied: true });
+    cluster = await Cluster.start({ ...USUAL_TIMING, proxied: true });
     const ports = cluster.members.map(({ port }) => port);
     clients = [ioredis(ports), await nodeRedis(ports), redisPy(python!, ports)];
     if (goProgram !== null) clients.push(goRedis(goProgram, ports));
@@ -79,7 +79,7 @@ describe('clients of Redis Cluster with default settings, which reach every node
       const leader = await cluster.leader();
       await areServed(t, `before the ${time} change`);
       const [next] = cluster.others(leader) as [string];
-      assert.equal((await cluster.ask(leader, 'TRANSFER', next)).text, `"${next}"`);
+      await cluster.makeLeader(next);
       await areServed(t, `after the ${time} change`);
     });
   }

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { amount } from '../../../amount.ts';
 import { mayMiss } from '../../../tools.ts';
 import { until } from '../../../until.ts';
-import { Cluster } from '../../cluster.ts';
+import { Cluster, USUAL_TIMING } from '../../cluster.ts';
 import { DKVS } from '../../program.ts';
 
 // BullMQ, with the settings of docs/guide/job-queues.md, while the leader is killed again and again.
@@ -89,7 +89,7 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
   const load = createRequire(PACKAGES);
   const { FlowProducer, Queue: NewQueue, Worker } = load('bullmq');
   const { Cluster: IoredisCluster } = load('ioredis');
-  const cluster = await Cluster.start({ program: () => DKVS });
+  const cluster = await Cluster.start({ ...USUAL_TIMING, program: () => DKVS });
   const clients: Client[] = [];
   const workers: (Emitter & { close(force: boolean): Promise<void> })[] = [];
   const troubles = new Map<string, number>();
