@@ -31,6 +31,7 @@ import {
 import type { Message } from './messages.ts';
 import type { ProgressState, Standing } from './progress.ts';
 import { mayRunReadRounds, runReadRounds } from './reads.ts';
+import { stillFollowing } from './replication/append-entries.ts';
 import { entriesRead, heartbeats, mayReplicate, replicate } from './replication/replicate.ts';
 import {
   chunkTaken,
@@ -157,10 +158,10 @@ export class Raft {
     } else if (isLeader) this.search.resigned(nowMs);
   }
 
-  /** Heartbeats of a leader whose host is busy with something long, and reads no messages meanwhile. So
+  /** Signs of life of a node whose host is busy with something long, and reads no messages meanwhile. So
    *  it can't judge whether the others are silent, and the next `tick` is due as before. */
   heartbeatsWhileBusy(): readonly Message[] {
-    return this.state.role === 'leader' ? heartbeats(this.state) : NO_MESSAGES;
+    return this.state.role === 'leader' ? heartbeats(this.state) : stillFollowing(this.state);
   }
 
   /** A peer's message has arrived. It may be late, repeated or out of order. */

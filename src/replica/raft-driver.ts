@@ -32,7 +32,7 @@ import { LogTime } from './time/log-time.ts';
 
 /** Work on the order of the keys in one turn, in keys looked at: one or two milliseconds. */
 const ARRANGE_WORK_PER_TURN = 20_000;
-/** While a command takes long, the leader sends heartbeats this often. */
+/** While a command takes long, a node sends heartbeats this often. */
 const BUSY_HEARTBEAT_MS = 50;
 /** As µs, it fits into 32 bits. */
 const REPORTED_MS_MAX = 4_000_000;
@@ -93,7 +93,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
     this.growth = new GrowthLimit(this.raft, context.room, machine);
-    machine.whileBusy = () => this.keepLeading();
+    machine.whileBusy = () => this.showLife();
   }
 
   /** Final. */
@@ -290,16 +290,15 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   /**
-   * A command takes long. The first heartbeat also tells the followers that its entry is committed, so
-   * that they run it at the same time, and not afterwards while the leader waits for them.
+   * A command takes long. The leader's first heartbeat also tells the followers that its entry is
+   * committed, so that they run it at the same time. They may need longer, so they send heartbeats too.
    */
-  private keepLeading(): void {
+  private showLife(): void {
     const nowMs = this.clock.now();
     if (nowMs < this.busyHeartbeatMs + BUSY_HEARTBEAT_MS) return;
     this.busyHeartbeatMs = nowMs;
-    const messages = this.raft.heartbeatsWhileBusy();
-    for (const message of messages) this.send(message);
-    if (messages.length > 0) this.peers.flush();
+    for (const message of this.raft.heartbeatsWhileBusy()) this.send(message);
+    this.peers.showLife();
   }
 
   // Committed entries.

@@ -4,6 +4,7 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
 import { index, nodeId } from '../../src/base/ids.ts';
 import type { AppendEntries, Message } from '../../src/raft/messages.ts';
+import { defaultTiming } from '../../src/raft/timing.ts';
 import type { CoreClusterOptions } from '../../src/sim/messages/core-cluster.ts';
 import { entryOf, Harness } from './harness.ts';
 import { acknowledgement, appendEntries, refusal, requestVote, describe as say } from './say.ts';
@@ -61,7 +62,30 @@ test('a busy leader tells its followers what is committed, and goes on waiting f
     });
   }
   assert.equal(harness.raft(1).nextTickMs, nextTickMs);
-  assert.deepEqual(harness.raft(2).heartbeatsWhileBusy(), []);
+});
+
+test('a leader keeps its quorum while its followers are busy, and counts no entry for that', () => {
+  const harness = withLeader();
+  const at = harness.propose(1, 'x');
+  harness.deliverAll();
+  harness.persist(1);
+  const { electionTimeoutMaxMs, heartbeatMs } = defaultTiming;
+  for (let ms = 0; ms < 2 * electionTimeoutMaxMs; ms += heartbeatMs) {
+    harness.timeout(1);
+    for (const message of harness.raft(2).heartbeatsWhileBusy()) {
+      harness.act(message.to, (raft) => raft.step(harness.nowMs, message));
+    }
+  }
+  assert.deepEqual([harness.raft(1).role, harness.raft(1).commitIndex], ['leader', at - 1]);
+});
+
+test('S3: a busy node says nothing without a leader, or before the leader’s term is durable', () => {
+  const harness = Harness.started();
+  assert.deepEqual(harness.raft(3).heartbeatsWhileBusy(), []);
+  harness.deliver(appendEntries(1, 3, 1, [0, 0]));
+  assert.deepEqual(harness.raft(3).heartbeatsWhileBusy(), []);
+  harness.persist(3);
+  assert.equal(harness.raft(3).heartbeatsWhileBusy().length, 1);
 });
 
 test('a heartbeat is answered without a turn, and entries are not', () => {

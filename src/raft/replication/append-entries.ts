@@ -11,7 +11,7 @@ import {
   type Term,
 } from '../../base/ids.ts';
 import { commitTo } from '../commit.ts';
-import type { AppendEntries } from '../messages.ts';
+import type { AppendEntries, Message } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';
 import type { RaftState } from '../state.ts';
 import { appendEntriesResponse } from '../suspects/suspect.ts';
@@ -106,6 +106,14 @@ export function acknowledge(
   const durable = durability.isTermDurable(state.currentTerm) && claimed <= durability.stableIndex;
   if (durable) state.outbox.send(response);
   else state.outbox.promiseAcknowledgement(response);
+}
+
+/** What a follower sends while it can't read heartbeats, so that the leader keeps its quorum. It
+ *  acknowledges no entry, so it promises only its term (S3). */
+export function stillFollowing(state: RaftState): readonly Message[] {
+  const { currentTerm, durability, leaderId } = state;
+  if (leaderId === NOBODY || !durability.isTermDurable(currentTerm)) return [];
+  return [appendEntriesResponse(state, leaderId, true, INDEX_ZERO, INDEX_ZERO, TERM_ZERO)];
 }
 
 /** The log has no matching entry (§5.3), or the request is of an earlier term (§5.1). */

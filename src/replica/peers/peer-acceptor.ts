@@ -124,6 +124,13 @@ export class PeerAcceptor implements StreamHandlers {
     }
   }
 
+  /** This process is too busy to read a Ping. */
+  showLife(): void {
+    if (this.said === null || this.isClosing) return;
+    this.write(PONG);
+    this.stream.flush();
+  }
+
   /** This node's identity has changed: continues a handshake that was waiting for that. The cluster's
    *  feature level may be above the dialer's now. */
   identityChanged(): void {

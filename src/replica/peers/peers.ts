@@ -121,6 +121,12 @@ export class Peers {
     for (const link of this.links.values()) link.flush();
   }
 
+  /** Keeps the peers from closing their connections while this process reads nothing. */
+  showLife(): void {
+    this.flush();
+    for (const acceptor of this.greeted.values()) acceptor.showLife();
+  }
+
   /** Sent to the peer, and still buffered here. */
   bufferedBytes(peer: NodeId): number {
     return this.links.get(peer)?.bufferedBytes ?? 0;
