@@ -1,9 +1,12 @@
-import { fileURLToPath } from 'node:url';
-import { nameSourceLines } from './source-lines.ts';
+import { withSourceLines } from './output/source-lines.ts';
 
 /** The bundle that `dkvs` runs: bin/program.mjs loads it. */
 
 export { defaultLimits } from '../base/limits.ts';
 export { runProcess } from './main.ts';
 
-nameSourceLines(fileURLToPath(import.meta.url));
+// Node.js reports what nothing has caught.
+process.on('uncaughtExceptionMonitor', (error) => {
+  if (error instanceof Error && error.stack !== undefined)
+    error.stack = withSourceLines(error.stack);
+});

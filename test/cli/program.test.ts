@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -41,17 +41,24 @@ describe('the installed program', () => {
   });
   afterEach(() => rmSync(root, { recursive: true }));
 
-  it('names the lines of the source in the stack of an error', () => {
-    const script = `
-      const { loadProgram } = await import(${JSON.stringify(pathToFileURL(join(root, 'bin', 'program.mjs')))});
-      await loadProgram().runProcess(null).catch((error) => console.log(error.stack));`;
-    const args = ['--input-type=module', '-e', script];
-    const stack = execFileSync(process.execPath, args, { encoding: 'utf8' });
-    const [title, ...frames] = stack.split('\n');
-    assert.match(title!, /^TypeError: /);
-    const [, name, file, line] = /at (?:async )?(\w+) \((src\/[\w/-]+\.ts):(\d+):\d+\)/.exec(
-      frames[0]!,
-    )!;
+  /** Runs statements in which `program` is the loaded bundle. */
+  const withProgram = (statements: string) => {
+    const url = JSON.stringify(pathToFileURL(join(root, 'bin', 'program.mjs')));
+    const script = `const program = (await import(${url})).loadProgram();\n${statements}`;
+    return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });
+  };
+
+  it('reads no source map for the stack of an error that is handled, which would hold up a node', () => {
+    const { stdout } = withProgram(
+      'await program.runProcess(null).catch((e) => console.log(e.stack));',
+    );
+    assert.match(stdout, /^TypeError: .*\n +at .*dkvs\.cjs:\d+:\d+/);
+  });
+
+  it('names the lines of the source when it reports a bug', () => {
+    const { stderr } = withProgram('await program.runProcess(null);');
+    const [, name, file, line] =
+      /^TypeError: .*\n +at (?:async )?(\w+) \((src\/[\w/-]+\.ts):(\d+):\d+\)/m.exec(stderr)!;
     assert.deepEqual([name, file], ['runTyped', 'src/cli/main.ts']);
     const source = readFileSync(join(ROOT, file!), 'utf8').split('\n')[Number(line) - 1]!;
     assert.match(source, /argv\.includes/);

@@ -1,6 +1,7 @@
 import { CliError, ExitCode, OutputLost } from '../exit.ts';
 import type { Io } from './io.ts';
 import { paint } from './paint.ts';
+import { withSourceLines } from './source-lines.ts';
 
 /**
  * Reports an error on standard error: what happened and what to do, or a JSON object with `--json`.
@@ -14,7 +15,7 @@ export function report(error: unknown, io: Io, isJson: boolean, where = ''): Exi
   if (!(error instanceof CliError)) {
     // Any other error is a bug, and its report needs the stack.
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    io.stderr.write(`dkvs: ${at}${text}\n`);
+    io.stderr.write(`dkvs: ${at}${withSourceLines(text)}\n`);
     return ExitCode.Other;
   }
   const { exitCode, message, hint } = error;

@@ -4,6 +4,7 @@ import { asCliError } from '../client-errors.ts';
 import { CliError, ExitCode, usageError } from '../exit.ts';
 import { type Io, isColoured, paint } from '../output/io.ts';
 import { formatAnswer } from '../output/reply-format.ts';
+import { withSourceLines } from '../output/source-lines.ts';
 import { complete, hintFor } from './completion.ts';
 import {
   dotCommandNames,
@@ -211,7 +212,7 @@ export class Prompt {
       return;
     }
     // An unexpected error is a bug, and its report needs the stack.
-    this.write(`${error instanceof Error ? error.stack : String(error)}\n`);
+    this.write(`${withSourceLines(String(error instanceof Error ? error.stack : error))}\n`);
   }
 
   // Output.
