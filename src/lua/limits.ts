@@ -48,8 +48,8 @@ export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
   },
 };
 
-/** The host can do something after this many steps, about 10 ms. */
-export const STEPS_PER_SLICE = 200_000;
+/** The host can do something after this many steps, about 1 ms. */
+export const STEPS_PER_SLICE = 20_000;
 /** Reading or creating this many bytes of a string costs one step. */
 export const STRING_BYTES_PER_STEP = 128;
 /** Reading longer text as a number costs a step for each byte. */

@@ -6,7 +6,7 @@ import { SMALL_DKVS, withCluster } from './cluster.ts';
  *  election timeout. */
 const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
 /** A fraction of a second, or a few seconds without V8's optimizer. */
-const SHORTER = "return ('a'):rep(25):find(('.-'):rep(6) .. 'b')";
+const SHORTER = "return ('a'):rep(23):find(('.-'):rep(6) .. 'b')";
 const electionTimeoutMs = () => 700;
 
 test('a leader stays in office during a long script, and other clients get their replies', async () => {
