@@ -7,6 +7,5 @@ export { runProcess } from './main.ts';
 
 // Node.js reports what nothing has caught.
 process.on('uncaughtExceptionMonitor', (error) => {
-  if (error instanceof Error && error.stack !== undefined)
-    error.stack = withSourceLines(error.stack);
+  if (typeof error?.stack === 'string') error.stack = withSourceLines(error.stack);
 });

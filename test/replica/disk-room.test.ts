@@ -10,7 +10,7 @@ import type { Storage } from '../../src/storage/storage.ts';
 const SEGMENT = defaultLimits.segmentBytes;
 
 /**
- * A disk of 11 segments, which allows data of 4, has a log of 3 and a snapshot of 3 that is almost written.
+ * A disk of 11 segments, which allows data of 4, has a log of 3 and an unfinished snapshot of 3.
  * @returns whether the log may take another segment
  */
 function verdict(segmentsAfterSnapshot: number): string {

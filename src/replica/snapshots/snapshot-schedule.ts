@@ -158,8 +158,8 @@ export class SnapshotSchedule implements ReliefHost {
   }
 
   /**
-   * A snapshot is about to get its final name, and older ones to be removed. A tight disk keeps nothing for
-   * a follower: the log would wait for that space, and all commands with it.
+   * A snapshot is about to get its final name, and older ones to be removed. A tight disk keeps nothing
+   * for a follower: the log would wait for that space, and all commands with it.
    */
   pinWhatIsSent(): void {
     const { options, room, storage } = this.context;

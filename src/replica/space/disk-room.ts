@@ -14,7 +14,7 @@ const SAMPLES = 3;
 /** Two snapshots, because the old one stays until the new one is verified. The rest is for the log that
  *  grows while it is written. */
 const SNAPSHOTS = 2.25;
-/** A snapshot may be so much longer than expected. Its size is estimated, and so is what a command adds. */
+/** A snapshot may be so much longer than expected: its size and what a command adds are estimates. */
 const OVERSHOOT = 1.1;
 /** The segment that the log fills, and the next one. */
 const SEGMENTS = 2;
@@ -147,8 +147,8 @@ export class DiskRoom {
   }
 
   /**
-   * Whether the log may soon wait for a snapshot. A snapshot in turn waits until the log has stored its last
-   * entry. So the node must not apply entries before they are stored: they might not fit any more.
+   * Whether the log may soon wait for a snapshot. A snapshot in turn waits until the log has stored its
+   * last entry. So the node must not apply entries before they are stored: they might not fit any more.
    */
   get mayWaitForSnapshot(): boolean {
     return this.storage.space === 'ok' && this.lacks(this.unstoredBytesMax);
