@@ -65,8 +65,6 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private entriesHeardMs = 0;
   /** When the last heartbeat was sent during a script. */
   private busyHeartbeatMs = Number.NEGATIVE_INFINITY;
-  /** Committed entries aren't applied until this node has stored them. */
-  private awaitsDisk = false;
   private closed = false;
 
   constructor(context: ReplicaContext, peers: Peers, service: Service) {
@@ -156,7 +154,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const nowMs = this.clock.now();
     this.raft.persisted(nowMs, sequence);
     this.service.stored(nowMs);
-    if (this.awaitsDisk) this.context.turns.soon();
+    if (this.currentState.awaitsDisk) this.context.turns.soon();
   }
 
   tick(nowMs: number): void {
@@ -279,8 +277,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.snapshots.run(nowMs);
     this.service.applying();
     const { commitIndex, stableIndex } = this.raft;
-    this.awaitsDisk = stableIndex < commitIndex && this.context.room.mayWaitForSnapshot;
-    this.applier.run(this.awaitsDisk ? stableIndex : commitIndex);
+    const awaitsDisk = stableIndex < commitIndex && this.context.room.mayWaitForSnapshot;
+    this.currentState.awaitsDisk = awaitsDisk;
+    this.applier.run(awaitsDisk ? stableIndex : commitIndex);
     this.service.work(nowMs);
     this.logTime.follow(nowMs);
     // A new state gets the order of its keys when the log has been replayed.

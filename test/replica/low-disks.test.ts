@@ -196,6 +196,17 @@ describe('a node with a tight disk', () => {
     assert.deepEqual([CAPACITY, 1000 * CAPACITY].map(appliesEarly), [false, true]);
   });
 
+  test('says as a leader that its state is old while committed entries wait for its disk', () => {
+    const { world, client, leader } = clusterOn(46, CAPACITY, CAPACITY, CAPACITY);
+    const reader = world.client(leader);
+    const ageMs = () => Number(/:(\d+)\]$/.exec(reader.ask('READS', 'STALE', 'GET', 'k'))![1]);
+    assert.ok(ageMs() < 100);
+    leader.diskDelayMs = 1000;
+    client.send('SET', 'k', 'new');
+    world.run(500);
+    assert.ok(ageMs() >= 490);
+  });
+
   test('keeps no snapshot for a follower that has no room for it', () => {
     const { world, client } = clusterOn(43, CAPACITY, CAPACITY, CAPACITY);
     const full = world.followers[0]!;

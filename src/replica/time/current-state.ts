@@ -9,6 +9,8 @@ const MESSAGE_MS = 100;
  * be new, or have a new password.
  */
 export class CurrentState {
+  /** Committed entries aren't applied until this node has stored them. So its state gets older. */
+  awaitsDisk = false;
   private readonly raft: Raft;
   /** What the leader of `term` had committed, by its last message. */
   private term: Term = TERM_ZERO;
@@ -50,7 +52,7 @@ export class CurrentState {
   /** Must be called when this node has stopped leading, too. */
   leadFreshness(nowMs: number): void {
     const { appliedIndex, quorum, termStart } = this.raft.state;
-    if (appliedIndex < termStart) return;
+    if (appliedIndex < termStart || this.awaitsDisk) return;
     this.freshMs = quorum.reached(nowMs, (peer) => peer.lastHeardMs);
   }
 
