@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type PortBlock, reservePorts } from './ports.ts';
@@ -50,7 +51,8 @@ export class Operator {
   async close(): Promise<void> {
     await Promise.all(this.jobs.map((job) => job.end('SIGKILL')));
     this.ports.release();
-    // The nodes of a killed `dkvs cluster` end a moment later.
-    rmSync(this.directory, { recursive: true, force: true, maxRetries: 50, retryDelay: 100 });
+    // The nodes of a killed `dkvs cluster` end a moment later. `rmSync` would not look for their
+    // last files when it tries again.
+    await rm(this.directory, { recursive: true, force: true, maxRetries: 50, retryDelay: 100 });
   }
 }

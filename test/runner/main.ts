@@ -1,4 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -99,7 +100,7 @@ async function runFiles(
   await Promise.all(Array.from({ length: availableParallelism() + 1 }, work));
 
   for (const signal of Object.keys(SIGNALS)) process.off(signal, interrupt);
-  rmSync(temporary, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+  await rm(temporary, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
   const hasPassed = report.finish(interruptedBy !== null);
   if (interruptedBy !== null) return SIGNALS[interruptedBy];
   return hasPassed ? 0 : 1;
