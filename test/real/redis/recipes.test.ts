@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { freePorts } from '../../cli/ports.ts';
@@ -135,6 +135,7 @@ describe('the recipes', {
   });
 
   it('elect another leader when one stops', async () => {
+    writeFileSync(file('leaders'), '');
     writeFileSync(file('scheduler'), '#!/bin/sh\necho $MACHINE >> leaders\nexec sleep 60\n', {
       mode: 0o755,
     });
@@ -144,8 +145,7 @@ describe('the recipes', {
     const leaders = (count: number) =>
       until(
         () => {
-          if (!existsSync(file('leaders'))) return null;
-          const names = readFileSync(file('leaders'), 'utf8').trimEnd().split('\n');
+          const names = readFileSync(file('leaders'), 'utf8').split('\n').slice(0, -1);
           return names.length === count ? names : null;
         },
         () => `${count} leaders`,
