@@ -22,7 +22,13 @@ function processesOf(directory: string): readonly string[] {
 }
 
 describe('dkvs demo', () => {
-  it('runs to its end, loses no write, and leaves no process or file', async () => {
+  it('runs to its end, loses no write, and leaves no process or file', async (t) => {
+    // What people set for their own cluster must not reach the commands of the demo.
+    const own = { DKVS_USER: 'app', DKVS_PASSWORD: 'pw', DKVS_JSON: 'true' };
+    Object.assign(process.env, own);
+    t.after(() => {
+      for (const name of Object.keys(own)) delete process.env[name];
+    });
     const io = new FakeIo();
     const port = await freePorts(3);
     const code = await main(['demo', '--fast', `--port=${port}`], io);

@@ -15,6 +15,11 @@ export const environmentName = (option: string): string => PREFIX + variableSuff
 
 const variableSuffix = (option: string): string => option.toUpperCase().replaceAll('-', '_');
 
+/** For a program that must not depend on what the user has set for DKVS. */
+export function withoutSettings(env: Environment): Environment {
+  return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith(PREFIX)));
+}
+
 /**
  * Removes quotes around a value and line ends after it. `docker --env-file` keeps quotes, and so
  * does YAML in `args: [--data="/srv"]`. A file with Windows line ends leaves a carriage return.

@@ -4,6 +4,7 @@ import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import { type Client, connect } from '../../node/client.ts';
 import { dkvsProgram } from '../../node/package-root.ts';
+import { withoutSettings } from '../arguments/environment.ts';
 import { CliError, ExitCode } from '../exit.ts';
 import { NO_HTTP } from '../local/local-page.ts';
 import { exitText, Supervisor } from '../local/supervisor.ts';
@@ -147,12 +148,16 @@ export class DemoCluster extends Supervisor {
   }
 
   /**
-   * Runs `dkvs` in its own process, with the addresses of the cluster in DKVS_CONNECT. The data
+   * Runs `dkvs` in its own process, with the settings for this cluster instead of the user's. The data
    * directories of the nodes are in its working directory.
    */
   async cli(...args: readonly string[]): Promise<CliRun> {
     if (this.isClosed) return { code: 1, stdout: '', stderr: '' };
-    const env = { ...process.env, DKVS_CONNECT: this.addresses.join(',') };
+    const env = {
+      ...withoutSettings(process.env),
+      DKVS_CONNECT: this.addresses.join(','),
+      DKVS_TIMEOUT: `${PATIENCE_MS}ms`,
+    };
     const child = spawn(process.execPath, [dkvsProgram, ...args], {
       env,
       cwd: this.directory,

@@ -25,7 +25,7 @@ export async function loseMajority(context: DemoContext): Promise<void> {
   });
   await cluster.untilFacts(leader, 'to step down', ({ role }) => role !== 'leader');
   transcript.tell(`${leader} has lost contact with the majority, and steps down`);
-  const cli = cluster.cli('set', 'refused:2', 'never');
+  const cli = cluster.cli('set', 'refused:2', 'never', '--timeout=2s');
   const refusedMs = performance.now();
   const refusal = await refused.ask('SET refused:1 never');
   transcript.measure(
@@ -44,7 +44,7 @@ export async function loseMajority(context: DemoContext): Promise<void> {
   ledger.wrote('unknown:1', 'maybe', fateOf(await unknown));
   transcript.check(fateOf(await unknown) !== 'acknowledged', 'a minority acknowledges nothing');
   const { code, stderr } = await cli;
-  transcript.shell('dkvs set refused:2 never; echo $?', `${stderr}${code}`);
+  transcript.shell('dkvs set refused:2 never --timeout 2s; echo $?', `${stderr}${code}`);
   ledger.wrote(
     'refused:2',
     'never',
