@@ -82,7 +82,7 @@ describe('a cluster in which only users may work', () => {
       const stream: MessageStream = new MessageStream(transport, member!, {
         ready: () => stream.add('news', false, subscribed),
         message: ({ text }) => heard.push(Buffer.from(text).toString()),
-        ended: ({ kind }) => heard.push(kind),
+        ended: (end) => heard.push(JSON.stringify(end)),
       });
       return stream;
     });
