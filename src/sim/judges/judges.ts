@@ -59,7 +59,7 @@ export function allJudges(): readonly Observer[] {
     new CommitDurabilityJudge(chronicle), // S12, S13, S14
     new MatchIndexJudge(chronicle), // S15, S16
     new SnapshotJudge(chronicle), // S21
-    new SnapshotTransferJudge(), // L7
+    new SnapshotTransferJudge(chronicle), // L7
     new ServedEntryJudge(chronicle), // D4
     // State machines and clients
     machines, // S7, S9, S21, S22

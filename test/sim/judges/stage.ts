@@ -51,7 +51,7 @@ export class Actor implements SimNode {
   run = 0;
   raftState: RaftState | null = null;
   machine: StateMachine | null = null;
-  readonly disk = null as never;
+  readonly disk = { faults: null, capacityBytes: Number.POSITIVE_INFINITY } as never;
   readonly damage = { log: false, hardState: false, lost: false, memory: false };
   clockRate = 1;
   wallMs = 0;

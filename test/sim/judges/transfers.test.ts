@@ -10,12 +10,11 @@ const SILENCE_MS = defaultTiming.electionTimeoutMinMs;
 
 /** Node 1 leads, and is sending node 2 its snapshot up to entry 10. */
 class Sending {
-  readonly stage = new Stage(3, () => new SnapshotTransferJudge());
+  readonly stage = new Stage(3, (chronicle) => new SnapshotTransferJudge(chronicle));
   private heardMs = 1000;
 
   constructor() {
     this.stage.beginTerm([entryOf(1, 1)]);
-    Object.assign(this.stage.actor(1), { disk: { faults: null } });
     this.follower.state = 'snapshot';
     this.hear(0);
     this.send(10);
@@ -133,6 +132,26 @@ describe('L7: snapshot transfers make progress', () => {
     unreadable.beginAnew(30);
   });
 
+  test('accepts a restart while the leader’s disk is short of space, and until it can know better', () => {
+    const afterShortage = (passedMs: number) => {
+      const sending = new Sending();
+      const { stage } = sending;
+      sending.follower.matchIndex = index(10);
+      sending.hear();
+      Object.assign(stage.actor(1).disk, { capacityBytes: 100_000 });
+      stage.step(1);
+      Object.assign(stage.actor(1).disk, { capacityBytes: Number.POSITIVE_INFINITY });
+      stage.nowMs += passedMs;
+      sending.follower.matchIndex = index(0);
+      sending.send(10);
+      sending.take(20, 30);
+      sending.beginAnew(30);
+    };
+    afterShortage(0);
+    afterShortage(1000);
+    catches('L7', () => afterShortage(2000), again);
+  });
+
   test('accepts a restart in another term, or after a restart of either process', () => {
     const other = new Sending();
     other.take(20);
@@ -147,7 +166,7 @@ describe('L7: snapshot transfers make progress', () => {
   });
 
   test('reports a piece that is sent over and over after the faults have stopped', () => {
-    const stage = new Stage(3, () => new SnapshotTransferJudge());
+    const stage = new Stage(3, (chronicle) => new SnapshotTransferJudge(chronicle));
     stage.beginTerm([entryOf(1, 1)]);
     const piece: Partial<InstallSnapshot> & { kind: 'InstallSnapshot' } = {
       kind: 'InstallSnapshot',

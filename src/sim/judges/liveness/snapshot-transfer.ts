@@ -3,7 +3,8 @@ import type { InstallSnapshot, Message } from '../../../raft/messages.ts';
 import type { Progress } from '../../../raft/progress.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { snapshotName } from '../../../storage/snapshot/snapshot-file.ts';
-import { Observer, type SimDamageReport, type SimNode, Violation } from '../../observer.ts';
+import { type SimDamageReport, type SimNode, Violation } from '../../observer.ts';
+import { Judge } from '../judge.ts';
 
 /**
  * After the leader has taken this many snapshots, it keeps the one being sent only for the
@@ -12,6 +13,8 @@ import { Observer, type SimDamageReport, type SimNode, Violation } from '../../o
 const TAKEN_MIN = 2;
 /** How often a leader may send the same piece to one follower after the faults have stopped. */
 const ATTEMPTS_MAX = 100;
+/** Within this time a node notices that its disk has space again, even by a slow clock. */
+const NOTICE_MS = 1500;
 
 /** A snapshot that a leader is sending to a follower. */
 interface Transfer {
@@ -28,8 +31,8 @@ interface Transfer {
   taken: number;
   /** A piece was sent after the last of them, so the file was still there. */
   hasSent: boolean;
-  /** The file may have become corrupt or unreadable. */
-  isDamaged: boolean;
+  /** The file may have become corrupt or unreadable, or the leader may have needed its space. */
+  mayBeGone: boolean;
   /** The follower was silent for long, and the leader may have removed the file. */
   isLapsed: boolean;
   /** The snapshot that the leader started to send in its place. */
@@ -44,16 +47,18 @@ interface Transfer {
  *
  * Evidence: InstallSnapshot messages, and the leader's progress records. The leader may start over if
  * it hasn't heard from the follower for an election timeout (docs/internals/snapshots.md, "A follower
- * that is far behind"), or if the file is corrupt or unreadable. Which snapshots to keep is decided
- * shortly before a new one is published, so the first snapshot after the start of the transfer proves
- * nothing. After a silence, the file may be gone until the leader has sent a piece of it. A new term or
- * a restart of either process starts another transfer.
+ * that is far behind"), if the file is corrupt or unreadable, or if its own disk is short of space.
+ * Which snapshots to keep is decided shortly before a new one is published, so the first snapshot after
+ * the start of the transfer proves nothing. After a silence, the file may be gone until the leader has
+ * sent a piece of it. A new term or a restart of either process starts another transfer.
  */
-export class SnapshotTransferJudge extends Observer {
+export class SnapshotTransferJudge extends Judge {
   /** By the leader's id, then by the follower's. */
   private readonly transfers: (Map<number, Transfer> | undefined)[] = [];
   /** The id of a node, and a file of it that a fault has changed. */
   private readonly damagedFiles = new Set<string>();
+  /** Until when each node, by its id, may take its disk for short of space. */
+  private readonly shortUntilMs: (number | undefined)[] = [];
   private isHealed = false;
   /** How often each piece was sent after the faults stopped, by leader, follower, snapshot and offset. */
   private readonly attempts = new Map<string, number>();
@@ -64,7 +69,7 @@ export class SnapshotTransferJudge extends Observer {
 
   override damaged(node: SimNode, { path }: SimDamageReport): void {
     if (path !== '') this.damagedFiles.add(`${node.id} ${path}`);
-    for (const transfer of this.from(node).values()) transfer.isDamaged = true;
+    for (const transfer of this.from(node).values()) transfer.mayBeGone = true;
   }
 
   override snapshotTaken(node: SimNode): void {
@@ -86,7 +91,7 @@ export class SnapshotTransferJudge extends Observer {
     if (before === undefined || !isSame(before, node, state, progress)) {
       const transfer = begun(node, state, progress, message);
       const file = snapshotName(message.snapshot.index);
-      transfer.isDamaged = this.damagedFiles.has(`${node.id} ${file}`);
+      transfer.mayBeGone = this.damagedFiles.has(`${node.id} ${file}`);
       transfers.set(message.to, transfer);
     } else if (before.snapshot.id !== message.snapshot.id) {
       before.replacement = message.snapshot;
@@ -98,6 +103,9 @@ export class SnapshotTransferJudge extends Observer {
   }
 
   override stepped(node: SimNode): void {
+    if (node.disk.capacityBytes < Number.POSITIVE_INFINITY) {
+      this.shortUntilMs[node.id] = this.chronicle.world.nowMs + NOTICE_MS;
+    }
     const transfers = this.transfers[node.id];
     if (transfers === undefined || transfers.size === 0) return;
     const state = node.raftState;
@@ -134,16 +142,17 @@ export class SnapshotTransferJudge extends Observer {
       this.from(node).delete(progress.peer);
       return;
     }
-    if (node.disk.faults !== null) transfer.isDamaged = true;
+    const isShort = this.chronicle.world.nowMs < (this.shortUntilMs[node.id] ?? 0);
+    if (isShort || node.disk.faults !== null) transfer.mayBeGone = true;
     const { lastHeardMs } = progress;
     if (lastHeardMs === transfer.heardMs) return;
     const silentMs = lastHeardMs - transfer.heardMs;
     if (silentMs >= state.timing.electionTimeoutMinMs) transfer.isLapsed = true;
     transfer.heardMs = lastHeardMs;
-    const { replacement, snapshot, taken, isDamaged, isLapsed } = transfer;
+    const { replacement, snapshot, taken, mayBeGone, isLapsed } = transfer;
     if (replacement === null) return;
     this.from(node).delete(progress.peer);
-    if (isDamaged || isLapsed || taken < TAKEN_MIN) return;
+    if (mayBeGone || isLapsed || taken < TAKEN_MIN) return;
     throw new Violation(
       'L7',
       `${node.name} was sending node ${progress.peer} its snapshot up to entry ${snapshot.index}, ` +
@@ -168,7 +177,7 @@ function begun(
   { snapshot }: InstallSnapshot,
 ): Transfer {
   const life = { run: node.run, term: currentTerm, incarnation };
-  const flaws = { isDamaged: false, isLapsed: false };
+  const flaws = { mayBeGone: false, isLapsed: false };
   const sending = { heardMs: lastHeardMs, taken: 0, hasSent: true, replacement: null };
   return { ...life, ...flaws, ...sending, snapshot };
 }
