@@ -146,6 +146,10 @@ export class SimServer implements SimNode, ProcessHost {
     return this.process !== null;
   }
 
+  get isAboutToStart(): boolean {
+    return this.restart !== null && !this.abandoned;
+  }
+
   get isServing(): boolean {
     return this.replica?.view.phase === 'running';
   }
@@ -162,6 +166,7 @@ export class SimServer implements SimNode, ProcessHost {
   start(): void {
     if (this.isUp) return;
     this.restart?.cancel();
+    this.restart = null;
     const { scheduler, network } = this.world;
     if (this.run > 0) this.builds.mayUpgrade();
     this.run++;
@@ -237,6 +242,7 @@ export class SimServer implements SimNode, ProcessHost {
     if (this.abandoned) return;
     this.restart?.cancel();
     this.restart = this.world.scheduler.after(afterMs, () => {
+      this.restart = null;
       // Another machine may have its address by now.
       if (!this.abandoned) this.start();
     });

@@ -146,6 +146,13 @@ describe('L3: stability', () => {
   });
 });
 
+describe('L3: the leader stays', () => {
+  // The operator was done a millisecond before the machine started that would replace the leader.
+  test('seed 54000617: is judged only after a new member has taken its place', () => {
+    assert.equal(runSeed({ ...defaultSettings, seed: 54_000_617 }).failure, null);
+  });
+});
+
 describe('the damage limit', () => {
   test('seed 8000138: always leaves one slot of the hard state', () => {
     const smaller = { nodes: 2, operationsPerSecond: 1, onlyFaults: [0, 2] };

@@ -5,8 +5,8 @@ import type { SimServer } from '../server.ts';
 import type { World } from '../world.ts';
 
 /**
- * Whether no change of the members is left to do: the last one is committed, each learner that runs has
- * its vote, and removed nodes that reach the leader have ended.
+ * Whether no change of the members is left to do: the last one is committed, each learner that runs
+ * or is about to has its vote, and removed nodes that reach the leader have ended.
  */
 export function areAtRest(world: World, recoverable: Recoverable): boolean {
   const { damageLimit, leader, roster, servers } = world;
@@ -16,10 +16,12 @@ export function areAtRest(world: World, recoverable: Recoverable): boolean {
   const isCommitted = log.configurations.since <= commitIndex && roster.has(leader.id);
   if (!isCommitted || outgoing.length > 0 || !voters.includes(leader.id)) return false;
   const works = (server: SimServer) => server.isUp && !damageLimit.isDamaged(server);
+  const willWork = (server: SimServer) =>
+    (server.isUp || server.isAboutToStart) && !damageLimit.isDamaged(server);
   const replacements = log.configurations.configuration?.replacements;
   const hasPlace = (id: NodeId) =>
     voters.length < VOTERS_MAX || voters.includes(replacements?.get(id) ?? NOBODY);
-  if (learners.some((id) => hasPlace(id) && works(servers[id - 1]!))) return false;
+  if (learners.some((id) => hasPlace(id) && willWork(servers[id - 1]!))) return false;
   return !servers.some((server) => {
     const place = server.replica?.view.memberOf(leader.id)?.host;
     const reaches = place === leader.member.host && recoverable.areConnected(server, leader);
