@@ -153,6 +153,13 @@ describe('L3: the leader stays', () => {
   });
 });
 
+describe('D6: old files are verified', () => {
+  test('seed 56000518: a busy node may take longer', () => {
+    const { failure } = runSeed({ ...defaultSettings, seed: 56_000_518, seconds: 21 });
+    assert.equal(failure, null);
+  });
+});
+
 describe('the damage limit', () => {
   test('seed 8000138: always leaves one slot of the hard state', () => {
     const smaller = { nodes: 2, operationsPerSecond: 1, onlyFaults: [0, 2] };

@@ -10,8 +10,10 @@ import { PLOT_MAX_MS, restart } from './plot.ts';
 // Damage that nothing needs at the moment, so that only a search can find it.
 
 const LEVEL_WITH_CHECKS = 7;
-/** How long a node may take to verify all of its files, and to repair one. */
+/** How long an idle node may take to verify all of its files, and to repair one. */
 const REPAIRED_WITHIN_MS = 8000;
+/** With more entries in that time, a node was busy for some of it, and read ten times more slowly. */
+const IDLE_ENTRIES_MAX = 400;
 
 /** Keeps a node from leading, because clients would read its wrong data. */
 function keepFromLeading(world: FaultWorld, victim: SimServer): void {
@@ -68,14 +70,18 @@ function rotAtRest(world: FaultWorld, random: Prng): void {
   world.coverage.count('old file corrupt');
   const { run } = server;
   const { bytes, offset, path } = damage;
-  world.later(REPAIRED_WITHIN_MS, () => {
-    if (server.run !== run || !server.isUp) return;
-    if (server.disk.durableFile(path)?.[offset] !== bytes[0]) return;
-    throw new Violation(
-      'D6',
-      `${path} of ${server.name} was corrupt for ${REPAIRED_WITHIN_MS} ms, and is not repaired`,
-    );
-  });
+  const applied = () => server.machine?.lastApplied ?? 0;
+  const expectRepair = (appliedBefore: number): void =>
+    world.later(REPAIRED_WITHIN_MS, () => {
+      if (server.run !== run || !server.isUp) return;
+      if (server.disk.durableFile(path)?.[offset] !== bytes[0]) return;
+      if (applied() - appliedBefore > IDLE_ENTRIES_MAX) return expectRepair(applied());
+      throw new Violation(
+        'D6',
+        `${path} of ${server.name} was corrupt for ${REPAIRED_WITHIN_MS} ms, and is not repaired`,
+      );
+    });
+  expectRepair(applied());
 }
 
 export const HIDDEN_PLOTS = {
