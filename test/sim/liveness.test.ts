@@ -144,9 +144,7 @@ describe('L3: stability', () => {
     const { failure } = runSeed({ ...defaultSettings, seed: 5_000_029, ...smaller });
     assert.equal(failure, null);
   });
-});
 
-describe('L3: the leader stays', () => {
   // The operator was done a millisecond before the machine started that would replace the leader.
   test('seed 54000617: is judged only after a new member has taken its place', () => {
     assert.equal(runSeed({ ...defaultSettings, seed: 54_000_617 }).failure, null);
