@@ -12,7 +12,7 @@ export type FeatureLevel = number;
 export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 
 /** The level that this build supports. */
-export const FEATURE_LEVEL: FeatureLevel = 7;
+export const FEATURE_LEVEL: FeatureLevel = 8;
 
 /** The payload of a FeatureLevel entry: u32, little-endian. */
 export function encodeFeatureLevel(level: FeatureLevel): Uint8Array {
