@@ -1,4 +1,4 @@
-# Three nodes on Kubernetes, with TLS and an administrator. docs/guide/kubernetes.md has the steps.
+# Three nodes on Kubernetes, with TLS and an administrator. docs/operating/kubernetes.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-// Generates docs/guide/commands.md from the table of commands: `npm run docs`. A test fails if the page is out
+// Generates docs/reference/commands.md from the table of commands: `npm run docs`. A test fails if the page is out
 // of date.
 
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-// The table of docs/guide/packages.md, from the measurements of `npm run packages`.
+// The table of docs/from-redis/packages.md, from the measurements of `npm run packages`.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { clients, packages } from '../test/packages/list.mjs';
 import { checkout } from './freshness.mjs';
 
 export const RESULTS = join(checkout, 'bench', 'results', 'packages.json');
-const PAGE = join(checkout, 'docs', 'guide', 'packages.md');
+const PAGE = join(checkout, 'docs', 'from-redis', 'packages.md');
 const SECTION = /(<!-- packages -->\n)[\s\S]*(<!-- \/packages -->)/;
 
 /**

@@ -1,5 +1,5 @@
 // `npm run packages [NAMES] [--kills N]`: runs the quick starts of popular npm packages against a
-// real cluster, kills its leader, and writes the table of docs/guide/packages.md.
+// real cluster, kills its leader, and writes the table of docs/from-redis/packages.md.
 
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const HELP = `npm run packages [-- NAMES] [OPTIONS]
 
 Installs popular npm packages into build/packages/, runs the quick start of each with a real cluster,
 and measures how long it fails after \`kill -9\` of the leader. Writes bench/results/packages.json and
-the table of docs/guide/packages.md. NAMES limits this to packages whose names contain one of them.
+the table of docs/from-redis/packages.md. NAMES limits this to packages whose names contain one of them.
 Fails if a package doesn't work.
 
   --kills N    leaders to kill for each client (3)

@@ -124,7 +124,7 @@ async function docs() {
   const { clientLists, commandDocs } = await import('./command-docs.mjs');
   const { commands } = await import('../build/src/protocol/commands/command-table.js');
   const { plannedCommands } = await import('../build/src/protocol/commands/planned.js');
-  const page = join(checkout, 'docs', 'guide', 'commands.md');
+  const page = join(checkout, 'docs', 'reference', 'commands.md');
   writeFileSync(page, commandDocs(commands, plannedCommands));
   writeFileSync(
     join(checkout, 'src', 'client', 'requests', 'command-lists.ts'),
@@ -132,7 +132,7 @@ async function docs() {
   );
   const { measure } = await import('../build/tests/service/rights/measure.js');
   const { rightsPage } = await import('../build/tests/service/rights/page.js');
-  writeFileSync(join(checkout, 'docs', 'guide', 'rights.md'), rightsPage(measure()));
+  writeFileSync(join(checkout, 'docs', 'reference', 'permissions.md'), rightsPage(measure()));
   const { writePackageTable } = await import('./package-table.mjs');
   writePackageTable();
 }

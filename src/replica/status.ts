@@ -170,7 +170,7 @@ export type Phase = 'joining' | 'running' | 'stopping' | 'closed';
 const finite = (bytes: number): number | null =>
   Number.isFinite(bytes) ? Math.floor(bytes) : null;
 
-/** The reply to STATUS: one JSON object with stable fields (docs/guide/monitoring.md). */
+/** The reply to STATUS: one JSON object with stable fields (docs/operating/monitoring.md). */
 export function statusJson(view: NodeView): string {
   const { syncs, syncMs } = view.storageStats;
   const nameOf = (id: NodeId) => view.members.find((member) => member.id === id)?.name ?? '?';

@@ -60,7 +60,7 @@ describe('the benchmarks', () => {
   });
 
   it('are mentioned in the page about performance', () => {
-    const document = readFileSync(join(ROOT, 'docs', 'internals', 'performance.md'), 'utf8');
+    const document = readFileSync(join(ROOT, 'docs', 'reference', 'performance.md'), 'utf8');
     for (const { name } of benchmarks) {
       assert.ok(document.includes(`npm run bench -- ${name}`), name);
     }

@@ -17,7 +17,7 @@ class Service {
 
   constructor(firstPort: number) {
     this.firstPort = firstPort;
-    const [program] = page('docs/guide/embedded.md').blocks.filter(
+    const [program] = page('docs/building/embedded.md').blocks.filter(
       ({ language }) => language === 'mjs',
     );
     const text = program!.lines

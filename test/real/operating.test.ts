@@ -4,7 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { GuidePage, type Step } from './guide-page.ts';
 import { OPERATOR, Site } from './site.ts';
 
-const page = new GuidePage('docs/guide/running-a-cluster.md');
+const page = new GuidePage('docs/operating/cluster.md');
 
 describe('the page "Operating a cluster"', { skip: process.platform === 'win32' }, () => {
   let site: Site;

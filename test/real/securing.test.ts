@@ -4,7 +4,7 @@ import { after, before, it } from 'node:test';
 import { GuidePage } from './guide-page.ts';
 import { OPERATOR, Site } from './site.ts';
 
-const page = new GuidePage('docs/guide/securing-a-cluster.md');
+const page = new GuidePage('docs/operating/production.md');
 const HOSTS = '--hosts 10.0.0.1,10.0.0.2,10.0.0.3';
 
 const skip = process.platform === 'win32';

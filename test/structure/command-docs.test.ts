@@ -20,7 +20,7 @@ const { clientLists, commandDocs, redis }: CommandDocs = await import(
 );
 
 test('the page about commands is up to date: `npm run docs` generates it', () => {
-  const written = readFileSync(join(ROOT, 'docs', 'guide', 'commands.md'), 'utf8');
+  const written = readFileSync(join(ROOT, 'docs', 'reference', 'commands.md'), 'utf8');
   assert.equal(written, commandDocs(commands, plannedCommands));
 });
 

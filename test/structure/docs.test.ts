@@ -91,7 +91,7 @@ describe('the documentation', () => {
   });
 
   it('shows a configuration file with settings that exist', () => {
-    const { blocks } = page('docs/guide/running-a-cluster.md');
+    const { blocks } = page('docs/operating/cluster.md');
     const { lines } = blocks.find(({ language }) => language === 'json')!;
     const names = serveOptions.map(({ name }) => name);
     for (const name of Object.keys(JSON.parse(lines.join('\n'))))
@@ -99,7 +99,7 @@ describe('the documentation', () => {
   });
 
   it('explains every error that says what happened to a command, and every exit code', () => {
-    const { text } = page('docs/guide/errors.md');
+    const { text } = page('docs/reference/errors.md');
     const codes = firstColumn(text, '## Replies').flatMap((cell) => cell.match(/[A-Z]+/g) ?? []);
     const expected = [...NOT_APPLIED_CODES, errorCode(unknownOutcome('').text)];
     assert.deepEqual(codes.sort(), expected.sort());
@@ -112,7 +112,7 @@ describe('the documentation', () => {
       [...text.matchAll(/\bevent: '([a-z-]+)'/g)].map(([, event]) => event!),
     );
     assert.ok(logged.length > 10);
-    const { text } = page('docs/guide/monitoring.md');
+    const { text } = page('docs/operating/monitoring.md');
     for (const event of logged) assert.ok(text.includes(`\`${event}\``), event);
   });
 
@@ -121,7 +121,7 @@ describe('the documentation', () => {
     const limits = `1 byte to ${keyBytesMax / 1024} KiB, a value up to ${valueBytesMax / 1024 ** 2} MiB`;
     assert.ok(readme.includes(limits), limits);
     const node = `Node.js ${manifest.engines.node.replace('>=', '')} or newer`;
-    for (const path of ['README.md', 'docs/guide/getting-started.md']) {
+    for (const path of ['README.md', 'docs/start/getting-started.md']) {
       assert.ok(page(path).text.replaceAll(/\s+/g, ' ').includes(node), path);
     }
   });

@@ -9,7 +9,7 @@ export interface Block {
 }
 
 export interface Page {
-  /** From the root: `docs/guide/backup.md`. */
+  /** From the root: `docs/operating/backup.md`. */
   readonly path: string;
   readonly text: string;
   readonly blocks: readonly Block[];
@@ -24,9 +24,11 @@ export function page(path: string): Page {
   return { path, text, blocks };
 }
 
-/** The README and the guide: what users read. */
+const USER_PARTS = ['start', 'building', 'from-redis', 'operating', 'reference'];
+
+/** The README and the manual without its internals: what users read. */
 export function userPages(): readonly Page[] {
-  return [page('README.md'), ...pagesIn('docs/guide')];
+  return [page('README.md'), ...USER_PARTS.flatMap((part) => pagesIn(`docs/${part}`))];
 }
 
 export function allPages(): readonly Page[] {

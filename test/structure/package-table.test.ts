@@ -24,7 +24,7 @@ const { withPackageTable, RESULTS }: PackageTable = await import(
 );
 
 test('the table of packages shows what was measured: `npm run docs` generates it', () => {
-  const { text } = page('docs/guide/packages.md');
+  const { text } = page('docs/from-redis/packages.md');
   assert.equal(text, withPackageTable(text, JSON.parse(readFileSync(RESULTS, 'utf8'))));
 });
 
@@ -45,7 +45,7 @@ test('a package that failed once is shown as failing', () => {
 
 test('the example on the page is the code that `npm run packages` tries', () => {
   const tried = readFileSync(join(ROOT, 'test', 'packages', 'messages.mjs'), 'utf8');
-  const examples = page('docs/guide/packages.md').blocks.flatMap(({ lines }) => lines);
+  const examples = page('docs/from-redis/packages.md').blocks.flatMap(({ lines }) => lines);
   assert.ok(examples.length > 0);
   for (const line of examples) assert.ok(tried.includes(line), line);
 });

@@ -5,7 +5,7 @@ import { usageError } from '../exit.ts';
 import { textOf } from '../output/reply-format.ts';
 
 /** A key with its value, or with elements of its collection: one line of an export
- *  (docs/guide/backup.md). */
+ *  (docs/operating/backup.md). */
 export interface ExportedKey {
   readonly key: Uint8Array;
   readonly content: Content;

@@ -16,7 +16,7 @@ export const command: CliCommand = {
     'command whose arguments begin with `--`.',
     '"recent" shows the slowest commands of the last ten minutes, among those that the leader has',
     'timed: a few in each second.',
-    '--json prints the reply to EXPLAIN (docs/guide/monitoring.md). For a command, it also has',
+    '--json prints the reply to EXPLAIN (docs/operating/monitoring.md). For a command, it also has',
     'clientUs, the time that this client waited, and pingUs, that of a PING just before.',
     'The exit code is 1 if the reply to the command is an error.',
   ],

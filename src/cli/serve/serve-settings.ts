@@ -39,7 +39,7 @@ export const followerOption: OptionSpec = option(
 
 export const readsOption: OptionSpec = option(
   `reads ${READ_LEVELS.join('|')}`,
-  'how to answer the reads of clients that ask for no level (docs/guide/reading.md)',
+  'how to answer the reads of clients that ask for no level (docs/building/read-consistency.md)',
   'log',
 );
 

@@ -92,7 +92,7 @@ function conclusion(report: Report, io: Io): readonly string[] {
       return [
         `${bad('corrupt')}: ${describeCorruption(report.rot!)}`,
         '  The next start saves a copy of the corrupt part, truncates it, and continues as a suspect. The',
-        '  node then has no vote until the leader has repaired its log (docs/guide/failures.md).',
+        '  node then has no vote until the leader has repaired its log (docs/operating/failures.md).',
       ];
     case 'refused': {
       const { kind, message, remedy } = report.refusal!;

@@ -26,7 +26,7 @@ export interface CommandInfo {
   readonly complexity: string;
   /** The first version of DKVS that has the command. */
   readonly since: string;
-  /** Differences from Redis, for docs/guide/commands.md. Empty if there are none. */
+  /** Differences from Redis, for docs/reference/commands.md. Empty if there are none. */
   readonly remark: string;
   /** What follows `dkvs` in a shell. */
   readonly examples: readonly string[];

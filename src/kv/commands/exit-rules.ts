@@ -1,4 +1,4 @@
-/** After a reply like this, `dkvs` exits with a code that scripts can check (docs/guide/errors.md). */
+/** After a reply like this, `dkvs` exits with a code that scripts can check (docs/reference/errors.md). */
 export interface ExitRule {
   /** 3: the key doesn't exist. 4: a condition didn't hold, and nothing was changed. */
   readonly code: 3 | 4;

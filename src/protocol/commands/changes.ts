@@ -12,6 +12,6 @@ export const changesCommands = defineConnectionCommands([
     summary:
       'Returns what has happened to the keys with a prefix since a revision, or waits for it.',
     syntax: 'CHANGES prefix FROM <revision | NOW> [COUNT count] [BLOCK ms]',
-    remark: 'Not in Redis: see [Changes](changes.md).',
+    remark: 'Not in Redis: see [Changes](../building/change-feed.md).',
   },
 ]);

@@ -19,7 +19,7 @@ export const pubsubCommands = defineConnectionCommands([
     syntax: 'SUBSCRIBE channel [channel ...]',
     remark:
       'A node disconnects its subscribers if they may have missed messages ' +
-      '([Messages](messages.md)).',
+      '([Messages](../building/pubsub.md)).',
   },
   {
     ...subscribing,

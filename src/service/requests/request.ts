@@ -15,7 +15,7 @@ import type { CommandTrace } from '../timing/command-trace.ts';
 import type { SessionPlace } from './session-place.ts';
 
 /**
- * The form in which the client wants to be redirected to the leader (docs/guide/redis-clients.md).
+ * The form in which the client wants to be redirected to the leader (docs/from-redis/clients.md).
  */
 export type RedirectForm = 'redirect' | 'moved';
 

@@ -13,10 +13,10 @@ import {
 } from './client-drivers.ts';
 import { Tap } from './tap.ts';
 
-// Checks what docs/guide/redis-clients.md says about the settings of client libraries.
+// Checks what docs/from-redis/clients.md says about the settings of client libraries.
 
 /**
- * Recommended by docs/guide/redis-clients.md. By default, node-redis waits 5 s for a new leader.
+ * Recommended by docs/from-redis/clients.md. By default, node-redis waits 5 s for a new leader.
  */
 const quickRefresh = { topologyRefreshOnReconnectionAttemptStrategy: 50 };
 const WRITERS = 4;

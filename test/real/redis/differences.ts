@@ -104,7 +104,7 @@ export function isSameTime([name = '']: Words, ours: Buffer, theirs: Buffer): bo
   return a! > 0 && b! > 0 && Math.abs(a! - b!) * unitMs <= 2 * apartMs + unitMs;
 }
 
-/** The permitted differences. docs/guide/commands.md describes them by command. */
+/** The permitted differences. docs/reference/commands.md describes them by command. */
 export const differences: readonly Difference[] = [
   { why: 'a time to live depends on the time', explains: isSameTime },
   {

@@ -16,7 +16,7 @@ import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { closableCluster } from './client-drivers.ts';
 
-// Popular packages, each set up as its own documentation shows. docs/guide/packages.md says
+// Popular packages, each set up as its own documentation shows. docs/from-redis/packages.md says
 // which client to give them. `npm run packages` tries more of them.
 
 /** Uses a package once. Rejects if something is wrong. */

@@ -12,7 +12,7 @@ import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';
 
-// Runs docs/guide/recipes.md. Only the ports differ from those on the page.
+// Runs docs/building/recipes.md. Only the ports differ from those on the page.
 
 interface Running {
   readonly child: ChildProcess;
@@ -44,7 +44,7 @@ describe('the recipes', {
       PATH: directory + delimiter + process.env['PATH'],
       DKVS_CONNECT: cluster.addresses.join(','),
     };
-    const blocks = page('docs/guide/recipes.md').blocks.map(({ lines }) => lines);
+    const blocks = page('docs/building/recipes.md').blocks.map(({ lines }) => lines);
     for (const lines of blocks) {
       const name = /^(?:\/\/|#) (\w+\.\w+)$/.exec(lines[0]!)?.[1];
       if (name !== undefined) writeFileSync(file(name), lines.map(withPorts).join('\n'));

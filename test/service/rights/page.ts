@@ -28,12 +28,12 @@ script, \`ONCE\`, \`EXPLAIN\` and \`READS\`. So does a follower that forwards co
 `;
 
 const HTTP = `
-The server at [\`--http\`](monitoring.md#live-page) asks the nodes as the user who has logged in at the page. Here,
+The server at [\`--http\`](../operating/monitoring.md#live-page) asks the nodes as the user who has logged in at the page. Here,
 \`login\` means that the browser asks for a user with more rights:
 
 `;
 
-/** docs/guide/rights.md */
+/** docs/reference/permissions.md */
 export function rightsPage(rows: readonly Row[]): string {
   const users = roles.map(({ rules, title }) => `| ${title} | \`${rules}\` |\n`);
   const head = ['command', 'also in', ...roles.map(({ title }) => title)];

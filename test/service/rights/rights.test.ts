@@ -7,6 +7,6 @@ import { measure } from './measure.ts';
 import { rightsPage } from './page.ts';
 
 test('every user may do what the page about rights says: `npm run docs` generates it', () => {
-  const written = readFileSync(join(ROOT, 'docs', 'guide', 'rights.md'), 'utf8');
+  const written = readFileSync(join(ROOT, 'docs', 'reference', 'permissions.md'), 'utf8');
   assert.equal(written, rightsPage(measure()));
 });
