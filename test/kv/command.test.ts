@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EMPTY_BYTES, hex } from '../../src/base/bytes.ts';
+import { EMPTY_BYTES } from '../../src/base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../src/base/entry.ts';
-import { defaultLimits } from '../../src/base/limits.ts';
 import {
   type Command,
   decodeCommand,
@@ -12,23 +11,9 @@ import {
   timeOf,
   userOf,
 } from '../../src/kv/commands/command.ts';
-import { definitionOf, operations, replicatedCommand } from '../../src/kv/commands/definitions.ts';
-import { encodeOperation } from '../../src/kv/commands/transaction.ts';
+import { definitionOf, operations } from '../../src/kv/commands/definitions.ts';
 import { fc } from '../properties.ts';
 import { anyCommand, bytes, setCommand } from './commands.ts';
-
-/** The command that a line of a shell stands for. */
-function commandOf(line: string): Command {
-  const words = [...line.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)];
-  const args = words.map(([, quoted, single, plain]) => bytes(quoted ?? single ?? plain!));
-  const command = replicatedCommand(args)!.parse(args, { ...defaultLimits, allowFlushall: true });
-  assert.ok(command.kind !== 'error', line);
-  return command;
-}
-
-/** Hexadecimal digits of digits and of text in double quotes. */
-const hexOf = (stored: string): string =>
-  stored.replace(/"([^"]*)"/g, (_, text: string) => hex(bytes(text))).replaceAll(' ', '');
 
 const payload = (command: Command) => encodeCommand(command).subarray(ENTRY_HEADER_BYTES);
 
@@ -46,67 +31,6 @@ test('every command is decoded as it was encoded', () => {
 test('encoding leaves room for the entry header', () => {
   const record = encodeCommand(setCommand('k', 'v'));
   assert.deepEqual(record.subarray(0, ENTRY_HEADER_BYTES), new Uint8Array(ENTRY_HEADER_BYTES));
-});
-
-/** No client can send these. */
-const internal = new Map<string, Command>([
-  [
-    'statecheck',
-    {
-      kind: 'statecheck',
-      checked: 9,
-      hashes: [{ key: bytes('n1'), value: bytes('0000000a') }],
-    },
-  ],
-]);
-
-test('each operation is stored as its definition says, byte for byte', () => {
-  for (const { name, examples, stored } of operations) {
-    const command =
-      examples.length === 0 ? (internal.get(name) ?? { kind: name }) : commandOf(examples[0]!);
-    assert.equal(command.kind, name, `the first example of ${name} is another command`);
-    assert.equal(hex(encodeOperation(command).subarray(1)), hexOf(stored), name);
-  }
-});
-
-test('options and large numbers have the released encoding', () => {
-  const stored = (line: string) => hex(encodeOperation(commandOf(line)));
-  assert.equal(stored('SET k v IFNE n GET'), hexOf('01 0401 01000000 01000000 "kvn"'));
-  assert.equal(stored('INCRBY k -9223372036854775808'), hexOf('05 0000000000000080 "k"'));
-  assert.equal(stored('INCRBY k 9223372036854775807'), hexOf('05 ffffffffffffff7f "k"'));
-  assert.equal(stored('COPY k n'), hexOf('24 00 01000000 "kn"'));
-  assert.equal(
-    stored('SETEX k 1 v').slice(2),
-    hexOf('00 00 02 e803000000000000 01000000 "k" 01000000 "v"'),
-  );
-  assert.equal(stored('EXPIRE k 1 XX LT'), hexOf('33 00 01 00 01 02 e803000000000000 "k"'));
-});
-
-/** The operations of released builds, by the feature level of their cluster. */
-const RELEASED: { readonly [level: number]: string } = {
-  1:
-    'set get setnx getdel mget mset msetnx delex digest incrby incrbyfloat append strlen getrange ' +
-    'setrange del exists type rename renamenx copy keys scan randomkey ttl dbsize flushall',
-  2:
-    'setex getex expire persist pttl expiretime pexpiretime getrev keyrev transaction config|set tick ' +
-    'outcome delrev',
-  3: 'eval evalsha script|load script|exists script|flush publish settings',
-  5: 'acl|setuser acl|deluser acl|getuser acl|list acl|users',
-};
-const RELEASED_LEVEL = 6;
-
-test("an operation that released builds don't know needs a higher feature level", () => {
-  const levels = Object.entries(RELEASED).flatMap(([level, names]) =>
-    names.split(' ').map((name) => [name, Number(level)] as const),
-  );
-  const released = new Map<string, number>(levels);
-  for (const { name, featureLevel } of operations) {
-    const expected = released.get(name);
-    if (expected !== undefined) assert.equal(featureLevel, expected, name);
-    else assert.ok(featureLevel > RELEASED_LEVEL, `older nodes would stop at ${name}`);
-    released.delete(name);
-  }
-  assert.deepEqual([...released.keys()], [], 'released commands are missing');
 });
 
 test('each operation has its own code', () => {

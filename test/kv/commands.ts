@@ -16,6 +16,12 @@ import { fc } from '../properties.ts';
 
 export const bytes = (text: string): Uint8Array => bytesOf(text);
 
+/** The words of a line in a shell. */
+export const argumentsOf = (line: string): Uint8Array[] =>
+  [...line.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map(([, quoted, single, plain]) =>
+    bytes(quoted ?? single ?? plain!),
+  );
+
 export const setCommand = (key: string, value: string): SetCommand => ({
   kind: 'set',
   key: bytes(key),
