@@ -9,6 +9,9 @@ export type Reply =
       readonly details?: object;
       /** This node doesn't take the command, because of its limits or settings. Redis has no such errors. */
       readonly isRefusal?: true;
+      /** The command ran, and this is its own error. A script can choose any text, so the code says nothing
+       *  about the cluster (protocol/verdict.ts). */
+      readonly isResult?: true;
     }
   /** A signed 64-bit integer; a bigint where a number would be inexact. */
   | { readonly kind: 'integer'; readonly value: number | bigint }
@@ -45,6 +48,9 @@ export const NULL_ARRAY: Reply = { kind: 'null-array' };
 export const simple = (text: string): Reply => ({ kind: 'simple', text });
 export const error = (text: string, details?: object): ErrorReply =>
   details === undefined ? { kind: 'error', text } : { kind: 'error', text, details };
+/** The reply of a command that ran. */
+export const asResult = (reply: Reply): Reply =>
+  reply.kind === 'error' ? { kind: 'error', text: reply.text, isResult: true } : reply;
 export const integer = (value: number | bigint): Reply => ({ kind: 'integer', value });
 export const double = (value: number): Reply => ({ kind: 'double', value });
 export const bulk = (bytes: string): Reply => ({ kind: 'bulk', bytes });

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, byteString, bytesEqual, EMPTY_BYTES } from '../../base/bytes.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 import { type ErrorReply, error, OK, type Reply } from '../../base/reply.ts';
@@ -23,6 +24,8 @@ const REPLY_BYTES = 64;
 const SESSION_BYTES = 64;
 /** Expired sessions that one command removes at most. */
 const REMOVALS_MAX = 16;
+/** From this level on, a stored error says whether it is the command's own (`ErrorReply.isResult`). */
+const LEVEL_WITH_RESULTS: FeatureLevel = 8;
 
 /** The first words never change. All of them mean that this request has changed nothing. */
 const noSession = error(
@@ -110,9 +113,10 @@ export class Sessions {
     return hasRoom ? null : tooManyReplies;
   }
 
-  /** Keeps the reply to the command that `replyTo` let through. */
-  keep({ sequence }: CommandSession, reply: Reply): void {
-    this.put(this.recent!, sequence, reply);
+  /** Keeps the reply to the command that `replyTo` let through. @param level of the cluster */
+  keep({ sequence }: CommandSession, reply: Reply, level = FIRST_FEATURE_LEVEL): void {
+    const losesMark = reply.kind === 'error' && level < LEVEL_WITH_RESULTS;
+    this.put(this.recent!, sequence, losesMark ? error(reply.text) : reply);
   }
 
   private put(session: Session, sequence: number, reply: Reply): void {

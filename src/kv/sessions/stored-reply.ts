@@ -4,6 +4,7 @@ import { doubleBytes, readDouble } from '../../base/double.ts';
 import { readInt64, writeInt64 } from '../../base/int64.ts';
 import {
   array,
+  asResult,
   bulk,
   byKey,
   double,
@@ -23,6 +24,7 @@ import {
 /*
  * A reply in a snapshot: a code u8, and then for `integer` an i64, for `double` its 8 bytes; for text and
  * bytes a u32 length and the bytes; for `array`, `set`, `map`, `pairs` and `by-key` a u32 count and the items.
+ * `result-error`, a command's own error, needs feature level 8.
  */
 const CODES = [
   'simple',
@@ -38,12 +40,14 @@ const CODES = [
   'pairs',
   'double',
   'by-key',
+  'result-error',
 ] as const;
 
 export function writeReply(writer: ByteWriter, reply: Reply): void {
   assert(reply.kind !== 'push', () => 'no replicated command returns messages');
   // A blob is a bulk that was too long to convert.
-  writer.u8(CODES.indexOf(reply.kind === 'blob' ? 'bulk' : reply.kind));
+  const kind = reply.kind === 'blob' ? 'bulk' : reply.kind;
+  writer.u8(CODES.indexOf(reply.kind === 'error' && reply.isResult ? 'result-error' : kind));
   switch (reply.kind) {
     case 'simple':
     case 'error':
@@ -92,6 +96,8 @@ export function readReply(reader: ByteReader): Reply {
     }
     case 'error':
       return error(readText(reader));
+    case 'result-error':
+      return asResult(error(readText(reader)));
     case 'integer': {
       const bytes = reader.slice(8);
       return integer(reader.ok ? readInt64(bytes, 0) : 0);
