@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { NodeDisk } from '../../src/node/disk.ts';
+import { createBeacon, parseBeacon, probeBeacon } from '../../src/node/lock/beacon.ts';
 import type { DirectoryLock } from '../../src/node/lock/directory-lock.ts';
 import { hasOpen, isRunning } from '../../src/node/lock/process-identity.ts';
 import { acquireDirectoryLock, lockHolder } from '../../src/node/lock.ts';
@@ -185,6 +186,25 @@ describe('the lock of a data directory', () => {
     assert.match(await locker().answer, new RegExp(`process ${process.pid} has the directory`));
     lock.release();
     await acquire().then((next) => next.release());
+  });
+
+  it('knows at once that its owner is gone, also without /proc and a socket', async (t) => {
+    for (const name of ['readFileSync', 'readlinkSync'] as const) {
+      const read = fs[name] as (...args: unknown[]) => unknown;
+      t.mock.method(fs, name, (path: string, ...rest: unknown[]) =>
+        read(path.startsWith('/proc/') ? join(directory, 'missing') : path, ...rest),
+      );
+    }
+    t.mock.method(net.Server.prototype, 'listen', () => {});
+    const { name, remove } = createBeacon(directory, 1);
+    // As if another process had left it.
+    const left = name.replace('lock.1.', 'lock.2.');
+    fs.renameSync(join(directory, name), join(directory, left));
+    remove();
+    const probe = (pid: number) =>
+      probeBeacon(directory, parseBeacon(left)!, { pid, startTime: '', bootId: '' });
+    assert.equal(await probe(spawnSync('true').pid), 'gone');
+    assert.equal(await probe(process.ppid), 'alive');
   });
 });
 

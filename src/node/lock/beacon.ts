@@ -68,7 +68,7 @@ export function createBeacon(directory: string, number: number): CreatedBeacon {
   const server = listen(directory, name);
   if (server === null) {
     // This file system has no sockets. Processes of the same namespace can still look at /proc.
-    fs.symlinkSync(processNamespace() || 'none', file);
+    fs.symlinkSync(namespaceLabel(), file);
     own.add(name);
   }
   return {
@@ -101,7 +101,7 @@ export async function probeBeacon(
   const isSameKernel = owner.bootId === bootId() && (owner.bootId !== '' || isThisHost(beacon));
   if (!found.isSocket()) {
     if (own.has(beacon.name)) return 'alive';
-    const isSameNamespace = isSameKernel && fs.readlinkSync(file) === processNamespace();
+    const isSameNamespace = isSameKernel && fs.readlinkSync(file) === namespaceLabel();
     if (!isSameNamespace) return 'unknown';
     return isRunning(owner) ? 'alive' : 'gone';
   }
@@ -149,6 +149,9 @@ function withSocketPath(directory: string, name: string, use: (address: string) 
     fs.closeSync(descriptor);
   }
 }
+
+/** What a beacon that is no socket points to. A symbolic link can't be empty. */
+const namespaceLabel = (): string => processNamespace() || 'none';
 
 function isThisHost({ host }: Beacon): boolean {
   return host === hostLabel();
