@@ -8,6 +8,7 @@ import {
 import type { TlsIdentity } from './settings.ts';
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+const JOINED_BLOCKS = /(-----END [A-Z0-9 ]+-----)[^\r\n-]*(?=-----BEGIN )/g;
 
 /**
  * What a process shows to others, and which authorities it trusts. The files can change while it runs:
@@ -56,8 +57,9 @@ export class Credentials {
 
 /** The certificates in a PEM text. @throws Error if one of them is corrupt */
 export function certificatesIn(pem: string | Uint8Array): readonly X509Certificate[] {
-  const text = typeof pem === 'string' ? pem : Buffer.from(pem).toString('latin1');
-  return (text.match(CERTIFICATE) ?? []).map((certificate) => new X509Certificate(certificate));
+  return (textOf(pem).match(CERTIFICATE) ?? []).map(
+    (certificate) => new X509Certificate(certificate),
+  );
 }
 
 /** Node itself ignores an authority that it can't read. */
@@ -90,6 +92,11 @@ function privateKeyIn(pem: string | Uint8Array): KeyObject {
   }
 }
 
-const asPem = (pem: string | Uint8Array): string | Buffer => {
-  return typeof pem === 'string' ? pem : Buffer.from(pem);
-};
+const textOf = (pem: string | Uint8Array): string =>
+  typeof pem === 'string' ? pem : Buffer.from(pem).toString('latin1');
+
+/** `cat` joins two blocks in one line if the first file lacks its last line end. OpenSSL would ignore both. */
+function asPem(pem: string | Uint8Array): string | Buffer {
+  const text = textOf(pem).replaceAll(JOINED_BLOCKS, '$1\n');
+  return typeof pem === 'string' ? text : Buffer.from(text, 'latin1');
+}
