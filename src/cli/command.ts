@@ -6,6 +6,8 @@ import type { Io } from './output/io.ts';
 export interface CliCommand {
   readonly name: string;
   readonly group: 'cluster' | 'data' | 'tools';
+  /** For a command that the cluster runs: its line in the overview, such as "hashes". */
+  readonly topic?: string;
   readonly summary: string;
   /** The syntax after the name: "KEY VALUE [NX | XX]". */
   readonly usage: string;

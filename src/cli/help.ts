@@ -26,17 +26,45 @@ export function overview(commands: readonly CliCommand[]): string {
   for (const [group, title] of Object.entries(groups)) {
     const members = commands.filter((command) => command.group === group);
     if (members.length === 0) continue;
-    const rows = members.map(({ name, summary }) => [`  ${name}`, summary]);
-    lines.push('', title, ...table(rows));
+    const alone = members.filter(({ topic }) => topic === undefined);
+    lines.push('', title, ...summaryLines(alone), ...topicLines(members));
   }
   lines.push(
     '',
-    'dkvs COMMAND --help explains a command, with examples. dkvs --version prints the version.',
+    'dkvs COMMAND --help explains a command, with examples. dkvs help data describes all data commands.',
+    'dkvs --version prints the version.',
     '',
     'Exit codes: 0 ok · 1 other · 2 usage · 3 key not found · 4 condition failed ·',
     '5 unavailable, nothing applied · 6 outcome unknown · 7 not allowed',
   );
   return `${lines.join('\n')}\n`;
+}
+
+/** `dkvs help data`: what each command that the cluster runs does. */
+export function dataOverview(commands: readonly CliCommand[]): string {
+  const sections = byTopic(commands).map(([topic, members]) => [topic, ...summaryLines(members)]);
+  return `${sections.map((lines) => lines.join('\n')).join('\n\n')}\n`;
+}
+
+const summaryLines = (commands: readonly CliCommand[]): readonly string[] =>
+  commands.length === 0 ? [] : table(commands.map(({ name, summary }) => [`  ${name}`, summary]));
+
+function byTopic(commands: readonly CliCommand[]): readonly [string, readonly CliCommand[]][] {
+  const topics = new Set(commands.flatMap(({ topic }) => topic ?? []));
+  return [...topics].map((topic) => [topic, commands.filter((one) => one.topic === topic)]);
+}
+
+/** Only the names of the commands, because there are hundreds. */
+function topicLines(commands: readonly CliCommand[]): readonly string[] {
+  const topics = byTopic(commands);
+  if (topics.length === 0) return [];
+  const indent = Math.max(...topics.map(([topic]) => topic.length)) + 4;
+  const lines = topics.flatMap(([topic, members]) =>
+    wrapParts(members.map(({ name }) => name).sort(), USAGE_COLUMNS - indent).map(
+      (line, row) => (row === 0 ? `  ${topic}` : '').padEnd(indent) + line,
+    ),
+  );
+  return ['', ...lines];
 }
 
 export function commandHelp(command: CliCommand): string {

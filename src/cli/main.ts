@@ -8,7 +8,7 @@ import { asCliError } from './client-errors.ts';
 import { type CliCommand, type CommandArguments, dataSyntax } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
 import { ExitCode, usageError } from './exit.ts';
-import { commandHelp, overview } from './help.ts';
+import { commandHelp, dataOverview, overview } from './help.ts';
 import { refusedPasswordFlag } from './login/password-flag.ts';
 import { type Io, processIo } from './output/io.ts';
 import { quote } from './output/reply-format.ts';
@@ -72,6 +72,7 @@ async function callOf(
   if (first === '--help' || first === '-h') return overview(await table.all());
   if (first === '--version' || first === '-V' || first === 'version') return `dkvs ${version()}\n`;
   if (first === 'help') {
+    if (second === 'data') return dataOverview(await table.all());
     return second === undefined
       ? overview(await table.all())
       : commandHelp(await find(second, table));

@@ -124,6 +124,21 @@ describe('every command of the table', () => {
     .filter(({ name, where }) => where === 'replicated' && !name.includes('|'))
     .map(({ name }) => name);
 
+  it('with subcommands is a command of dkvs', async () => {
+    for (const { name } of commands.filter((spec) => spec.name.includes('|'))) {
+      const [container] = name.split('|');
+      const isStored = commands.some(
+        (spec) => spec.name.startsWith(`${container}|`) && spec.where === 'replicated',
+      );
+      assert.ok(!isStored || dataCommands.some((command) => command.name === container), name);
+    }
+    const server = await FakeServer.listen(() => '+OK\r\n');
+    const { code, err } = await run(new FakeIo(), server, 'xgroup', 'create', 's', 'g', '$');
+    await server.close();
+    assert.equal(code, 0, err);
+    assert.deepEqual(server.received.at(-1), ['XGROUP', 'create', 's', 'g', '$']);
+  });
+
   it('is a command of dkvs, with its syntax and a valid example', async () => {
     assert.ok(names.length > 30);
     for (const name of names) {

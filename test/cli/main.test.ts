@@ -18,10 +18,14 @@ describe('help', () => {
   it('lists every command with help, --help and -h', async () => {
     const { code, out } = await dkvs('help');
     assert.equal(code, 0);
+    const data = (await dkvs('help', 'data')).out;
     for (const { name, summary } of commands) {
-      assert.match(out, new RegExp(`^ {2}${name} +`, 'm'));
-      assert.ok(out.includes(summary), name);
+      assert.match(out, new RegExp(` ${name}\\s`));
+      const row = (line: string) => line.startsWith(`  ${name} `) && line.endsWith(summary);
+      assert.ok(`${out}${data}`.split('\n').some(row), name);
     }
+    assert.ok(out.split('\n').length <= 80, 'the data commands are grouped');
+    assert.match(out, /^ {2}hashes +hdel hexists /m);
     for (const word of ['--help', '-h']) assert.equal((await dkvs(word)).out, out);
   });
 
@@ -42,6 +46,10 @@ describe('help', () => {
       for (const line of text!.split('\n')) assert.ok(line.length <= 100, line);
       for (const line of flags!.split('\n')) assert.ok(line.length <= 80, line);
     }
+  });
+
+  it('of monitor says which reads are log entries', async () => {
+    assert.match((await dkvs('help', 'monitor')).out, /reads of level log/);
   });
 
   it('--version prints the version of the package', async () => {

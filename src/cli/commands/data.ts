@@ -1,6 +1,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { Argument, StaleReply } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
+import type { CommandGroup } from '../../kv/commands/command-info.ts';
 import type { ExitRule } from '../../kv/commands/exit-rules.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
 import type { Client } from '../../node/client.ts';
@@ -40,7 +41,7 @@ const exampleLines = (examples: readonly string[]) => examples.map((example) => 
 const CONTAINERS: readonly { readonly name: string; readonly summary: string }[] = [
   {
     name: 'acl',
-    summary: 'Shows users and their rights, or changes them: LIST, GETUSER, SETUSER.',
+    summary: 'Shows users and their permissions, or changes them: LIST, GETUSER, SETUSER.',
   },
   { name: 'client', summary: 'Shows or closes connections of a node: LIST, ID, INFO, KILL.' },
   { name: 'command', summary: 'Lists supported commands: LIST, COUNT, DOCS, INFO, GETKEYS.' },
@@ -52,23 +53,45 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
   { name: 'object', summary: 'Shows how a key is stored: ENCODING, REFCOUNT.' },
   { name: 'pubsub', summary: 'Shows channels with subscribers on a node: CHANNELS, NUMSUB.' },
   { name: 'script', summary: 'Manages the scripts for EVALSHA: LOAD, EXISTS, FLUSH.' },
+  { name: 'xgroup', summary: 'Manages the consumer groups of a stream: CREATE, SETID, DESTROY.' },
+  { name: 'xinfo', summary: 'Describes a stream: STREAM, GROUPS, CONSUMERS.' },
 ];
+
+/** In the order of the help. */
+const TOPICS: Readonly<Record<CommandGroup, string>> = {
+  string: 'strings',
+  bitmap: 'bitmaps',
+  hash: 'hashes',
+  set: 'sets',
+  'sorted-set': 'sorted sets',
+  list: 'lists',
+  stream: 'streams',
+  generic: 'keys',
+  transactions: 'transactions',
+  scripting: 'scripts',
+  pubsub: 'pub/sub',
+  connection: 'nodes',
+  server: 'nodes',
+  cluster: 'nodes',
+};
+
+const subcommandsOf = (name: string) => commands.filter((spec) => spec.name.startsWith(`${name}|`));
 
 const containerCommands: readonly CliCommand[] = CONTAINERS.map(({ name, summary }) => ({
   name,
   group: 'data',
+  topic: TOPICS[subcommandsOf(name)[0]!.group],
   summary,
   usage: 'SUBCOMMAND [ARGUMENT …]',
   description: ['The subcommand HELP lists the others.'],
-  examples: commands
-    .filter((spec) => spec.name.startsWith(`${name}|`))
-    .flatMap(({ examples }) => exampleLines(examples)),
+  examples: subcommandsOf(name).flatMap(({ examples }) => exampleLines(examples)),
   options: connectOptions,
   takesBytes: true,
   run: async ({ settings, words }, io) => {
     if (words.length === 0) throw usageError(`usage: dkvs ${name} SUBCOMMAND`);
     const request = [name.toUpperCase(), ...words];
-    const reply = await withClient(settings, io, (client) => client.command(request));
+    const exactlyOnce = subcommandsOf(name).some(({ isRead, keys }) => !isRead && keys.first > 0);
+    const reply = await withClient(settings, io, (client) => client.command(request), exactlyOnce);
     io.stdout.write(formatAnswer(request, reply, formatOf(settings, io.stdout)));
     return ExitCode.Ok;
   },
@@ -81,6 +104,7 @@ const singleCommands: readonly CliCommand[] = commands.filter(isSingle).map((spe
   return {
     name: spec.name,
     group: 'data',
+    topic: TOPICS[spec.group],
     summary: spec.summary,
     usage: usageOf(spec),
     description: [...spec.notes, ...spec.exits.map(({ note }) => note)],
@@ -95,7 +119,9 @@ const singleCommands: readonly CliCommand[] = commands.filter(isSingle).map((spe
   };
 });
 
-export const dataCommands: readonly CliCommand[] = [...singleCommands, ...containerCommands];
+export const dataCommands: readonly CliCommand[] = [...new Set(Object.values(TOPICS))].flatMap(
+  (topic) => [...singleCommands, ...containerCommands].filter((command) => command.topic === topic),
+);
 
 function usageOf({ name, syntax }: CommandSpec): string {
   return syntax.slice(name.length + 1);

@@ -23,7 +23,7 @@ export const command: CliCommand = {
     'and kind:',
     '"sample" (leader, term, entriesPerSecond, members), "leader" (name, term, withoutMs), "no-leader"',
     '(previous), "down" and "up" (name).',
-    'ENTRIES/S is how fast the commit index grows. Reads count too, because they go through the log.',
+    'ENTRIES/S is how fast the commit index grows: writes and reads of level log count, others not.',
     'Two leader changes within one interval look like one.',
   ],
   examples: [

@@ -22,7 +22,12 @@ export function completedCommands(commands: readonly CliCommand[]): readonly Com
     // In the syntax of data commands, words in capitals are typed as they are.
     words: command.actions ?? capitals(dataSyntax(command)),
   }));
-  const help = { name: 'help', summary: 'Explains a command.', flags: [], words: names };
+  const help = {
+    name: 'help',
+    summary: 'Explains a command.',
+    flags: [],
+    words: [...names, 'data'],
+  };
   return [...known, help];
 }
 
