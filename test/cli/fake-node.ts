@@ -1,6 +1,6 @@
 // Stands in for `dkvs serve` in tests of the supervisor. It takes the same flags, prints ready, and
 // answers STATUS as a leader. DKVS_FAKE makes it `crash` at the start, ignore SIGTERM (`deaf`),
-// never print ready (`mute`), or log an error while it runs (`rot`).
+// never print ready (`mute`), or log an error while it runs (`rot`). With `leads`, the other nodes follow.
 
 import { bulk, FakeServer } from './fake-server.ts';
 
@@ -23,7 +23,8 @@ if (behaviour === 'crash') {
   process.stderr.write('dkvs: the directory is locked\n  is another node running?\n');
   process.exit(1);
 }
-const status = { name, address: `127.0.0.1:${port}`, role: 'leader', term: 1, commitIndex: 2 };
+const role = fake === 'leads' && fakedName !== name ? 'follower' : 'leader';
+const status = { name, address: `127.0.0.1:${port}`, role, term: 1, commitIndex: 2 };
 await FakeServer.listen(() => bulk(JSON.stringify({ ...status, members: [] })), port);
 process.stdin.on('end', () => process.exit(0)).resume();
 process.on('SIGTERM', () => {

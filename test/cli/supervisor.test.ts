@@ -188,6 +188,20 @@ describe('dkvs cluster', () => {
     assert.equal(io.listeners, 0);
   });
 
+  it('prints a line for nc with the port of the leader', async () => {
+    process.env['DKVS_FAKE'] = 'n2:leads';
+    const io = new FakeIo();
+    const members = await membersOf(3);
+    const code = runCluster({ members, directory, io, nodes });
+    await until(
+      () => io.stdout.text.includes('Ctrl-C'),
+      () => io.stdout.text,
+    );
+    io.signal('SIGINT');
+    assert.equal(await code, 0);
+    assert.ok(io.stdout.text.includes(`nc 127.0.0.1 ${members[1]!.port} `), io.stdout.text);
+  });
+
   it('names a port that is in use, and suggests others', async () => {
     const members = await membersOf(3);
     const blocker = await listen(members[1]!.peerPort);

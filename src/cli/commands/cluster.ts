@@ -47,6 +47,9 @@ const HOST = '127.0.0.1';
 const SIZES = [1, 3, 5, 7];
 /** Interval and time limit for the status of a node. */
 const LOOK_MS = 500;
+/** The greeting waits at most this long for the first leader. */
+const FIRST_LEADER_MS = 5000;
+const FIRST_LEADER_LOOK_MS = 50;
 
 export const clusterOptions: readonly OptionSpec[] = [
   option('nodes 1|3|5|7', 'number of nodes', '3'),
@@ -236,8 +239,27 @@ class LocalCluster {
     return this.failed.size === this.supervisor.members.length;
   }
 
-  private greet(): void {
+  /** Null if there is no leader in time, or the nodes only tell that to a user. */
+  private async firstLeader(): Promise<MemberAddress | null> {
+    const { members, addresses } = this.supervisor;
+    const endMs = performance.now() + FIRST_LEADER_MS;
+    while (!this.isStopping && performance.now() < endMs) {
+      const replies = await Promise.all(addresses.map((one) => ask(this.client, one, LOOK_MS)));
+      const at = replies.findIndex(
+        (one) => typeof one !== 'string' && one.status.role === 'leader',
+      );
+      if (at >= 0) return members[at]!;
+      if (replies.some((one) => typeof one === 'string' && isAccessError(one))) break;
+      await sleep(FIRST_LEADER_LOOK_MS);
+    }
+    return null;
+  }
+
+  private async greet(): Promise<void> {
     this.isStarted = true;
+    // nc can't follow a redirect, so its line needs the leader.
+    const leader = await this.firstLeader();
+    if (this.isStopping) return;
     const { members, addresses } = this.supervisor;
     const { port } = members[0]!;
     const dkvs = commandFor(this.io);
@@ -264,7 +286,11 @@ class LocalCluster {
       ...(file === null
         ? [
             `    redis-cli -c -p ${port} set greeting hello`,
-            `    nc ${HOST} ${port}        then type: GET greeting`,
+            ...(leader === null
+              ? []
+              : [
+                  `    nc ${HOST} ${leader.port}        while ${leader.name} leads; then type: GET greeting`,
+                ]),
           ]
         : [`    redis-cli --tls --cacert ${file} -c -p ${port} set greeting hello`]),
       '',
