@@ -33,6 +33,9 @@ spec:
   replicas: 3
   # By default, the second pod would start after the first one is ready, which needs the second one.
   podManagementPolicy: Parallel
+  # With Parallel, a rolling update would delete a pod although another one is down, and lose the majority.
+  # The manual has a loop that replaces the pods safely.
+  updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: dkvs }
   template:
@@ -87,8 +90,9 @@ spec:
             httpGet: { path: /health/live, port: http, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
+          # Ready means that the pod has the data and a vote, so that another one may be stopped.
           readinessProbe:
-            httpGet: { path: /health/ready, port: http, scheme: HTTPS }
+            httpGet: { path: /health/voter, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
           resources:

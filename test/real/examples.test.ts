@@ -58,6 +58,11 @@ describe('the examples for operators', () => {
     }
   });
 
+  it('build an image that keeps its health check', () => {
+    const file = readFileSync(join(EXAMPLES, 'Containerfile'), 'utf8');
+    assert.match(file, /^# podman build --format docker /m);
+  });
+
   it('create the user of the service', { skip: missingTool('systemd-sysusers') }, () => {
     const unit = readFileSync(join(EXAMPLES, 'dkvs.service'), 'utf8');
     const [, user] = /^User=(.*)$/m.exec(unit) ?? [];

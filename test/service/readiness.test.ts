@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { NodeView } from '../../src/replica/status.ts';
-import { whyNotReady } from '../../src/service/admin/readiness.ts';
+import { whyNotReady, whyNotVoting } from '../../src/service/admin/readiness.ts';
 
 const [n1, n2, n3] = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
 const heard = (id: number, lastHeardMs: number | null) => ({ id, lastHeardMs });
@@ -41,6 +41,23 @@ describe('whether a client of a node can write, if the node', () => {
   for (const [name, changes, reason] of cases) {
     it(name, () => {
       assert.equal(whyNotReady({ ...leader, ...changes } as unknown as NodeView), reason);
+    });
+  }
+});
+
+describe('whether a rolling update can go on, if the node', () => {
+  const follower = { ...leader, role: 'follower', leader: n2, followers: [], isCurrent: true };
+  for (const [name, changes, reason] of [
+    ['has the data and a vote', {}, null],
+    ['is a learner', { voters: [n2, n3] }, 'n1 has no vote until it has the data.'],
+    ['is a suspect', { suspect: true }, 'n1 has no vote until the leader has repaired its log.'],
+    ['has a full disk', { storageSpace: 'full' }, 'The disk of n1 is full.'],
+    ['lags', { isCurrent: false }, 'n1 is catching up.'],
+  ] as const) {
+    it(name, () => {
+      const view = { ...follower, ...changes } as unknown as NodeView;
+      assert.equal(whyNotReady(view), null);
+      assert.equal(whyNotVoting(view), reason);
     });
   }
 });

@@ -59,12 +59,18 @@ export class Routes {
     this.visitors = new Visitors(site);
     const get = (handle: Handler): Route => ({ method: 'GET', handle });
     const health = (handle: Handler): Route => ({ method: 'GET', isHealth: true, handle });
+    const check = (whyNot: Site['whyNotReady']): Route =>
+      health(async (_, response) => {
+        const reason = await whyNot();
+        sendText(response, reason ?? 'ok', reason === null ? 200 : 503);
+      });
     this.routes = new Map([
       ['/live', get((request, response) => this.live(request, response))],
       ['/slow', get((request, response) => this.slow(request, response))],
       ['/metrics', get((request, response) => this.metrics(request, response))],
       ['/health/live', health((_, response) => sendText(response, 'ok'))],
-      ['/health/ready', health((_, response) => this.ready(response))],
+      ['/health/ready', check(() => site.whyNotReady())],
+      ['/health/voter', check(() => (site.whyNotVoting ?? site.whyNotReady)())],
     ]);
   }
 
@@ -224,11 +230,6 @@ export class Routes {
       if (known.length === 0 && first?.status === 'rejected') throw first.reason;
       send(response, METRICS_TYPE, metricsText(known));
     });
-  }
-
-  private async ready(response: Reply): Promise<void> {
-    const reason = await this.site.whyNotReady();
-    sendText(response, reason ?? 'ok', reason === null ? 200 : 503);
   }
 
   private actionAt(path: string, local: LocalCluster): Route | null {

@@ -12,6 +12,8 @@ export interface Site {
   readonly hostNames: readonly string[];
   /** Null if a client can write now; otherwise the reason, as a sentence. */
   whyNotReady(): string | null | Promise<string | null>;
+  /** Null if the node also has the data and a vote. Absent: the site stands for a whole cluster. */
+  whyNotVoting?(): string | null;
   /** Null: the page can't act on the nodes. */
   readonly local: LocalCluster | null;
 }

@@ -19,3 +19,19 @@ export function whyNotReady(view: NodeView): string | null {
   if (reached.length >= majorityOf(voters.length)) return null;
   return `${name} leads, but ${reachesText(reached.length, voters.length)}.`;
 }
+
+/**
+ * Why the cluster can't count on this node yet, as a sentence; null if it can. A rolling update must wait
+ * for this before it stops the next node: a new or restarted member serves clients long before it could
+ * stand in for another voter.
+ */
+export function whyNotVoting(view: NodeView): string | null {
+  const { isCurrent, self, storageSpace, suspect, voters } = view;
+  const { name } = self;
+  const reason = whyNotReady(view);
+  if (reason !== null) return reason;
+  if (!voters.some(({ id }) => id === self.id)) return `${name} has no vote until it has the data.`;
+  if (suspect) return `${name} has no vote until the leader has repaired its log.`;
+  if (storageSpace === 'full') return `The disk of ${name} is full.`;
+  return isCurrent ? null : `${name} is catching up.`;
+}

@@ -103,8 +103,10 @@ describe('the HTTP server of a node', () => {
   });
 
   it('says why the node is not ready', async () => {
-    const { status, text } = await site.ask('/health/ready');
-    assert.deepEqual([status, text], [503, 'n1 is starting.\n']);
+    for (const path of ['/health/ready', '/health/voter']) {
+      const { status, text } = await site.ask(path);
+      assert.deepEqual([status, text], [503, 'n1 is starting.\n']);
+    }
   });
 
   it('never acts on nodes', async () => {
