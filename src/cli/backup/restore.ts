@@ -20,6 +20,8 @@ import {
 import { createDirectoryFromSnapshot } from '../../storage/state/create-directory.ts';
 import { CliError, ExitCode, usageError } from '../exit.ts';
 import { isMemberDirectory, memberDirectoriesBelow } from '../wal/directory.ts';
+import type { BackupInput } from './backup-input.ts';
+import { markAsRestored } from './restored-mark.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';
 import type { WholeSnapshot } from './snapshot-stream.ts';
@@ -114,7 +116,7 @@ function filesIn(directory: string): readonly string[] {
  * @throws CliError
  */
 export async function restoreMember(
-  file: string,
+  file: string | BackupInput,
   directory: string,
   member: Member,
   cluster: RestoredCluster,
@@ -135,6 +137,7 @@ export async function restoreMember(
       membersImage: restoredMembersImage(clusterId, members),
     };
     createDirectoryFromSnapshot(disk, identity, { ...meta, clusterId });
+    markAsRestored(disk);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     throw new CliError(
@@ -153,7 +156,7 @@ export async function restoreMember(
  * raises its revision.
  */
 async function writeSnapshot(
-  file: string,
+  file: string | BackupInput,
   disk: NodeDisk,
   { meta, revision }: RestoredCluster,
   backup: WholeSnapshot,
@@ -171,7 +174,7 @@ async function writeSnapshot(
   if (shape.fileCrc !== backup.shape.fileCrc) {
     throw new CliError(
       ExitCode.Other,
-      `${file} has changed while it was being restored`,
+      `${typeof file === 'string' ? file : file.name} has changed while it was being restored`,
       INCOMPLETE_DIRECTORY,
     );
   }

@@ -1,14 +1,6 @@
-import {
-  closeSync,
-  existsSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  readSync,
-  statSync,
-} from 'node:fs';
+import { closeSync, existsSync, readdirSync, readSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { hex } from '../../base/bytes.ts';
+import { concatBytes, hex } from '../../base/bytes.ts';
 import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
@@ -21,18 +13,16 @@ import {
   snapshotIndexOf,
 } from '../../storage/snapshot/snapshot-file.ts';
 import { peekSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
+import { CorruptGzip, compressorOf, decompressed } from '../arguments/compressed-input.ts';
 import { CliError, ExitCode, usageError } from '../exit.ts';
-import { systemText } from '../output/checked-stream.ts';
 import { openToRead } from '../wal/directory.ts';
+import { type BackupInput, chunksOf, openFile, READ_BYTES, unreadable } from './backup-input.ts';
 import {
   CorruptSnapshot,
   type SnapshotListener,
   SnapshotStream,
   type WholeSnapshot,
 } from './snapshot-stream.ts';
-
-/** The size of a read. No piece of a snapshot is larger. */
-const READ_BYTES = 1024 * 1024;
 
 /**
  * The snapshots at a path: the file itself, or those in a data directory, newest first.
@@ -56,46 +46,43 @@ export function snapshotFilesAt(path: string): readonly string[] {
 }
 
 /**
- * Reads and verifies a whole file, in order.
+ * Reads and verifies a whole snapshot, in order. It may be compressed with gzip.
+ * @param source a path, or a backup that is open
  * @param pause awaited after each read, so that the listener can catch up.
  * @throws CorruptSnapshot; CliError if the file can't be read.
  */
 export async function readSnapshotFile(
-  path: string,
+  source: string | BackupInput,
   listener: SnapshotListener = {},
   pause: () => Promise<void> = async () => {},
 ): Promise<WholeSnapshot> {
+  if (typeof source === 'string') {
+    const descriptor = openFile(source);
+    const input = { name: source, chunks: () => chunksOf(descriptor, source) };
+    return await readSnapshotFile(input, listener, pause).finally(() => closeSync(descriptor));
+  }
   const stream = new SnapshotStream(listener);
-  const descriptor = openFile(path);
+  let pending: Uint8Array[] = [];
+  let pendingBytes = 0;
+  const take = async () => {
+    const bytes = concatBytes(pending);
+    const rest = bytes.subarray(stream.take(bytes));
+    pending = [rest];
+    pendingBytes = 0;
+    await pause();
+  };
   try {
-    const size = fstatSync(descriptor).size;
-    const buffer = new Uint8Array(READ_BYTES);
-    while (stream.offset < size) {
-      const length = readSync(descriptor, buffer, 0, READ_BYTES, stream.offset);
-      if (stream.take(buffer.subarray(0, length)) === 0) break;
-      await pause();
+    for await (const chunk of decompressed(source.chunks(), source.name, 'dkvs restore - …')) {
+      pending.push(chunk);
+      pendingBytes += chunk.length;
+      if (pendingBytes >= READ_BYTES) await take();
     }
-    return stream.end();
   } catch (error) {
-    throw unreadable(path, error);
-  } finally {
-    closeSync(descriptor);
+    if (!(error instanceof CorruptGzip)) throw error;
+    throw new CorruptSnapshot(`it can't be decompressed: ${error.reason}`, stream.offset, null);
   }
-}
-
-function openFile(path: string): number {
-  try {
-    return openSync(path, 'r');
-  } catch (error) {
-    throw unreadable(path, error);
-  }
-}
-
-/** Turns an error of the operating system into a CliError; returns any other as it is. */
-function unreadable(path: string, error: unknown): unknown {
-  const failure = error as NodeJS.ErrnoException;
-  if (failure.errno === undefined) return error;
-  return new CliError(ExitCode.Other, `can't read ${path}: ${systemText(failure)}`);
+  await take();
+  return stream.end();
 }
 
 /** What the header and the footer of a snapshot say. The blocks between them aren't verified. */
@@ -116,13 +103,21 @@ export interface SnapshotOutline {
 export function outlineOf(path: string): SnapshotOutline {
   const descriptor = openFile(path);
   try {
+    const start = new Uint8Array(READ_BYTES);
+    const length = readSync(descriptor, start, 0, READ_BYTES, 0);
+    const program = compressorOf(start);
+    if (program !== null) {
+      throw new CliError(
+        ExitCode.Other,
+        `${path} is compressed with ${program}`,
+        'decompress it first',
+      );
+    }
     const read = peek(path);
     if (typeof read === 'string') throw new CorruptSnapshot(read, 0, null);
     if (!('snapshot' in read)) {
       throw new CorruptSnapshot('a newer version of DKVS wrote it', 0, null);
     }
-    const start = new Uint8Array(READ_BYTES);
-    const length = readSync(descriptor, start, 0, READ_BYTES, 0);
     const stream = new SnapshotStream();
     stream.take(start.subarray(0, length));
     if (stream.state === null) throw new CorruptSnapshot('it is truncated', stream.offset, null);

@@ -8,6 +8,7 @@ import { LARGE } from '../../kv/memory/cells.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { installNodeNative } from '../../node/native.ts';
 import { option } from '../arguments/options.ts';
+import { type BackupInput, withBackup } from '../backup/backup-input.ts';
 import type { BackupSink } from '../backup/fetch.ts';
 import { type ExportedKey, encodeLine } from '../backup/json-lines.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
@@ -53,7 +54,7 @@ export const command: CliCommand = {
     'dkvs export all.jsonl --data ./dkvs-data/n1 --data ./dkvs-data/n2',
   ],
   options: [
-    option('from FILE', 'read a backup instead of a cluster'),
+    option('from FILE', 'read a backup instead of a cluster; - is standard input'),
     ...sourceOptions,
     forceOption,
   ],
@@ -68,8 +69,9 @@ export const command: CliCommand = {
     const target = await openTarget(file, options, io);
     try {
       const lines = new LineSink(target);
-      if (settings.has('from')) await readFrom(settings.text('from'), lines);
-      else await readState(lines, settings, io);
+      if (settings.has('from')) {
+        await withBackup(settings.text('from'), io, (backup) => readFrom(backup, lines));
+      } else await readState(lines, settings, io);
       lines.writeOut();
       await target.publish();
       if (!isStandardOutput(file)) {
@@ -83,13 +85,13 @@ export const command: CliCommand = {
 };
 
 /** Verifies the whole backup before it prints the first line. */
-async function readFrom(backup: string, lines: LineSink): Promise<void> {
+async function readFrom(backup: BackupInput, lines: LineSink): Promise<void> {
   try {
     await readSnapshotFile(backup);
     const onItem = (item: StateItemReader) => lines.item(item);
     await readSnapshotFile(backup, { onItem }, () => lines.flushed());
   } catch (error) {
-    throw corruptError(backup, error);
+    throw corruptError(backup.name, error);
   }
 }
 

@@ -6,6 +6,7 @@ import type { Member } from '../../raft/configuration.ts';
 import { type OptionSpec, option } from '../arguments/options.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import type { Settings } from '../arguments/settings.ts';
+import { type BackupInput, withBackup } from '../backup/backup-input.ts';
 import {
   checkHasNoMembers,
   checkIsFree,
@@ -13,14 +14,18 @@ import {
   restoreMember,
 } from '../backup/restore.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
-import type { WholeSnapshot } from '../backup/snapshot-stream.ts';
 import type { CliCommand } from '../command.ts';
+import { shellWord } from '../completion/words.ts';
 import { ExitCode, usageError } from '../exit.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { counted } from '../output/texts.ts';
-import { numberedMembers, parseMembers } from '../serve/members.ts';
+import { isLoopback, numberedMembers, parseMembers } from '../serve/members.ts';
+import { certificateFiles, secretFiles } from '../tls/local-certificates.ts';
 import { clusterMembers, clusterOptions } from './cluster.ts';
 import { corruptError } from './snapshot.ts';
+
+/** Where the printed commands keep the secrets. */
+const SECRETS = 'dkvs-secrets';
 
 const localOption = (name: string, summary: string): OptionSpec => {
   return { ...clusterOptions.find((option) => option.name === name)!, summary };
@@ -30,8 +35,9 @@ export const command: CliCommand = {
   name: 'restore',
   group: 'cluster',
   summary: 'Creates the data directories of a new cluster from a backup.',
-  usage: 'FILE --data DIR [--name NAME --cluster MEMBERS] [--token TEXT]',
+  usage: 'FILE|- --data DIR [--name NAME --cluster MEMBERS] [--token TEXT]',
   description: [
+    'FILE may be compressed with gzip. It can also be a pipe, or - for standard input.',
     'With --name and --cluster, the command creates the data directory of one member. Run it on every',
     'host with the same backup and --cluster, then start each node with the same --name, --cluster and',
     "--data. Restore all members: an empty one can't join them.",
@@ -46,6 +52,7 @@ export const command: CliCommand = {
   ],
   examples: [
     'dkvs restore monday.backup --data ./restored && dkvs cluster --data ./restored',
+    'zstd -dc monday.backup.zst | dkvs restore - --data ./restored',
     'dkvs restore monday.backup --name n1 --data /var/lib/dkvs \\',
     '  --cluster n1=10.0.0.1:7001,n2=10.0.0.2:7001,n3=10.0.0.3:7001',
   ],
@@ -69,11 +76,7 @@ export const command: CliCommand = {
     for (const { directory } of plan.restored) checkIsFree(directory);
     if (plan.isLocal) checkHasNoMembers(settings.text('data'));
     installNodeNative();
-    const backup = await verified(file);
-    const cluster = restoredCluster(backup, plan.members, plan.token, plan.above);
-    for (const { member, directory } of plan.restored) {
-      await restoreMember(file, directory, member, cluster, backup);
-    }
+    const { backup, cluster } = await withBackup(file, io, (input) => restoreAll(input, plan));
     const { index, term } = backup.snapshot;
     const { revision, count: keys } = backup.state;
     const { revision: continuesFrom } = cluster;
@@ -96,11 +99,16 @@ export const command: CliCommand = {
   },
 };
 
-async function verified(file: string): Promise<WholeSnapshot> {
+async function restoreAll(input: BackupInput, plan: RestorePlan) {
   try {
-    return await readSnapshotFile(file);
+    const backup = await readSnapshotFile(input);
+    const cluster = restoredCluster(backup, plan.members, plan.token, plan.above);
+    for (const { member, directory } of plan.restored) {
+      await restoreMember(input, directory, member, cluster, backup);
+    }
+    return { backup, cluster };
   } catch (error) {
-    throw corruptError(file, error);
+    throw corruptError(input.name, error);
   }
 }
 
@@ -140,15 +148,26 @@ function planOf(settings: Settings): RestorePlan {
 }
 
 function nextStep({ isLocal, members, restored }: RestorePlan, settings: Settings): string {
-  const data = settings.text('data');
+  const data = shellWord(settings.text('data'));
   if (isLocal) {
     const [first] = members;
     const nodes = members.length === 3 ? '' : ` --nodes ${members.length}`;
     const port = first!.port === 7001 ? '' : ` --port ${first!.port}`;
     return `start them: dkvs cluster --data ${data}${nodes}${port}`;
   }
-  const { name } = restored[0]!.member;
+  const { host, name } = restored[0]!.member;
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   const first = others.length === 0 ? '' : `restore ${others.join(', ')} too, then `;
-  return `${first}start it: dkvs serve --name ${name} --cluster ${settings.text('cluster')} --data ${data}`;
+  const serve = `dkvs serve --name ${name} --cluster ${shellWord(settings.text('cluster'))} --data ${data}`;
+  if (isLoopback(host)) return `${first}start it: ${serve}`;
+  const { authority, node } = certificateFiles(SECRETS);
+  const hosts = shellWord([...new Set(members.map((member) => member.host))].join(','));
+  return [
+    `${first}start it with the peer secret and the certificates of the old cluster. Or create`,
+    `new ones on one machine, and copy ${SECRETS} to the others, without ca-key.pem:`,
+    `  dkvs certificates ${SECRETS} --hosts ${hosts}`,
+    `  ${serve} --peer-secret-file ${secretFiles(SECRETS).peerSecret} --tls-ca ${authority.cert} ` +
+      `--tls-cert ${node.cert} --tls-key ${node.key}`,
+    'The users are those of the backup. On a network that you trust, --insecure replaces these files.',
+  ].join('\n  ');
 }

@@ -1,0 +1,96 @@
+import { randomBytes } from 'node:crypto';
+import { closeSync, fstatSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Chunks } from '../arguments/compressed-input.ts';
+import { CliError, ExitCode } from '../exit.ts';
+import { systemText } from '../output/checked-stream.ts';
+import type { Io } from '../output/io.ts';
+
+/** The size of a read. No piece of a snapshot is larger. */
+export const READ_BYTES = 1024 * 1024;
+
+/** A backup that can be read several times: once to verify it, and again to use it. */
+export interface BackupInput {
+  readonly name: string;
+  chunks(): Chunks;
+}
+
+/**
+ * Calls `use` with the backup in a file, in a pipe, or on standard input (`-`). A pipe can be read only
+ * once, so its bytes are copied into a temporary file. That file has no name: no other user can open it,
+ * and it disappears however this process ends.
+ * @throws CliError
+ */
+export async function withBackup<T>(
+  path: string,
+  io: Io,
+  use: (backup: BackupInput) => Promise<T>,
+): Promise<T> {
+  const name = path === '-' ? 'standard input' : path;
+  const opened: number[] = [];
+  try {
+    if (path !== '-') opened.push(openFile(path));
+    const [given] = opened;
+    if (given === undefined || !fstatSync(given).isFile()) {
+      const chunks = given === undefined ? io.input.chunks() : chunksOf(given, name);
+      opened.push(await temporaryCopy(chunks, name));
+    }
+    return await use({ name, chunks: () => chunksOf(opened.at(-1)!, name) });
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+}
+
+/** @returns a descriptor of the copy */
+async function temporaryCopy(chunks: Chunks, name: string): Promise<number> {
+  const path = join(tmpdir(), `dkvs-${randomBytes(12).toString('hex')}`);
+  let descriptor: number | null = null;
+  try {
+    descriptor = openSync(path, 'wx+', 0o600);
+    unlinkSync(path);
+    for await (const chunk of chunks) writeFileSync(descriptor, chunk);
+    return descriptor;
+  } catch (error) {
+    if (descriptor !== null) closeSync(descriptor);
+    const failure = error as NodeJS.ErrnoException;
+    if (failure.errno === undefined) throw error;
+    throw new CliError(
+      ExitCode.Other,
+      `can't copy ${name} into ${tmpdir()}: ${systemText(failure)}`,
+      'name a directory with room for the backup in the variable TMPDIR',
+    );
+  }
+}
+
+/** The bytes of a file from its start, or those that a pipe still has. @throws CliError */
+export async function* chunksOf(descriptor: number, name: string): AsyncGenerator<Uint8Array> {
+  try {
+    const isFile = fstatSync(descriptor).isFile();
+    for (let offset = 0; ; ) {
+      const buffer = Buffer.allocUnsafe(READ_BYTES);
+      const length = readSync(descriptor, buffer, 0, READ_BYTES, isFile ? offset : null);
+      if (length === 0) return;
+      offset += length;
+      yield new Uint8Array(buffer.buffer, buffer.byteOffset, length);
+    }
+  } catch (error) {
+    throw unreadable(name, error);
+  }
+}
+
+/** @throws CliError */
+export function openFile(path: string): number {
+  try {
+    return openSync(path, 'r');
+  } catch (error) {
+    throw unreadable(path, error);
+  }
+}
+
+/** Turns an error of the operating system into a CliError; returns any other as it is. */
+export function unreadable(path: string, error: unknown): unknown {
+  const failure = error as NodeJS.ErrnoException;
+  if (failure.errno === undefined) return error;
+  return new CliError(ExitCode.Other, `can't read ${path}: ${systemText(failure)}`);
+}
