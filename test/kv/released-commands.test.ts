@@ -5,6 +5,7 @@ import { hex } from '../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { sha1Hex } from '../../src/base/sha1.ts';
+import { decodeCommand } from '../../src/kv/commands/command.ts';
 import {
   type Command,
   definitionOf,
@@ -12,7 +13,7 @@ import {
   replicatedCommand,
   replicatedCommands,
 } from '../../src/kv/commands/definitions.ts';
-import { commandIn, encodeOperation } from '../../src/kv/commands/transaction.ts';
+import { encodeOperation } from '../../src/kv/commands/transaction.ts';
 import { argumentsOf, bytes } from './commands.ts';
 
 /** The last release, and the SHA-1 of the file up to the line that names it. A release appends such a
@@ -27,11 +28,13 @@ const file = readFileSync(
 const releaseLine = `# Released up to here: feature level ${RELEASED_LEVEL}.\n`;
 const releasedLength = file.indexOf(releaseLine) + releaseLine.length;
 
+const ENVELOPE_VERSION = 1;
+
 function rowsOf(text: string) {
   const lines = text.split('\n').filter((line) => /^\w/.test(line));
   return lines.map((line) => {
     const [operation, opcode, level, fields, ...words] = line.split(' ');
-    const stored = Uint8Array.of(Number(opcode), ...Buffer.from(fields!, 'hex'));
+    const stored = Uint8Array.of(ENVELOPE_VERSION, Number(opcode), ...Buffer.from(fields!, 'hex'));
     return { line, operation, level: Number(level), stored, request: words.join(' ') };
   });
 }
@@ -70,8 +73,8 @@ describe('released-commands.txt', () => {
 
   it('has bytes that this build reads as the same commands', () => {
     for (const { stored, request } of rows) {
-      const [read, { command }] = [commandIn(stored), parsed(request)];
-      assert.ok(read !== null, request);
+      const [read, { command }] = [decodeCommand(stored), parsed(request)];
+      assert.ok(typeof read !== 'string', request);
       // A parser may return fields that aren't stored.
       assert.deepEqual({ ...command, ...read }, command, request);
     }
