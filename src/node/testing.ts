@@ -7,6 +7,7 @@ import {
   SimulatedCluster,
 } from '../sim/test-cluster/simulated-cluster.ts';
 import { reports } from './client-reports.ts';
+import { LoopTurns } from './loop-turns.ts';
 import { installNodeNative } from './native.ts';
 
 export type { ClusterOptions, NodeChoice } from '../sim/test-cluster/simulated-cluster.ts';
@@ -20,6 +21,12 @@ export interface TestPort {
 /** See `testCluster`. */
 export class TestCluster extends SimulatedCluster {
   private readonly whenClosed: (() => void)[] = [];
+
+  constructor(options: ClusterOptions) {
+    const turns = new LoopTurns();
+    super({ ...HOST, soon: (callback) => turns.next(callback) }, options);
+    this.whenClosed.push(() => turns.close());
+  }
 
   /**
    * Opens a port for programs that use another client, such as ioredis:
@@ -90,17 +97,16 @@ export class TestCluster extends SimulatedCluster {
  */
 export async function testCluster(options: ClusterOptions = {}): Promise<TestCluster> {
   installNodeNative();
-  const cluster = new TestCluster(HOST, options);
+  const cluster = new TestCluster(options);
   await cluster.start();
   return cluster;
 }
 
-const HOST: ClusterHost = {
+const HOST: Omit<ClusterHost, 'soon'> = {
   reports,
   newAbort: () => {
     const controller = new AbortController();
     return { signal: controller.signal, abort: (reason) => controller.abort(reason) };
   },
   warn: (message) => process.emitWarning(message, 'DkvsWarning'),
-  soon: (callback) => void setImmediate(callback),
 };

@@ -4,6 +4,11 @@ import { Redis } from 'ioredis';
 import { UnknownOutcomeError } from '../../src/node/database.ts';
 import { testCluster } from '../../src/node/testing.ts';
 
+/** Enough for several simulated minutes, if time races. */
+async function manyTurns(): Promise<void> {
+  for (let turn = 0; turn < 2000; turn++) await new Promise(setImmediate);
+}
+
 describe('a cluster for tests', () => {
   it('serves at once, and time passes only on request', async () => {
     await using cluster = await testCluster({ seed: 7 });
@@ -85,6 +90,63 @@ describe('a cluster for tests', () => {
       assert.equal(message, 'hello');
       break;
     }
+  });
+
+  it('has all commands at once, even if a node fails first', async () => {
+    await using cluster = await testCluster();
+    cluster.kill('leader');
+    assert.equal((await cluster.connect().command(['RPUSH', 'jobs', 'mail'])).kind, 'integer');
+  });
+
+  it('works under fake timers', async (test) => {
+    test.mock.timers.enable();
+    await using cluster = await testCluster();
+    const db = cluster.connect();
+    await db.set('session', 'alice', { ttl: '1m' });
+    await cluster.advance('61s');
+    assert.equal(await db.get('session'), null);
+  });
+
+  it('lets no time pass for an endless pop', async () => {
+    await using cluster = await testCluster();
+    const db = cluster.connect();
+    await db.set('session', 'alice', { ttl: '1m' });
+    const popped = db.command(['BLPOP', 'jobs', '0']);
+    await manyTurns();
+    assert.equal(await db.get('session'), 'alice');
+    await db.command(['RPUSH', 'jobs', 'mail']);
+    assert.equal((await popped).kind, 'array');
+  });
+
+  it('lets an endless pop find a healthy node', async () => {
+    for (const fail of ['kill', 'freeze', 'cutOff'] as const) {
+      for (const name of ['n1', 'n2', 'n3']) {
+        await using cluster = await testCluster();
+        const db = cluster.connect();
+        cluster[fail](name);
+        await cluster.advance('20s');
+        const popped = db.command(['BLPOP', 'jobs', '0']);
+        await db.command(['RPUSH', 'jobs', 'mail']);
+        assert.equal((await popped).kind, 'array');
+      }
+    }
+  });
+
+  it('lets time pass for a wait with a time limit, unless the test forbids it', async () => {
+    await using usual = await testCluster({ nodes: 1 });
+    assert.notEqual((await usual.connect().command(['BLPOP', 'jobs', '30'])).kind, 'array');
+
+    await using cluster = await testCluster({ autoAdvance: false });
+    const db = cluster.connect();
+    for (let i = 0; i < 5; i++) cluster.connect().elect('cleanup', {}, () => {});
+    await db.lock('report');
+    let ended = 0;
+    const waits = [db.command(['BLPOP', 'jobs', '30']), db.lock('report', { wait: '30s' })];
+    const all = Promise.allSettled(waits.map((wait) => wait.finally(() => ended++)));
+    await manyTurns();
+    assert.equal(ended, 0);
+    await cluster.advance('31s');
+    await all;
   });
 
   it('is open to other clients', async () => {

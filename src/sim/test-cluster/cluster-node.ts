@@ -39,13 +39,13 @@ export class ClusterNode {
   readonly member: Member;
   /** Why it has ended by itself; null: it has not. */
   failure: Failure | null = null;
+  isFrozen = false;
   private readonly members: readonly Member[];
   private readonly scheduler: Scheduler;
   private readonly network: SimNetwork;
   private readonly disk: MemoryDisk;
   private process: SimProcess | null = null;
   private replica: Replica | null = null;
-  private isFrozen = false;
 
   constructor(
     member: Member,
@@ -81,10 +81,11 @@ export class ClusterNode {
     return this.replica === null || this.isFrozen || this.replica.view.lastApplied >= index;
   }
 
-  /** Whether it knows the leader and may vote. */
+  /** Whether it knows the leader, may vote, and accepts all commands of this build. */
   get isReady(): boolean {
     const view = this.replica?.view;
-    return view !== undefined && view.phase === 'running' && view.leader !== null;
+    if (view === undefined || view.phase !== 'running' || view.leader === null) return false;
+    return view.clusterLevel === view.featureLevel && view.lastApplied === view.lastIndex;
   }
 
   start(): void {

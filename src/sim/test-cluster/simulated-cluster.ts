@@ -1,5 +1,4 @@
 import { nodeId } from '../../base/ids.ts';
-import { Client } from '../../client/client.ts';
 import type { DatabaseHost } from '../../client/database/caller.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';
 import { type Duration, msOf } from '../../client/duration.ts';
@@ -13,12 +12,16 @@ import { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import { Scheduler } from '../platform/scheduler.ts';
 import { ClusterNode } from './cluster-node.ts';
+import { CountedClient, PendingCalls } from './pending-calls.ts';
 
 export interface ClusterOptions {
   /** The same seed gives the same elections and delays. Default: 1. */
   readonly seed?: number;
   /** How many nodes there are. Default: 3. */
   readonly nodes?: number;
+  /** Whether time passes while a client waits for a lock, an election, or a timeout as in
+   *  `BLPOP jobs 5`. With `false`, they wait for `advance`. Default: true. */
+  readonly autoAdvance?: boolean;
 }
 
 /** What the cluster needs from the platform. */
@@ -36,6 +39,8 @@ const DEADLINE = '10s';
 const SETTLE_MS = 100;
 /** How long that may take at a node that is behind: the next heartbeat tells it what is committed. */
 const CATCH_UP_MS = 1000;
+/** After a fault, a call that waits gets this long to find a healthy node. */
+const RECOVERY_MS = 10_000;
 /** What happens at most before the program can react. */
 const EVENTS_PER_STEP = 200;
 /** A first election takes a few seconds. */
@@ -43,7 +48,8 @@ const READY_MS = 60_000;
 
 /**
  * A cluster in memory, for the tests of a program that uses DKVS. Its nodes run the code of the real
- * ones. Time, network and disks are simulated: time passes only while a call waits, and in `advance`.
+ * ones. Time, network and disks are simulated: time passes in `advance`, and while a call needs it
+ * to end (pending-calls.ts).
  */
 export class SimulatedCluster {
   readonly names: readonly string[];
@@ -54,8 +60,9 @@ export class SimulatedCluster {
   private readonly databases: Database[] = [];
   /** Where connections begin that come from outside. */
   private door: Network | null = null;
-  /** The calls that wait for the cluster. */
-  private pending = 0;
+  private readonly pending: PendingCalls;
+  private recoveredAtMs = 0;
+  private hasCuts = false;
   private settledAtMs = 0;
   /** Nodes that are still behind then can't catch up. */
   private caughtUpAtMs = 0;
@@ -63,11 +70,14 @@ export class SimulatedCluster {
   private afterEvent: () => void = () => {};
   private isClosed = false;
 
-  constructor(host: ClusterHost, { nodes = 3, seed = 1 }: ClusterOptions) {
+  constructor(host: ClusterHost, { autoAdvance = true, nodes = 3, seed = 1 }: ClusterOptions) {
     if (!Number.isSafeInteger(nodes) || nodes < 1 || nodes > 7) {
       throw new UsageError(`a cluster has 1 to 7 nodes, not ${nodes}`);
     }
     this.host = host;
+    this.pending = new PendingCalls(autoAdvance, () => {
+      if (this.isImpaired) this.disturbed();
+    });
     this.scheduler = new Scheduler(seed);
     this.network = new SimNetwork(this.scheduler);
     const members: readonly Member[] = Array.from({ length: nodes }, (_, i) => {
@@ -101,7 +111,7 @@ export class SimulatedCluster {
       reports: this.host.reports,
     };
     const deadlineMs = msOf(timeout, 'timeout');
-    const client = new Client(transport, {
+    const client = new CountedClient(this.pending, transport, {
       ...clientOptions,
       nodes: this.nodes.map(({ member }) => member),
       reads: 'index',
@@ -152,6 +162,7 @@ export class SimulatedCluster {
   /** Cuts a node off from the other nodes and, unless `clients` is false, from all clients. */
   cutOff(node: NodeChoice, { clients = true }: { readonly clients?: boolean } = {}): string {
     return this.act(node, ({ member }) => {
+      this.hasCuts = true;
       for (const { host } of this.peersOf(member, clients)) this.network.cut(member.host, host);
     });
   }
@@ -159,6 +170,8 @@ export class SimulatedCluster {
   /** Ends all that `cutOff` has done. */
   reconnect(): void {
     this.network.healAll();
+    this.hasCuts = false;
+    this.disturbed();
   }
 
   /**
@@ -183,7 +196,7 @@ export class SimulatedCluster {
       return await call;
     } finally {
       this.afterEvent = () => {};
-      this.network.healAll();
+      this.reconnect();
     }
   }
 
@@ -213,6 +226,11 @@ export class SimulatedCluster {
     for (const node of this.nodes) node.kill();
   }
 
+  /** Whether a new call may first try a node that doesn't answer. */
+  private get isImpaired(): boolean {
+    return this.hasCuts || this.leader === null || this.nodes.some(({ isFrozen }) => isFrozen);
+  }
+
   private get clientHosts(): readonly string[] {
     return this.databases.map((_, i) => `client${i + 1}`);
   }
@@ -231,13 +249,19 @@ export class SimulatedCluster {
     });
     if (node === undefined) throw new UsageError(`there is no node ${JSON.stringify(choice)}`);
     act(node);
-    this.stir();
+    this.disturbed();
     return node.member.name;
   }
 
-  private callsChanged(change: 1 | -1): void {
-    this.pending += change;
+  private disturbed(): void {
+    this.recoveredAtMs = this.scheduler.nowMs + RECOVERY_MS;
     this.stir();
+  }
+
+  private callsChanged(change: 1 | -1): void {
+    this.pending.count += change;
+    if (this.pending.isPolling) void this.run();
+    else this.stir();
   }
 
   /** Whether all nodes have caught up, and have delivered what came of it. */
@@ -249,22 +273,27 @@ export class SimulatedCluster {
     return nowMs >= this.settledAtMs;
   }
 
-  /** Lets time pass while a call waits, and shortly after the last one. */
+  private needsTime(): boolean {
+    const { pending } = this;
+    return pending.needTime || (pending.count > 0 && this.scheduler.nowMs < this.recoveredAtMs);
+  }
+
+  /** Lets time pass while a call needs it, and shortly after the last one. */
   private async run(): Promise<void> {
     if (this.isRunning) return;
     this.isRunning = true;
-    const isIdle = () => this.pending === 0 && this.hasSettled();
+    const isIdle = () => !this.needsTime() && this.hasSettled();
     await this.runUntil(isIdle, Number.POSITIVE_INFINITY);
     this.isRunning = false;
   }
 
   private async runUntil(isDone: () => boolean, untilMs: number): Promise<void> {
     while (!isDone() && !this.isClosed) {
-      const { pending } = this;
+      const { count } = this.pending;
       let events = 0;
       const mustWait = () => {
         this.afterEvent();
-        return ++events > EVENTS_PER_STEP || this.pending < pending || isDone();
+        return ++events > EVENTS_PER_STEP || this.pending.count < count || isDone();
       };
       if (!this.scheduler.runUntil(mustWait, untilMs)) this.scheduler.run(untilMs);
       await new Promise<void>((resolve) => this.host.soon(resolve));

@@ -1,0 +1,86 @@
+import type { Answer } from '../../client/calls/answer.ts';
+import { Client, type ClientOptions } from '../../client/client.ts';
+import type { Argument } from '../../client/requests/argument.ts';
+import { BlockingRequest } from '../../client/requests/blocking.ts';
+import type { Transport } from '../../client/transport.ts';
+
+/** A wait of a year is meant to be endless. */
+const ENDLESS_MS = 365 * 86_400_000;
+/** The value of a lock: the client, the holder and the attempt. */
+const LOCK_VALUE = /^client\d+:\d+:\d+$/;
+
+/**
+ * The calls that wait for a test cluster. They decide whether its time passes:
+ *
+ * - An ordinary command needs time to get its reply.
+ * - A wait for a lock or for a timeout, such as `BLPOP jobs 5`, gets time unless the test forbids it.
+ * - An endless wait, such as `BLPOP jobs 0`, gets none. Only another call can end it, and time would
+ *   race until then.
+ */
+export class PendingCalls {
+  /** Calls of all three kinds. */
+  count = 0;
+  ordinary = 0;
+  endless = 0;
+  /**
+   * The command that begins or ends just now is a lock's own, and time must stop after it. Otherwise
+   * the next attempt or renewal would become due meanwhile, and so on for ever.
+   */
+  isPolling = false;
+  /** Called when a blocking command begins. */
+  readonly onBlocking: () => void;
+  readonly autoAdvance: boolean;
+
+  constructor(autoAdvance: boolean, onBlocking: () => void) {
+    this.autoAdvance = autoAdvance;
+    this.onBlocking = onBlocking;
+  }
+
+  get needTime(): boolean {
+    return this.autoAdvance ? this.count > this.endless : this.ordinary > 0;
+  }
+}
+
+/** A client that counts its ordinary and its endless commands. */
+export class CountedClient extends Client {
+  private readonly counts: PendingCalls;
+
+  constructor(counts: PendingCalls, transport: Transport, options: ClientOptions) {
+    super(transport, options);
+    this.counts = counts;
+  }
+
+  override ask(...call: Parameters<Client['ask']>): ReturnType<Client['ask']> {
+    const answer = this.reporting(call[0], () => super.ask(...call));
+    const kind = this.kindOf(call[0]);
+    if (kind !== 'ordinary') this.counts.onBlocking();
+    if (kind !== 'limited') {
+      this.counts[kind]++;
+      const ended = () => void this.counts[kind]--;
+      answer.then(ended, ended);
+    }
+    return answer;
+  }
+
+  override answered(answer: Answer): void {
+    this.reporting(answer.args, () => super.answered(answer));
+  }
+
+  /** Runs code that tells the transport that this command has begun or ended. */
+  private reporting<T>(args: readonly Argument[], report: () => T): T {
+    const isLockValue = (arg: Argument) => typeof arg === 'string' && LOCK_VALUE.test(arg);
+    this.counts.isPolling = !this.counts.autoAdvance && args.some(isLockValue);
+    try {
+      return report();
+    } finally {
+      this.counts.isPolling = false;
+    }
+  }
+
+  private kindOf(args: readonly Argument[]): 'ordinary' | 'limited' | 'endless' {
+    const name = String(args[0]).toLowerCase();
+    const request = BlockingRequest.of(name, args, this.transport.clock);
+    if (request === null) return 'ordinary';
+    return request.waitMs >= ENDLESS_MS ? 'endless' : 'limited';
+  }
+}
