@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../platform/disk.ts';
+import { blockBytesOf } from './block-size.ts';
 
 /** Whether this process may still change the directory. Asked before every change, so it is cheap. */
 type MayChange = () => boolean;
@@ -12,6 +13,8 @@ export class NodeDisk implements Disk {
   private readonly mayChange: MayChange;
   /** Of the directory itself, to sync its names. */
   private readonly descriptor: number;
+  /** The unit of free space; null until it is needed. */
+  private blockBytes: number | null = null;
 
   /**
    * @param directory must exist.
@@ -75,8 +78,10 @@ export class NodeDisk implements Disk {
   /** Some network file systems don't know, and say that they have no blocks at all. */
   freeBytes(): number {
     try {
-      const { bavail, blocks, bsize } = fs.statfsSync(this.directory);
-      return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
+      const figures = fs.statfsSync(this.directory);
+      if (figures.blocks === 0) return Number.POSITIVE_INFINITY;
+      this.blockBytes ??= blockBytesOf(this.directory, figures);
+      return figures.bavail * this.blockBytes;
     } catch {
       return Number.POSITIVE_INFINITY;
     }

@@ -35,6 +35,21 @@ test('lists only regular files', () => {
   assert.deepEqual(new NodeDisk(name).list(), []);
 });
 
+test('counts free space in fragments, not in the best size for a transfer', (context) => {
+  const name = newDirectory();
+  const real = fs.statfsSync(name);
+  const statfs = context.mock.method(fs, 'statfsSync');
+  const freeBytesWith = (figures: object) => {
+    statfs.mock.mockImplementation(() => ({ ...real, bavail: 1000, ...figures }) as never);
+    const disk = new NodeDisk(name);
+    context.after(() => disk.close());
+    return disk.freeBytes();
+  };
+  assert.equal(freeBytesWith({ bsize: 2 ** 20, frsize: 512 }), 512_000);
+  if (process.platform !== 'linux' || real.bsize !== 4096) return;
+  assert.equal(freeBytesWith({ bsize: 2 ** 20, frsize: undefined }), 4_096_000);
+});
+
 test('reports the error code of the operating system', () => {
   assert.throws(
     () => new NodeDisk(path.join(root, 'nowhere')),
