@@ -202,8 +202,8 @@ function fail(code, lines) {
 }
 
 const [major, minor] = process.versions.node.split('.').map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  fail(1, [`Node ${process.versions.node} is too old: DKVS needs 20.19 or newer`]);
+if (!(major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 19))) {
+  fail(1, [`Node ${process.versions.node} is too old: DKVS needs 20.19, or 22.3 or newer`]);
 }
 if (!Object.hasOwn(tasks, task)) {
   fail(2, [`usage: node scripts/run.mjs ${Object.keys(tasks).join('|')} [ARGUMENTS]`]);
