@@ -1,4 +1,5 @@
 import { arch, release, type } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import type { CpuFigures, HostFigures, MemoryFigures } from '../platform/process-figures.ts';
 
 const MEMORY_VALID_MS = 500;
@@ -8,6 +9,7 @@ export class NodeHost implements HostFigures {
   readonly processId: number = process.pid;
   readonly system: string = `${type()} ${release()} ${arch()}`;
   readonly runtime: string = `node ${process.version}`;
+  readonly heapBytesMax: number = getHeapStatistics().heap_size_limit;
   private lastMemory: MemoryFigures | null = null;
   private readAtMs = 0;
 

@@ -15,7 +15,7 @@ import { defaultTiming } from '../raft/timing.ts';
 import type { Failure } from '../replica/failure.ts';
 import { Replica } from '../replica/replica.ts';
 import type { NodeView } from '../replica/status.ts';
-import { whyNotReady } from '../service/admin/readiness.ts';
+import { whyNotReady, whyNotVoting } from '../service/admin/readiness.ts';
 import { openNode } from '../service/open-node.ts';
 import { defaultRequestTiming, type NodeOptions } from '../service/options.ts';
 import { Storage } from '../storage/storage.ts';
@@ -31,6 +31,12 @@ import { NodePasswords } from './passwords.ts';
 import type { TlsPolicy } from './tls/policy.ts';
 
 const ACCEPT_LOG_MS = 10_000;
+
+const ON_WINDOWS: Failure = {
+  code: 'directory',
+  message: "a node can't run on Windows, where Node.js can't sync a directory",
+  remedy: 'Platforms: Linux; macOS untested; on Windows, WSL.',
+};
 
 /** What a node is told and what it may be told. The rest of its options comes from this process. */
 type Given = Pick<
@@ -80,6 +86,8 @@ export interface RunningServer {
   leaderContact(): LeaderContact | null;
   /** Why a client of this node can't write now, as a sentence; null if it can. */
   whyNotReady(): string | null;
+  /** Why the cluster can't count on this node's vote yet; null if it can. */
+  whyNotVoting(): string | null;
   /** Tells the node where a member is, if the log doesn't know it. */
   locate(member: NodeId, place: Place): void;
   /** All members that this node knows. */
@@ -116,6 +124,7 @@ export class StartError extends Error {
  * @throws StartError when the directory, the settings or the addresses don't allow it.
  */
 export async function startServer(settings: ServerSettings): Promise<RunningServer> {
+  if (process.platform === 'win32') throw new StartError(ON_WINDOWS);
   installNodeNative();
   const { promise: failure, resolve: failed } = settlable<Failure>();
   const directory = await openDataDirectory(settings.dataDirectory, settings.log, failed);
@@ -147,6 +156,7 @@ export async function startServer(settings: ServerSettings): Promise<RunningServ
     hasVote: () => replica.view.voters.some(({ id }) => id === replica.view.self.id),
     leaderContact: () => leaderContact(replica.view),
     whyNotReady: () => whyNotReady(replica.view),
+    whyNotVoting: () => whyNotVoting(replica.view),
     setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
     locate: (member, place) => replica.locate(member, place),
     members: () => replica.knownMembers,

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { checkLimits, defaultLimits } from '../../src/base/limits.ts';
 import { START_ID_BYTES } from '../../src/base/start-history.ts';
+import { markAsRestored } from '../../src/cli/backup/restored-mark.ts';
 import { serveCommand } from '../../src/cli/commands/serve.ts';
 import { tableOf } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
@@ -147,6 +148,26 @@ describe('dkvs serve', () => {
     ]) {
       assert.doesNotMatch(await start(...safe), /use-join/);
     }
+  });
+
+  it('serves a network from a restored directory only with TLS or --insecure', async (test) => {
+    const data = mkdtempSync(join(tmpdir(), 'dkvs-restored-'));
+    test.after(() => rmSync(data, { recursive: true }));
+    const secret = `--peer-secret-file=${localPeerSecret(data)}`;
+    const line = ['serve', '--name=n1', '--cluster=n1=10.0.0.1:7001', `--data=${data}`, secret];
+    const errorOf = async (...flags: readonly string[]) => {
+      const io = new FakeIo();
+      const start = () => Promise.reject(new Error('would listen now'));
+      await main([...line, ...flags], io, tableOf([serveCommand(start)]));
+      return io.stderr.text;
+    };
+    assert.match(await errorOf(), /would listen now/);
+    const disk = new NodeDisk(data);
+    markAsRestored(disk);
+    disk.close();
+    assert.match(await errorOf(), /so a restored cluster needs TLS\n/);
+    assert.match(await errorOf('--insecure'), /would listen now/);
+    assert.match(await errorOf('--tls-cert=cert', '--tls-key=key'), /would listen now/);
   });
 
   it('is cut off and connected by its supervisor', async () => {

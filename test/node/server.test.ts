@@ -109,3 +109,11 @@ test('a node whose directory was taken over while it was suspended ends', async 
   assert.match(failure.message, /another process has taken over the data directory/);
   assert.equal(answer, '', 'it acknowledges nothing');
 });
+
+test('names the platforms instead of starting on Windows', async (context) => {
+  const all = await cluster(1);
+  const { platform } = process;
+  context.after(() => Object.defineProperty(process, 'platform', { value: platform }));
+  Object.defineProperty(process, 'platform', { value: 'win32' });
+  await assert.rejects(start(all, all[0]!), /Linux; macOS untested; on Windows, WSL/);
+});

@@ -28,6 +28,7 @@ export async function openHttp(settings: ServeSettings, tls: ServerTls | null): 
     nodes: [{ name: self.name, address: formatAddress({ host: near, port: listen.port }) }],
     hostNames: [http.host, self.host].map((name) => name.toLowerCase()),
     whyNotReady: () => (node === null ? `${self.name} is starting.` : node.whyNotReady()),
+    whyNotVoting: () => (node === null ? `${self.name} is starting.` : node.whyNotVoting()),
     local: null,
   };
   const server = await listenHttp(http, security, site).catch((error: Error) => {

@@ -32,6 +32,8 @@ export interface NewCluster {
   readonly members: readonly MemberAddress[];
   readonly has: { readonly secret: boolean; readonly password: boolean };
   readonly settings: Settings;
+  /** It begins with a backup, which has its users. */
+  readonly isRestored: boolean;
 }
 
 /** Where the printed commands keep the secrets of a new cluster. */
@@ -40,7 +42,7 @@ const DIRECTORY = 'dkvs-secrets';
 /** A new cluster also needs TLS and an administrator.
  *  @throws CliError with the commands that set them up */
 export function refuseOpenCluster(cluster: NewCluster): void {
-  const { endpoint, members, has, settings } = cluster;
+  const { endpoint, members, has, isRestored, settings } = cluster;
   const { authority, node } = certificateFiles(DIRECTORY);
   const secrets = secretFiles(DIRECTORY);
   const tls = tlsFilesOf(settings);
@@ -53,24 +55,24 @@ export function refuseOpenCluster(cluster: NewCluster): void {
       flags: ['--tls-ca', authority.cert, '--tls-cert', node.cert, '--tls-key', node.key],
     },
     {
-      has: has.password,
+      has: has.password || isRestored,
       what: 'a password for its user admin',
       flags: ['--admin-password-file', secrets.adminPassword],
     },
   ].filter((need) => !need.has);
   if (missing.length === 0) return;
-  const hosts = [...new Set(members.map(({ host }) => host))].join(',');
+  const hosts = [...new Set([...members, cluster.self].map(({ host }) => host))].join(',');
   const replaced = hasTls ? [] : ['tls', 'tls-ca', 'tls-cert', 'tls-key'];
   const kept = settings.flagsWithout(['supervised', ...replaced]);
   const command = (...words: readonly string[]) => `  dkvs ${words.map(shellWord).join(' ')}`;
   throw usageError(
-    `${formatAddress(endpoint)} is not loopback, so a new cluster needs ${listed(missing.map(({ what }) => what))}`,
+    `${formatAddress(endpoint)} is not loopback, so a ${isRestored ? 'restored' : 'new'} cluster needs ${listed(missing.map(({ what }) => what))}`,
     [
       'Create them on one machine:',
       command('certificates', DIRECTORY, '--hosts', hosts),
       `Copy the directory ${DIRECTORY} to every machine, but without ca-key.pem. Then start each node like this:`,
       command('serve', ...kept, ...missing.flatMap(({ flags }) => flags)),
-      ...waysBack(cluster),
+      ...(isRestored ? [] : waysBack(cluster)),
       'If anyone on that network may read and change everything, say --insecure.',
     ].join('\n  '),
   );

@@ -7,6 +7,7 @@ import type { Environment } from '../arguments/environment.ts';
 import { flag, type OptionSpec, option } from '../arguments/options.ts';
 import { listItems, type Settings } from '../arguments/settings.ts';
 import { didYouMean } from '../arguments/suggest.ts';
+import { isRestored } from '../backup/restored-mark.ts';
 import { usageError } from '../exit.ts';
 import type { JoinSettings } from '../joining/join-cluster.ts';
 import { tlsFilesOf, tlsOptions } from '../tls/options.ts';
@@ -118,9 +119,11 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
   const isExposed = isOpen && !settings.flag('insecure');
   if (isExposed) {
     const has = { secret: secrets.peerSecret !== null, password: administrator !== null };
+    const cluster = { endpoint: isOpenToPeers ? endpoint : http!, self, dataDirectory, members };
     if (join === null && isUnused(dataDirectory)) {
-      const open = isOpenToPeers ? endpoint : http!;
-      refuseOpenCluster({ endpoint: open, self, dataDirectory, members, has, settings });
+      refuseOpenCluster({ ...cluster, has, settings, isRestored: false });
+    } else if (isRestored(dataDirectory)) {
+      refuseOpenCluster({ ...cluster, has, settings, isRestored: true });
     } else if (isOpenToPeers) refuseOpenNetwork(endpoint, has.secret);
   }
   const heartbeatMs = settings.duration('heartbeat', 1);
