@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { byteString } from '../src/base/bytes.ts';
-import { BlockAge } from '../src/kv/collections/block.ts';
+import { BlockAge } from '../src/kv/collections/block-age.ts';
 import { Fields } from '../src/kv/collections/fields.ts';
 import { List } from '../src/kv/collections/list.ts';
 import { SortedSet } from '../src/kv/collections/sorted-set.ts';

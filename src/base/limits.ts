@@ -40,7 +40,10 @@ export interface SessionLimits {
 }
 
 /** The limits that decide about the state. They are the same on all nodes. */
-export type StateLimits = Pick<Limits, 'historyBytesMax' | 'sessions'>;
+export type StateLimits = Pick<
+  Limits,
+  'entryWorkMax' | 'historyBytesMax' | 'replyBytesMax' | 'sessions'
+>;
 
 /** All limits of a node. Everything that can grow has one. Sizes are in bytes, times in ms. */
 export interface Limits extends CommandLimits {
@@ -73,9 +76,13 @@ export interface Limits extends CommandLimits {
   /** … and by this many times the size of the last one. This limits both the work for snapshots and
    *  the length of the log. */
   readonly snapshotLogFactor: number;
-  /** Or the commands since the last one must have cost this much work (`Store.work`), because a start
+  /** Or the commands since the last one must have cost this much work (kv/work.ts), because a start
    *  would do it again. */
   readonly snapshotWorkMin: number;
+  /** The work of one command or transaction (kv/work.ts): some seconds, or about ten million elements. */
+  readonly entryWorkMax: number;
+  /** The elements that one command returns. Clients with more unread bytes are disconnected anyway. */
+  readonly replyBytesMax: number;
   /** The latest changes of keys, for CHANGES. They are part of the state: the same on all nodes. */
   readonly historyBytesMax: number;
   readonly sessions: SessionLimits;
@@ -157,6 +164,8 @@ export const defaultLimits: Limits = {
   snapshotLogBytesMin: 64 * MIB,
   snapshotLogFactor: 1,
   snapshotWorkMin: 5_000_000,
+  entryWorkMax: 10_000_000,
+  replyBytesMax: 60 * MIB,
   historyBytesMax: 8 * MIB,
   sessions: {
     freshSeconds: 60,

@@ -117,19 +117,19 @@ export class StateMachine {
     return this.state.earliestDeadlineMs;
   }
 
-  /** See `State.work`. */
+  /** See `Work.total`. */
   get work(): number {
-    return this.state.work;
+    return this.state.work.total;
   }
 
   /** Called now and then during a long command or script. It must not change this machine. */
   set whileBusy(act: () => void) {
-    this.state.whileBusy = act;
+    this.state.work.whileBusy = act;
   }
 
   /** Adds the cost of what follows from an entry outside of this machine to `work`. */
   spend(units: number): void {
-    this.state.spend(units);
+    this.state.spendOnThisNode(units);
   }
 
   /** The number of keys. */

@@ -1,16 +1,18 @@
+import { assert } from '../base/assert.ts';
 import { EMPTY_BYTES } from '../base/bytes.ts';
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
-import type { Reply } from '../base/reply.ts';
+import type { ErrorReply, Reply } from '../base/reply.ts';
 import type { Account, Users } from './access/users.ts';
 import { DEL, EXPIRE, EXPIRED, FLUSHALL, type History, SET, UPDATE } from './changes/history.ts';
 import { groupOf } from './changes/key-events.ts';
-import { type BlockAge, borrowedBlock } from './collections/block.ts';
+import { borrowedBlock } from './collections/block.ts';
+import type { BlockAge } from './collections/block-age.ts';
 import { Fields } from './collections/fields.ts';
 import { type Stored, SUMMARY_BYTES, summaryOf } from './collections/stored.ts';
 import { typeName, ValueType } from './collections/value-type.ts';
-import { outOfMemory } from './commands/errors.ts';
+import { outOfMemory, ReplyTooLong, tooMuchWork } from './commands/errors.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { KeptItem } from './memory/keyspace.ts';
@@ -19,6 +21,7 @@ import type { ScriptCache } from './scripts/script-cache.ts';
 import type { ScriptEngine } from './scripts/script-call.ts';
 import type { Sessions } from './sessions/sessions.ts';
 import { Store } from './store.ts';
+import { TooMuchWork } from './work.ts';
 
 /** Above the limit on data, older builds refuse every command that can add data. */
 const LEVEL_WITH_EXACT_LIMIT: FeatureLevel = 7;
@@ -67,13 +70,9 @@ export class State extends Store {
     return this.parts.scripts;
   }
 
-  /** See `StateMachine.whileBusy`. */
+  /** See `Work.whileBusy`. */
   get whileBusy(): () => void {
-    return this.blockAge.whileBusy;
-  }
-
-  set whileBusy(act: () => void) {
-    this.blockAge.whileBusy = act;
+    return this.work.whileBusy;
   }
 
   /** Runs scripts on this state. */
@@ -163,9 +162,43 @@ export class State extends Store {
   read(timeMs: number, expires: boolean, command: () => Reply): Reply | null {
     const reading = { timeMs, needsEntry: false };
     this.reading = reading;
+    this.work.beginEntry();
     const reply = expires ? this.currentKeyspace.at(timeMs, command) : command();
     this.reading = null;
     return reading.needsEntry ? null : reply;
+  }
+
+  /**
+   * Every command runs within this, also in a script or transaction. If it answers with an error, or exceeds a
+   * limit, it has changed nothing: what it did to collections is taken back. It can't fail after it has
+   * written a key, because limits don't apply from then on.
+   */
+  allOrNothing(command: () => Reply): Reply {
+    const { publications, work } = this;
+    work.settle();
+    if (work.isExhausted) return tooMuchWork;
+    const { count } = publications;
+    this.stage = 'preparing';
+    work.mayStop();
+    const reply = withinLimits(command);
+    work.mustFinish();
+    work.settle();
+    this.blockAge.journal.rollBack();
+    if (reply.kind === 'error') this.failed(reply, count);
+    this.stage = 'compound';
+    return reply;
+  }
+
+  /** @param published the number of messages before the command */
+  private failed(reply: ErrorReply, published: number): void {
+    if (this.stage === 'preparing') this.publications.truncate(published);
+    const isUndone = this.isWithinLimit && reply === outOfMemory;
+    assert(this.stage !== 'writing' || isUndone, () => `a command wrote, then said: ${reply.text}`);
+  }
+
+  /** Whether the current command has changed no key yet, so that a limit may end it. */
+  get mayFail(): boolean {
+    return this.stage === 'preparing';
   }
 
   /** Whether commands that can add data are refused above the limit only if they do. */
@@ -368,5 +401,16 @@ export class State extends Store {
   /** Deletes all keys, in constant time. */
   clear(): void {
     if (this.currentKeyspace.storedSize > 0) this.changeKey(FLUSHALL, EMPTY_BYTES);
+  }
+}
+
+/** Turns the exceptions with which limits end a command into its reply. */
+function withinLimits(command: () => Reply): Reply {
+  try {
+    return command();
+  } catch (error) {
+    if (error instanceof ReplyTooLong) return error.reply;
+    if (error instanceof TooMuchWork) return tooMuchWork;
+    throw error;
   }
 }

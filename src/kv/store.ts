@@ -16,6 +16,7 @@ import {
   PLAIN_EVENTS,
 } from './changes/key-events.ts';
 import { Publications } from './changes/publications.ts';
+import { UpdatedKeys } from './changes/updated-keys.ts';
 import type { LargeCollection } from './collections/stored.ts';
 import { typeName, ValueType } from './collections/value-type.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
@@ -29,18 +30,31 @@ import { encodeParts, noParts, partsDigest, type StateParts } from './snapshot/s
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import { StateSnapshot } from './snapshot/state-snapshot.ts';
 import { Undo } from './undo.ts';
+import { BYTES_PER_UNIT, type Work } from './work.ts';
 
 /** What a snapshot has for a key besides its bytes and those of its value, at most. */
 const ITEM_HEAD_BYTES = 24;
-const BYTES_PER_UNIT = 256;
 /** The cost of a change that a script may have to undo. */
 const KEPT_UNITS = 5;
 const CLEARED_UNITS = 20;
+// The heap that a name in `updated` and a message take besides their text.
+const UPDATED_BYTES = 64;
+const MESSAGE_BYTES = 128;
 /** Snapshots of the first release can't hold removals, so all nodes begin to record them together. */
 const LEVEL_WITH_REMOVALS: FeatureLevel = 2;
 const LEVEL_WITH_HISTORY: FeatureLevel = 3;
 /** In older builds, a script that runs another one within a transaction can't be undone completely. */
 const LEVEL_WITH_NESTED_UNDO: FeatureLevel = 7;
+/** In older builds, a command costs what it estimates, and an entry has no limit (work.ts). */
+const LEVEL_WITH_MEASURED_WORK: FeatureLevel = 8;
+
+/**
+ * How far the current command has come. While it is `preparing`, it can still fail without a trace. Once it is
+ * `writing` keys, it must succeed. A `compound` command has run others, or removed expired keys, and these
+ * changes stay whatever it replies.
+ */
+type Stage = 'preparing' | 'writing' | 'compound';
+
 /** What commands may do with the keyspace directly. Changes go through `State`. */
 export type KeyspaceReader = Pick<
   Keyspace,
@@ -72,7 +86,10 @@ export class Store {
   readonly awaitedKeys = new AwaitedKeys();
   /** How the current command calls its changes. */
   eventNames: EventNames = PLAIN_EVENTS;
+  readonly work: Work;
+  readonly limits: StateLimits;
   protected currentKeyspace: Keyspace;
+  protected stage: Stage = 'compound';
   protected parts: StateParts = noParts();
   /** Null, except while a command reads without an entry. */
   protected reading: { readonly timeMs: number; needsEntry: boolean } | null = null;
@@ -83,17 +100,19 @@ export class Store {
   private hasChanged = false;
   /** Null, except during `attempt`. */
   private undo: Undo | null = null;
-  private spent = 0;
   private expired = 0;
-  /** The collections in the history that the current entry has changed. */
-  private updated = new Set<string>();
+  private readonly updated = new UpdatedKeys();
+  /** See `heldBytes`. */
+  private held = 0;
   /** How many random number generators the current entry has used. */
   private draws = 0;
 
-  constructor(hashKey: HashKey, { historyBytesMax, sessions }: StateLimits) {
+  constructor(hashKey: HashKey, limits: StateLimits) {
+    this.limits = limits;
     this.currentKeyspace = new Keyspace(hashKey);
-    this.parts.history.bytesMax = historyBytesMax;
-    this.parts.sessions.limits = sessions;
+    this.work = this.currentKeyspace.age.work;
+    this.parts.history.bytesMax = limits.historyBytesMax;
+    this.parts.sessions.limits = limits.sessions;
   }
 
   get keyspace(): KeyspaceReader {
@@ -140,24 +159,24 @@ export class Store {
     return items + history.bytes + scripts.bytes + sessions.bytes;
   }
 
-  /** The cost of all commands so far that can take long, about one unit per microsecond. It is
-   *  counted instead of measured, because the state machine has no clock. Not part of the state. */
-  get work(): number {
-    return this.spent;
-  }
-
   /** How many keys have expired and were removed since the start. Not part of the state. */
   get expiredKeys(): number {
     return this.expired;
   }
 
+  /** Estimates a part of the current command's cost (work.ts). It must be the same on all nodes. */
   spend(units: number): void {
-    this.spent += units;
+    this.work.estimate(units);
+  }
+
+  /** Counts work that other nodes may not have, for example because of a cache. It decides no result. */
+  spendOnThisNode(units: number): void {
+    this.work.total += units;
   }
 
   /** The cost of reading or writing this many bytes of values. */
   spendOnBytes(bytes: number): void {
-    this.spent += bytes / BYTES_PER_UNIT;
+    this.spend(bytes / BYTES_PER_UNIT);
   }
 
   /** The cost of copying a key's cell, or of hashing it again. That of a large collection has only a summary. */
@@ -165,15 +184,9 @@ export class Store {
     this.spendOnBytes(this.currentKeyspace.value(key)?.length ?? 0);
   }
 
-  /** Runs `action`. @returns what it has cost, as `work`. The sum starts at 0, so that all nodes come to
-   *  exactly the same. */
+  /** See `Work.costOf`. */
   costOf(action: () => void): number {
-    const before = this.spent;
-    this.spent = 0;
-    action();
-    const cost = this.spent;
-    this.spent = before + cost;
-    return cost;
+    return this.work.costOf(action);
   }
 
   /** A random number generator, with another seed for each call. All nodes have the same. */
@@ -186,7 +199,9 @@ export class Store {
     this.appliedIndex = index;
     this.hasChanged = false;
     this.draws = 0;
-    if (this.updated.size > 0) this.updated.clear();
+    this.work.beginEntry();
+    this.held = 0;
+    this.updated.reset();
   }
 
   /** Ends an entry. */
@@ -199,13 +214,19 @@ export class Store {
     return this.undo?.bytes ?? 0;
   }
 
+  /** About how much heap the current entry holds for its changes and messages. It is the same on all nodes,
+   *  with or without subscribers, so it can count against the memory of a script. */
+  get heldBytes(): number {
+    return this.held + (this.undo?.heapBytes ?? 0);
+  }
+
   /** Runs `action`, and undoes all changes of keys and all messages if it returns false. */
   attempt(action: () => boolean): void {
     const { currentRevision, hasChanged, expired, parts, publications } = this;
     const outer = this.level >= LEVEL_WITH_NESTED_UNDO ? this.undo : null;
     const mark = parts.history.mark();
     const { count } = publications;
-    const updated = new Set(this.updated);
+    const updated = this.updated.mark();
     const undo = new Undo(this.currentKeyspace, parts);
     this.undo = undo;
     const isDone = action();
@@ -220,7 +241,7 @@ export class Store {
     this.currentRevision = currentRevision;
     this.hasChanged = hasChanged;
     this.expired = expired;
-    this.updated = updated;
+    this.updated.returnTo(updated);
   }
 
   advanceClock(ms: number): void {
@@ -230,6 +251,7 @@ export class Store {
   raiseFeatureLevel(level: FeatureLevel): void {
     if (level <= this.level) return;
     this.level = level;
+    if (level >= LEVEL_WITH_MEASURED_WORK) this.work.enforce(this.limits.entryWorkMax);
     const { history, users } = this.parts;
     users.raiseFeatureLevel(level);
     if (level < LEVEL_WITH_HISTORY || history.isRecording) return;
@@ -259,6 +281,12 @@ export class Store {
     large: LargeCollection | null = null,
   ): void {
     const { currentKeyspace: keyspace, parts, undo } = this;
+    this.work.mustFinish();
+    this.work.measureBytes(keyTo - keyFrom + valueTo - valueFrom);
+    if (code !== EXPIRED) {
+      this.stage = 'writing';
+      keyspace.age.journal.clear();
+    } else if (this.stage === 'preparing') this.stage = 'compound';
     if (undo !== null && code !== FLUSHALL) this.keep(key.subarray(keyFrom, keyTo));
     const hasEvents = parts.keyEvents !== 0;
     const typeBefore = hasEvents ? keyspace.typeOf(key.subarray(keyFrom, keyTo)) : undefined;
@@ -275,7 +303,7 @@ export class Store {
         break;
       case FLUSHALL: {
         const cleared = keyspace.clear();
-        if (undo !== null) this.spent += CLEARED_UNITS;
+        if (undo !== null) this.spend(CLEARED_UNITS);
         undo?.clear(cleared, parts.removals);
         if (this.level >= LEVEL_WITH_REMOVALS) parts.removals = new Removals(at);
         break;
@@ -293,7 +321,7 @@ export class Store {
     if (code === UPDATE) this.recordUpdate(at, key, type);
     else {
       if (code === FLUSHALL) this.updated.clear();
-      else if (this.updated.size > 0) this.updated.delete(byteString(key, keyFrom, keyTo));
+      else if (!this.updated.isEmpty) this.updated.delete(byteString(key, keyFrom, keyTo));
       parts.history.append(code, at, key, keyFrom, keyTo, value, valueFrom, valueTo);
     }
     if (hasEvents) this.publish(code, key.subarray(keyFrom, keyTo), typeBefore, type, deadlineMs);
@@ -301,10 +329,8 @@ export class Store {
 
   /** The history has one record for all changes of a collection by one entry, with its type. */
   private recordUpdate(at: Revision, key: Uint8Array, type: ValueType): void {
-    const { updated } = this;
-    const name = byteString(key);
-    if (updated.has(name)) return;
-    updated.add(name);
+    if (!this.updated.add(byteString(key))) return;
+    this.held += UPDATED_BYTES + key.length;
     const word = bytesOf(typeName(type));
     this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
   }
@@ -312,7 +338,7 @@ export class Store {
   /** This key may have to be changed back. Scripts pay for it even if the key turns out to be missing. */
   protected keep(key: Uint8Array): void {
     if (this.undo === null) return;
-    this.spent += KEPT_UNITS;
+    this.spend(KEPT_UNITS);
     this.spendOnBytes(this.undo.keep(key));
   }
 
@@ -350,16 +376,23 @@ export class Store {
   /** Publishes an event of a key, if the cluster is set to do so. */
   tell(group: EventGroup, event: string, key: Uint8Array): void {
     const { keyEvents } = this.parts;
-    if ((keyEvents & EVENT_BITS[group]) === 0 || !this.publications.isHeard) return;
+    if ((keyEvents & EVENT_BITS[group]) === 0) return;
     const name = byteString(key);
-    if ((keyEvents & KEYSPACE) !== 0) this.publications.add(`__keyspace@0__:${name}`, event);
-    if ((keyEvents & KEYEVENT) !== 0) this.publications.add(`__keyevent@0__:${event}`, name);
+    if ((keyEvents & KEYSPACE) !== 0) this.sendMessage(`__keyspace@0__:${name}`, event);
+    if ((keyEvents & KEYEVENT) !== 0) this.sendMessage(`__keyevent@0__:${event}`, name);
+  }
+
+  /** Sends a message to this node's subscribers when the entry ends, unless the command is undone. */
+  sendMessage(channel: string, text: string, isSharded = false): void {
+    this.held += MESSAGE_BYTES + channel.length + text.length;
+    this.publications.add(channel, text, isSharded);
   }
 
   /** Replaces everything with the state of a snapshot. */
   restore(state: RestoredState, lastApplied: Index): void {
     state.keyspace.advanceClock(this.clockMs);
-    state.keyspace.age.whileBusy = this.currentKeyspace.age.whileBusy;
+    state.keyspace.age.work = this.work;
+    state.keyspace.age.journal.clear();
     this.currentKeyspace = state.keyspace;
     state.parts.history.bytesMax = this.parts.history.bytesMax;
     state.parts.sessions.limits = this.parts.sessions.limits;

@@ -1,21 +1,27 @@
-import { byteString } from '../base/bytes.ts';
+import { byteString, bytesOf } from '../base/bytes.ts';
 import type { Revision } from '../base/ids.ts';
 import type { ClearedKeys, KeptItem, Keyspace } from './memory/keyspace.ts';
 import type { Removals } from './removals.ts';
 import type { StateParts } from './snapshot/state-parts.ts';
 
 interface Before {
-  readonly key: Uint8Array;
   /** Null: the key didn't exist. */
-  readonly item: KeptItem | null;
+  readonly item: (Omit<KeptItem, 'value'> & { readonly value: string | Uint8Array }) | null;
   /** Of the key's hash slot. */
   readonly removal: Revision | undefined;
 }
+
+/** A shorter value is kept as a byte string, because a Uint8Array takes about this much heap by itself. */
+const ARRAY_BYTES = 200;
+/** The heap that a changed key takes besides its name and its value. */
+const KEY_BYTES = 192;
 
 /** The keys as they were before some commands changed them, to undo that without a trace. */
 export class Undo {
   /** The length of all keys and values that were copied. */
   bytes = 0;
+  /** About how much heap they take. */
+  heapBytes = 0;
   private readonly keyspace: Keyspace;
   private readonly parts: StateParts;
   private readonly keysCreated: number;
@@ -38,7 +44,7 @@ export class Undo {
     if (this.changed.has(name)) return 0;
     const item = this.keyspace.copyOf(key);
     const removal = this.parts.removals.recorded(key);
-    this.changed.set(name, { key: key.slice(), item, removal });
+    this.add(name, { item: item && compact(item), removal });
     const bytes = key.length + (item?.value.length ?? 0);
     this.bytes += bytes;
     return bytes;
@@ -53,7 +59,7 @@ export class Undo {
   absorb(later: Undo): void {
     if (this.cleared !== null) return;
     for (const [name, before] of later.changed) {
-      if (!this.changed.has(name)) this.changed.set(name, before);
+      if (!this.changed.has(name)) this.add(name, before);
     }
     this.bytes += later.bytes;
     this.cleared = later.cleared;
@@ -66,10 +72,24 @@ export class Undo {
       parts.removals = cleared.removals;
     }
     // Backwards, because keys can share a hash slot.
-    for (const { key, item, removal } of [...this.changed.values()].reverse()) {
-      keyspace.putBack(key, item);
+    for (const name of [...this.changed.keys()].reverse()) {
+      const { item, removal } = this.changed.get(name)!;
+      const key = bytesOf(name);
+      keyspace.putBack(key, item && { ...item, value: expand(item.value) });
       parts.removals.putBack(key, removal);
     }
     keyspace.undoCreated(this.keysCreated);
   }
+
+  private add(name: string, before: Before): void {
+    this.changed.set(name, before);
+    const valueBytes = Math.min(before.item?.value.length ?? 0, ARRAY_BYTES);
+    this.heapBytes += KEY_BYTES + name.length + valueBytes;
+  }
 }
+
+const compact = (item: KeptItem): Before['item'] =>
+  item.value.length < ARRAY_BYTES ? { ...item, value: byteString(item.value) } : item;
+
+const expand = (value: string | Uint8Array): Uint8Array =>
+  typeof value === 'string' ? bytesOf(value) : value;

@@ -26,6 +26,7 @@ const COMMANDS = 1500;
 const START_MS = 1_700_000_000_000;
 /** Sessions, replies and changes are forgotten all the time. */
 const LIMITS: StateLimits = {
+  ...defaultLimits,
   historyBytesMax: 3000,
   sessions: {
     ...defaultLimits.sessions,

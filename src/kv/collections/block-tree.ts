@@ -1,14 +1,15 @@
 import { assert } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
+import { BYTES_PER_UNIT } from '../work.ts';
 import {
   BLOCK_BYTES,
   type Block,
-  type BlockAge,
   blocksOf,
   borrowedBlock,
   changeable,
   firstBlock,
   type Inner,
+  isSparse,
   makeRoom,
   mergeSparse,
   middleOf,
@@ -20,7 +21,14 @@ import {
   splitInner,
   startOf,
 } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import { Entry, entryBytes, NO_DEADLINE, writeEntry } from './entry.ts';
+import type { Journal } from './journal.ts';
+
+// What the operations on one entry cost, besides its bytes (kv/work.ts).
+const VISIT_UNITS = 1 / 32;
+const SEARCH_UNITS = 3 / 16;
+const CHANGE_UNITS = 5 / 16;
 
 /**
  * The entries of a collection in a fixed order: a tree of packed blocks with counts (a B+tree, and a
@@ -35,7 +43,11 @@ export class BlockTree {
   readonly entry: Entry;
   private readonly age: BlockAge;
   private readonly sortBytes: number;
+  /** The root with which the tree was opened. The keyspace may still have it. */
+  private readonly stored: Node;
   private top: Node;
+  /** Records the current change; null if that leaves `stored` as it is. */
+  private journal: Journal | null = null;
   /** The length of all entries. */
   bytes: number;
   // The current place: a block, the nodes above it, and a position in the block.
@@ -51,10 +63,11 @@ export class BlockTree {
    *  @param bytes the length of all entries */
   constructor(age: BlockAge, sortBytes: number, root: Node = NO_ENTRIES, bytes = 0) {
     this.age = age;
+    this.stored = root;
     this.top = root;
     this.bytes = bytes;
     this.sortBytes = sortBytes;
-    this.entry = new Entry(sortBytes);
+    this.entry = new Entry(sortBytes, age.work);
   }
 
   get root(): Node {
@@ -77,6 +90,7 @@ export class BlockTree {
 
   /** Goes to this key, or to where it belongs. @returns whether it is there. */
   find(key: Uint8Array): boolean {
+    this.measure(SEARCH_UNITS, key.length);
     const { entry } = this;
     this.depth = 0;
     let node = this.top;
@@ -111,6 +125,12 @@ export class BlockTree {
 
   /** Goes to the entry at this rank, or behind the last one. */
   toRank(rank: number): void {
+    this.measure(SEARCH_UNITS);
+    this.seek(rank);
+  }
+
+  /** `toRank` without its cost, for operations that call it once for each block. */
+  private seek(rank: number): void {
     let rest = rank;
     this.depth = 0;
     let node = this.top;
@@ -144,12 +164,13 @@ export class BlockTree {
     const reader = new BlockTree(this.age, this.sortBytes, this.top);
     const { entry } = reader;
     for (let rank = from; rank < to; ) {
-      this.age.pass();
-      reader.toRank(rank);
+      reader.seek(rank);
       const { bytes, length } = reader.block;
+      this.measure(VISIT_UNITS);
       yield entry;
       for (rank++; rank < to && entry.to < length; rank++) {
         entry.read(bytes, entry.to);
+        this.measure(VISIT_UNITS);
         yield entry;
       }
     }
@@ -160,8 +181,7 @@ export class BlockTree {
     const reader = new BlockTree(this.age, this.sortBytes, this.top);
     const { entry } = reader;
     for (let rank = to - 1; rank >= from; ) {
-      this.age.pass();
-      reader.toRank(rank);
+      reader.seek(rank);
       const { bytes } = reader.block;
       const starts: number[] = [];
       for (let at = 0; at <= reader.at; at = entry.to) {
@@ -170,6 +190,7 @@ export class BlockTree {
       }
       for (; rank >= from && starts.length > 0; rank--) {
         entry.read(bytes, starts.pop()!);
+        this.measure(VISIT_UNITS);
         yield entry;
       }
     }
@@ -208,12 +229,12 @@ export class BlockTree {
   /** Inserts an entry before the current place. */
   insert(key: Uint8Array, value: Uint8Array, deadlineMs = NO_DEADLINE): void {
     const length = entryBytes(key.length, value.length, deadlineMs);
+    this.measure(CHANGE_UNITS, length);
     const block = this.change(length, 1);
     const { at } = this;
     const isFirst = at === 0 && this.isAtEdge(true);
     const isLast = at === block.length && this.isAtEdge(false);
-    makeRoom(block, at, at, length);
-    this.bytes += length;
+    this.resize(at, at, length);
     writeEntry(block.bytes, at, key, value, deadlineMs);
     if (block.length <= BLOCK_BYTES || block.count === 1) return;
     // Entries that are added in order leave full blocks.
@@ -226,9 +247,9 @@ export class BlockTree {
     const { from, to, bytes, keyFrom, valueFrom } = this.entry;
     const key = bytes.slice(keyFrom, valueFrom);
     const length = entryBytes(key.length, value.length, deadlineMs);
+    this.measure(CHANGE_UNITS, length);
     const block = this.change(length, 0);
-    makeRoom(block, from, to, length);
-    this.bytes += length - (to - from);
+    this.resize(from, to, length);
     writeEntry(block.bytes, from, key, value, deadlineMs);
     if (block.length <= BLOCK_BYTES || block.count === 1) return;
     this.replaceNode(this.depth, splitBlock(block, middleOf(block)));
@@ -236,16 +257,24 @@ export class BlockTree {
 
   /** Removes the entries with these ranks, block by block. */
   remove(from: number, to = from + 1): void {
+    this.measure(CHANGE_UNITS);
     for (let left = to - from; left > 0; ) {
-      this.toRank(from);
+      this.seek(from);
       const count = Math.min(left, this.block.count - this.index);
-      this.removeHere(count);
+      this.measure(count * VISIT_UNITS);
+      this.removeFromBlock(count);
       left -= count;
     }
   }
 
+  /** Removes the current entry. */
+  removeHere(): void {
+    this.measure(CHANGE_UNITS);
+    this.removeFromBlock(1);
+  }
+
   /** Removes the current entry and those after it in the same block. */
-  removeHere(count = 1): void {
+  private removeFromBlock(count: number): void {
     if (count === this.block.count) {
       this.bytes -= this.block.length;
       this.change(0, -count);
@@ -254,31 +283,48 @@ export class BlockTree {
     }
     const { at } = this;
     for (let i = 0; i < count; i++) this.step();
-    const block = this.change(0, -count);
-    makeRoom(block, at, this.at, 0);
-    this.bytes -= this.at - at;
-    if (this.depth === 0) return;
-    mergeSparse(this.parents[this.depth - 1]!, this.slots[this.depth - 1]!);
+    this.change(0, -count);
+    this.resize(at, this.at, 0);
+    if (this.depth === 0 || !isSparse(this.block)) return;
+    const parent = this.parents[this.depth - 1]!;
+    this.journal?.allChildren(parent);
+    mergeSparse(parent, this.slots[this.depth - 1]!);
     this.shorten();
   }
 
-  /** Makes the current block and the nodes above it changeable, and changes their counts. */
+  private measure(units: number, bytes = 0): void {
+    this.age.work.measure(units + bytes / BYTES_PER_UNIT);
+  }
+
+  /** Begins every change: makes the current block and the nodes above it changeable, and changes their
+   *  counts. */
   private change(moreBytes: number, moreEntries: number): Block {
     const { parents, slots, depth } = this;
+    const journal = this.age.beforeChange(this.stored);
+    this.journal = journal;
     const age = this.age.now;
     for (let d = 0; d <= depth; d++) {
       const before = d < depth ? parents[d]! : this.block;
       const node = changeable(before, age, moreBytes);
+      journal?.count(node);
       node.count += moreEntries;
       if (node.isBlock) this.block = node;
       else parents[d] = node;
       if (d === 0) this.top = node;
       else {
+        journal?.child(parents[d - 1]!, slots[d - 1]!);
         parents[d - 1]!.children[slots[d - 1]!] = node;
         parents[d - 1]!.counts[slots[d - 1]!] = node.count;
       }
     }
     return this.block;
+  }
+
+  /** Replaces bytes[from, to) of the current block by `length` others, which the caller writes. */
+  private resize(from: number, to: number, length: number): void {
+    this.journal?.bytes(this.block, from, to, length);
+    makeRoom(this.block, from, to, length);
+    this.bytes += length - (to - from);
   }
 
   /** Whether the way to the current block takes the first or the last child everywhere. */
@@ -292,9 +338,9 @@ export class BlockTree {
 
   /** Puts these nodes in place of the one at this depth. Its parents are changeable. */
   private replaceNode(depth: number, nodes: readonly Node[]): void {
-    this.age.pass();
     if (depth > 0) {
       const parent = this.parents[depth - 1]!;
+      this.journal?.allChildren(parent);
       replaceChildren(parent, this.slots[depth - 1]!, 1, nodes);
       if (parent.children.length === 0) this.replaceNode(depth - 1, []);
       else this.replaceNode(depth - 1, splitInner(parent));

@@ -10,29 +10,6 @@ const START_BYTES = 6;
 const SPARSE_BYTES = BLOCK_BYTES / 4;
 /** … if both together aren't longer than this, so that the next entry doesn't split them again. */
 const MERGED_BYTES_MAX = (BLOCK_BYTES * 3) / 4;
-/** `whileBusy` is called after so many blocks, which take some milliseconds. */
-const BUSY_BLOCKS = 64;
-
-/**
- * Decides which nodes may be changed in place. Snapshots and undo keep the root of a tree, and what they
- * see must not change: a node that is older than the last `protect` is copied instead.
- */
-export class BlockAge {
-  now = 0;
-  /** See `StateMachine.whileBusy`. */
-  whileBusy: () => void = () => {};
-  private passed = 0;
-
-  /** From now on, the nodes that exist stay as they are. */
-  protect(): void {
-    this.now++;
-  }
-
-  /** A command has come to another of perhaps many blocks. */
-  pass(): void {
-    if (++this.passed % BUSY_BLOCKS === 0) this.whileBusy();
-  }
-}
 
 /** Packed entries (entry.ts). */
 export interface Block {
@@ -206,11 +183,12 @@ export function splitInner(inner: Inner): readonly Inner[] {
   return [newInner(age, children.slice(0, middle)), newInner(age, children.slice(middle))];
 }
 
-/** Merges the child at this place with a neighbour, if it is a short block. */
+export const isSparse = ({ length }: Block): boolean => length < SPARSE_BYTES;
+
+/** Merges the sparse block at this place with a neighbour, if both fit into one. */
 export function mergeSparse(inner: Inner, at: number): void {
   const { age, children } = inner;
-  const child = children[at];
-  if (child?.isBlock !== true || child.length >= SPARSE_BYTES || children.length < 2) return;
+  if (children.length < 2) return;
   const first = at === 0 ? 0 : at - 1;
   const [left, right] = [children[first] as Block, children[first + 1] as Block];
   const length = left.length + right.length;

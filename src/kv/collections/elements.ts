@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { type BlockAge, borrowedBlock } from './block.ts';
+import { borrowedBlock } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
 import type { Stored } from './stored.ts';

@@ -1,6 +1,7 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { writeVarint } from '../snapshot/state-stream.ts';
+import type { Work } from '../work.ts';
 
 /*
  * The elements of a collection are packed entries, one after another:
@@ -29,9 +30,12 @@ export class Entry {
   deadlineMs = NO_DEADLINE;
   /** How many bytes at the start of the key are there only to sort it. */
   private readonly sortBytes: number;
+  /** Measures the bytes that a command copies, compares or hashes. */
+  private readonly work: Work | null;
 
-  constructor(sortBytes = 0) {
+  constructor(sortBytes = 0, work: Work | null = null) {
     this.sortBytes = sortBytes;
+    this.work = work;
   }
 
   /** Goes to the entry that starts at bytes[from]. */
@@ -62,20 +66,29 @@ export class Entry {
 
   /** The key without what only sorts it, as a byte string. */
   get name(): string {
-    return byteString(this.bytes, this.keyFrom + this.sortBytes, this.valueFrom);
+    this.work?.measureBytes(this.valueFrom - this.keyFrom);
+    return byteString(this.bytes, this.nameFrom, this.valueFrom);
   }
 
   get nameBytes(): Uint8Array {
-    return this.bytes.slice(this.keyFrom + this.sortBytes, this.valueFrom);
+    this.work?.measureBytes(this.valueFrom - this.keyFrom);
+    return this.bytes.slice(this.nameFrom, this.valueFrom);
   }
 
   /** The value as a byte string. */
   get value(): string {
+    this.work?.measureBytes(this.valueLength);
     return byteString(this.bytes, this.valueFrom, this.to);
   }
 
   get valueBytes(): Uint8Array {
+    this.work?.measureBytes(this.valueLength);
     return this.bytes.slice(this.valueFrom, this.to);
+  }
+
+  /** Where `name` starts. */
+  get nameFrom(): number {
+    return this.keyFrom + this.sortBytes;
   }
 
   get valueLength(): number {
@@ -84,8 +97,9 @@ export class Entry {
 
   /** Whether the key without what only sorts it is `name`. */
   isNamed(name: Uint8Array): boolean {
-    const at = this.keyFrom + this.sortBytes;
+    const at = this.nameFrom;
     if (this.valueFrom - at !== name.length) return false;
+    this.work?.measureBytes(name.length);
     for (let i = 0; i < name.length; i++) if (this.bytes[at + i] !== name[i]) return false;
     return true;
   }
@@ -104,6 +118,7 @@ export class Entry {
   /** See `entryHash`. */
   get hash(): number {
     const { bytes, keyFrom, valueFrom, to, deadlineMs } = this;
+    this.work?.measureBytes(to - keyFrom);
     return murmur3(bytes, valueFrom, to, murmur3(bytes, keyFrom, valueFrom, seedOf(deadlineMs)));
   }
 }

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
-import type { BlockAge } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { type Entry, entryHash, NO_DEADLINE } from './entry.ts';

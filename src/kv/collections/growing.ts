@@ -1,4 +1,4 @@
-import type { BlockAge } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import { Fields } from './fields.ts';
 import { List } from './list.ts';
 import { SortedSet } from './sorted-set.ts';

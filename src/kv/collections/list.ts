@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
-import type { BlockAge } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import { Elements } from './elements.ts';
 import { entryHash } from './entry.ts';
 import { ListDigest } from './list-digest.ts';

@@ -1,6 +1,6 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../base/int64.ts';
-import type { BlockAge } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import type { Entry } from './entry.ts';
 import { Fields } from './fields.ts';
 import type { Stored } from './stored.ts';

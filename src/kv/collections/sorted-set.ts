@@ -1,7 +1,8 @@
 import { assert } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { doubleBytes, readDouble } from '../../base/double.ts';
-import { type BlockAge, borrowedBlock } from './block.ts';
+import { borrowedBlock } from './block.ts';
+import type { BlockAge } from './block-age.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { type Entry, entryHash } from './entry.ts';

@@ -19,7 +19,6 @@ import type { Encoding, SetCondition } from './encoding.ts';
 import { wrongType } from './errors.ts';
 import type { ExitRule } from './exit-rules.ts';
 import type { ExpiryFields } from './keys/deadlines.ts';
-import { ReplyTooLong } from './reply-size.ts';
 
 /** How a command is stored in the log, and what it does. `K` is its name, `T` its fields. */
 export interface Operation<K extends string, T> {
@@ -70,12 +69,7 @@ export function run<T>(definition: Operation<string, T>, state: State, command: 
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;
-  try {
-    return definition.apply(state, command);
-  } catch (error) {
-    if (error instanceof ReplyTooLong) return ReplyTooLong.reply;
-    throw error;
-  }
+  return state.allOrNothing(() => definition.apply(state, command));
 }
 
 /** Everything about one replicated command that clients can send: its description, how its arguments are

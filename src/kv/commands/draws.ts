@@ -13,7 +13,7 @@ const TOO_MANY = error(
   `ERR value is out of range: at most ${REPEATED_MAX} elements with repetitions`,
 );
 
-/** What one element costs (State.work). */
+/** What one element costs (kv/work.ts). */
 const DRAW_UNITS = 0.5;
 
 /** @returns how many elements are drawn; negative: they can repeat */

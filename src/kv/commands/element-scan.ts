@@ -14,7 +14,7 @@ const VISITED_MAX = 4096;
 /** The most steps that a command may take to match its pattern with elements (Glob). */
 const STEPS_MAX = 1_000_000;
 
-// The cost of one element and of a step of its pattern (State.work).
+// The cost of one element and of a step of its pattern (kv/work.ts).
 const VISIT_UNITS = 0.3;
 const STEP_UNITS = 1 / 200;
 

@@ -69,3 +69,21 @@ export const tooManyArguments = (count: number, countMax: number): ErrorReply =>
  */
 export const tooLong = (what: string, bytes: number, bytesMax: number, setting = ''): ErrorReply =>
   refusal(`ERR ${what} is ${bytes} bytes; the limit is ${bytesMax}${setting && ` (${setting})`}`);
+
+export const tooMuchWork = error(
+  'ERR this would keep all nodes busy for too long, and the command has changed nothing: ' +
+    'handle fewer elements in one command or transaction',
+);
+
+/** Ends a command whose reply would be longer than `bytesMax`. */
+export class ReplyTooLong extends Error {
+  override readonly name = 'ReplyTooLong';
+  readonly reply: ErrorReply;
+
+  constructor(bytesMax: number) {
+    super();
+    this.reply = error(
+      `ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`,
+    );
+  }
+}

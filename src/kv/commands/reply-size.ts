@@ -1,5 +1,6 @@
-import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
+import { error, type Reply } from '../../base/reply.ts';
 import type { State } from '../state.ts';
+import { ReplyTooLong } from './errors.ts';
 
 /** Commands that can return many values stop here, because each node keeps the whole reply in memory. */
 export const REPLY_BYTES_MAX = 16 * 1024 * 1024;
@@ -13,14 +14,6 @@ export const ITEM_BYTES = 8;
  *  longer one. And each node keeps a reply in memory, in several times its length. */
 const WHOLE_REPLY_BYTES_MAX = 60 * 1024 * 1024;
 
-/** Ends a command whose reply would be longer. It must not have changed anything. */
-export class ReplyTooLong extends Error {
-  override readonly name = 'ReplyTooLong';
-  static readonly reply: ErrorReply = error(
-    `ERR the reply would be longer than ${WHOLE_REPLY_BYTES_MAX} bytes: request fewer elements at once`,
-  );
-}
-
 /** Makes the items of a reply. @param show what the reply has for an element @throws ReplyTooLong */
 export function itemsFor<E, Item extends Reply | readonly Reply[]>(
   elements: Iterable<E>,
@@ -31,7 +24,7 @@ export function itemsFor<E, Item extends Reply | readonly Reply[]>(
   for (const element of elements) {
     const item = show(element);
     bytes += sizeOf(item);
-    if (bytes > WHOLE_REPLY_BYTES_MAX) throw new ReplyTooLong();
+    if (bytes > WHOLE_REPLY_BYTES_MAX) throw new ReplyTooLong(WHOLE_REPLY_BYTES_MAX);
     items.push(item);
   }
   return items;
@@ -61,7 +54,7 @@ export const REPEATS_TOO_MUCH = error(
 export function repeatsTooMuch({ keyspace }: State, key: Uint8Array, bytes: number): boolean {
   if (bytes <= REPLY_BYTES_MAX) return false;
   if (bytes > (keyspace.get(key)?.valueLength ?? 0)) return true;
-  if (bytes > WHOLE_REPLY_BYTES_MAX) throw new ReplyTooLong();
+  if (bytes > WHOLE_REPLY_BYTES_MAX) throw new ReplyTooLong(WHOLE_REPLY_BYTES_MAX);
   return false;
 }
 

@@ -180,19 +180,11 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   },
 });
 
-/** The leader sends heartbeats after so much work (State.work), as during a long script. */
-const BUSY_UNITS = 10_000;
-
 function* repliesTo(commands: readonly AnyCommand[], state: State): Generator<Reply> {
   state.spend(commands.length);
   const sizeOf = state.featureLevel < LEVEL_WITH_SIZES ? textBytes : replyBytes;
   let bytes = 0;
-  let busySince = state.work;
   for (const command of commands) {
-    if (state.work - busySince > BUSY_UNITS) {
-      busySince = state.work;
-      state.whileBusy();
-    }
     // Above the limit, commands that return values aren't run any more.
     const isRefused = bytes > REPLY_BYTES_MAX && returnsValues(command);
     const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command);

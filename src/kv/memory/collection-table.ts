@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { BlockAge } from '../collections/block.ts';
+import { BlockAge } from '../collections/block-age.ts';
 import { BlockTree } from '../collections/block-tree.ts';
 import { firstDeadline } from '../collections/field-deadlines.ts';
 import { byDeadline, DEADLINE_BYTES, readDeadline } from '../collections/sort-keys.ts';

@@ -1,5 +1,6 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
-import { BlockAge, borrowedBlock } from '../collections/block.ts';
+import { borrowedBlock } from '../collections/block.ts';
+import { BlockAge } from '../collections/block-age.ts';
 import { type Growing, growing } from '../collections/growing.ts';
 import { bytesIn, summaryOf } from '../collections/stored.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';

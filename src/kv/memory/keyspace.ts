@@ -1,11 +1,12 @@
 import { assert } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import type { Revision } from '../../base/ids.ts';
-import { BlockAge } from '../collections/block.ts';
+import { BlockAge } from '../collections/block-age.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { murmur3, murmur3View } from '../murmur3.ts';
 import { itemShare } from '../snapshot/state-hash.ts';
+import { BYTES_PER_UNIT } from '../work.ts';
 import { CellTable } from './cell-table.ts';
 import { Cells, LARGE, NO_DEADLINE } from './cells.ts';
 import { CollectionTable } from './collection-table.ts';
@@ -24,6 +25,9 @@ import { SourceView, WORDS_BYTES_MIN } from './source-view.ts';
  * and both orders take. All nodes must count alike, so it can only change with the feature level.
  */
 export const KEY_OVERHEAD_BYTES = 64;
+
+/** What it costs to find a key, besides its bytes (kv/work.ts). */
+const LOOKUP_UNITS = 1 / 16;
 
 /** Reads all cells while they change. */
 export interface CellWatch {
@@ -228,6 +232,7 @@ export class Keyspace {
   value(key: Uint8Array): string | undefined {
     const address = this.find(key);
     if (address === NOWHERE || this.cells.type(address) !== ValueType.String) return undefined;
+    this.age.work.measureBytes(this.cells.valueLength(address));
     return this.cells.value(address);
   }
 
@@ -498,6 +503,7 @@ export class Keyspace {
   }
 
   private findStored(key: Uint8Array): Address {
+    this.age.work.measure(LOOKUP_UNITS + key.length / BYTES_PER_UNIT);
     return this.table.find(this.table.hash(key, 0, key.length), key, 0, key.length);
   }
 

@@ -1,4 +1,4 @@
-import type { BlockAge } from '../collections/block.ts';
+import type { BlockAge } from '../collections/block-age.ts';
 import { rereadLarge } from '../collections/reread-large.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { murmur3 } from '../murmur3.ts';

@@ -150,7 +150,7 @@ export class ScriptHost implements ScriptEngine {
     if (known !== undefined) return known;
     const shebang = readShebang(source);
     if (typeof shebang === 'string') return error(`ERR ${oneLine(shebang)}`);
-    this.state.spend(source.length / COMPILED_BYTES_PER_UNIT);
+    this.state.spendOnThisNode(source.length / COMPILED_BYTES_PER_UNIT);
     const script = this.runner.compile(shebang.source);
     if (script.kind === 'invalid') return invalidScriptReply(script);
     this.compiledBytes += source.length;

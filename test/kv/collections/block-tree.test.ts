@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { byteString, bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { BlockAge, blocksOf, type Node } from '../../../src/kv/collections/block.ts';
+import { blocksOf, type Node } from '../../../src/kv/collections/block.ts';
+import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { BlockTree } from '../../../src/kv/collections/block-tree.ts';
 
 const NO_VALUE = new Uint8Array(0);
@@ -55,6 +56,38 @@ test('entries by rank behave like an array, also those that a snapshot or an und
     }
     for (const { root, model: then } of kept) {
       assert.deepEqual(names(new BlockTree(age, 0, root)), then);
+    }
+  }
+});
+
+test('the journal takes back any changes of a stored tree, also if they are too many for it', () => {
+  const random = new Prng(11);
+  const age = new BlockAge();
+  const pairsOf = (tree: BlockTree) =>
+    Array.from(tree.entries(), ({ name, value }) => name + value);
+  let stored = new BlockTree(age, 0);
+  for (let i = 0; i < 6000; i++) stored.put(random.bytes(3), bytesOf(randomText(random)));
+  for (let round = 0; round < 150; round++) {
+    age.journal.clear();
+    const [before, { root, bytes }] = [pairsOf(stored), stored];
+    const tree = new BlockTree(age, 0, root, bytes);
+    for (let left = [1, 3, 20, 200][random.below(4)]!; left > 0; left--) {
+      const at = random.below(tree.count);
+      const value = bytesOf(randomText(random));
+      if (random.chance(0.5) || tree.count < 500) tree.put(random.bytes(3), value);
+      else if (random.chance(0.6))
+        tree.remove(at, Math.min(tree.count, at + 1 + random.below(9) ** 2));
+      else {
+        tree.toRank(at);
+        tree.replace(value);
+      }
+    }
+    if (random.chance(0.4)) stored = tree;
+    else {
+      age.journal.rollBack();
+      stored = new BlockTree(age, 0, root, bytes);
+      assert.equal(stored.check(true), bytes);
+      assert.deepEqual(pairsOf(stored), before);
     }
   }
 });

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { byteString, bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { BlockAge, blocksOf } from '../../../src/kv/collections/block.ts';
+import { blocksOf } from '../../../src/kv/collections/block.ts';
+import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { List } from '../../../src/kv/collections/list.ts';
 import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections/stored.ts';
 

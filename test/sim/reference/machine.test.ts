@@ -265,6 +265,7 @@ describe('the reference machine', () => {
     const random = new Prng(8);
     // Clocks and lists are short here, so that everything reaches its limit.
     const limits = {
+      ...defaultLimits,
       historyBytesMax: 2000,
       sessions: { ...defaultLimits.sessions, sessionsMax: 12 },
     };

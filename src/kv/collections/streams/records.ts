@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../../base/bytes.ts';
-import type { BlockAge } from '../block.ts';
+import type { BlockAge } from '../block-age.ts';
 import { Elements } from '../elements.ts';
 import { type Entry, entryHash } from '../entry.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from '../stored.ts';

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES } from '../../../base/bytes.ts';
-import type { BlockAge } from '../block.ts';
+import type { BlockAge } from '../block-age.ts';
 import { type Entry, entryBytes, NO_DEADLINE, packedEntries, writeEntry } from '../entry.ts';
 import type { Stored } from '../stored.ts';
 import { Group } from './group.ts';

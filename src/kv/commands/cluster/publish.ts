@@ -38,7 +38,7 @@ export const publish = defineCommand({
   parse: (args, limits) => parsePublish(args, limits, false),
   apply(state, { isSharded, channel, message }) {
     state.spendOnBytes(message.length);
-    state.publications.add(byteString(channel), byteString(message), isSharded);
+    state.sendMessage(byteString(channel), byteString(message), isSharded);
     // The number of subscribers differs between nodes.
     return integer(0);
   },

@@ -50,6 +50,9 @@ const DELETED = 2;
 const DEADLINE_MAX = 2 ** 46 - 1;
 /** Parsers have no clock, so they add a time that no clock is before. */
 const PRESENT_MS = 1_700_000_000_000;
+/** Stands for the time 0, which stored fields use for NO_DEADLINE. Older builds make the field permanent. */
+const LONG_AGO = -1;
+const LEVEL_WITH_TIME_ZERO = 8;
 const WRITE_UNITS = 1;
 const UNITS_PER_READ = 0.2;
 
@@ -95,7 +98,8 @@ function parseNames(
 function deadlineAfter(state: State, { expiry, ms }: ExpiryFields, before: number): number {
   if (expiry === 'never') return NO_DEADLINE;
   if (expiry === 'keep') return before;
-  return expiry === 'at' ? ms : Math.min(state.clockMs + ms, DEADLINE_MAX);
+  if (expiry === 'after') return Math.min(state.clockMs + ms, DEADLINE_MAX);
+  return ms === NO_DEADLINE && state.featureLevel >= LEVEL_WITH_TIME_ZERO ? LONG_AGO : ms;
 }
 
 /** Changes the deadline of a field, or deletes the field if that has passed. */

@@ -10,7 +10,7 @@ import { REPEATS_TOO_MUCH, repeatsTooMuch, textBytes } from '../reply-size.ts';
 
 const HASH_LEVEL = 7;
 
-// The cost of one field (State.work).
+// The cost of one field (kv/work.ts).
 export const READ_UNITS = 0.2;
 export const WRITE_UNITS = 1;
 

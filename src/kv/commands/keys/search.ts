@@ -35,7 +35,7 @@ const FULL_PAGE_KEYS = 1000;
 const FULL_PAGE_BYTES = 1024 * 1024;
 const FULL_PAGE_STEPS = 100_000;
 
-// What one unit of work is worth (State.work).
+// What one unit of work is worth (kv/work.ts).
 const VISITS_PER_UNIT = 4;
 const STEPS_PER_UNIT = 200;
 const SKIPPED_KEYS_PER_UNIT = 10_000;

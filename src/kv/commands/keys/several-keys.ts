@@ -21,7 +21,7 @@ import { REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
 
 /** Commands that take any number of keys. */
 
-/** The work (State.work) of writing or deleting one key. */
+/** The work (kv/work.ts) of writing or deleting one key. */
 const WRITE_UNITS = 2;
 
 /** The defaults of `CommandLimits.commandKeysMax` and `CommandLimits.entryBytesMax`. */

@@ -28,7 +28,7 @@ import { isWord } from '../words.ts';
 
 /** SORT returns the elements of a collection, sorted by themselves or by the values of other keys. */
 
-// The cost of one element, and of one key that is read for it (State.work).
+// The cost of one element, and of one key that is read for it (kv/work.ts).
 const ELEMENT_UNITS = 1;
 const LOOKUP_UNITS = 1;
 

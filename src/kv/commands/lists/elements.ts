@@ -34,7 +34,7 @@ import {
 
 /** Commands about the elements at any position of a list. */
 
-// The cost of one element that a search passes (State.work).
+// The cost of one element that a search passes (kv/work.ts).
 const PASSED_UNITS = 0.1;
 
 const NO_SUCH_KEY = error('ERR no such key');

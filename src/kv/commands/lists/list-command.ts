@@ -5,7 +5,7 @@ import type { State } from '../../state.ts';
 
 /** What the commands of lists share. */
 
-// The cost of one element (State.work).
+// The cost of one element (kv/work.ts).
 export const READ_UNITS = 0.2;
 export const WRITE_UNITS = 1;
 

@@ -23,7 +23,7 @@ import { setOf } from './members.ts';
 
 /** Commands that combine sets. Small results have Redis's order, which depends on how they are found. */
 
-/** The cost of looking at a member (State.work). */
+/** The cost of looking at a member (kv/work.ts). */
 const MEMBER_UNITS = 0.5;
 
 const algebra = { group: 'set', featureLevel: 7, exits: [], keys: ALL_KEYS } as const;

@@ -18,7 +18,7 @@ import { ITEM_BYTES, REPLY_BYTES_MAX } from '../reply-size.ts';
 
 /** Commands that read or change one set, and SMOVE. set-algebra.ts has those that combine sets. */
 
-// The cost of one member (State.work).
+// The cost of one member (kv/work.ts).
 const READ_UNITS = 0.2;
 const WRITE_UNITS = 1;
 

@@ -28,7 +28,7 @@ import { parseScore } from './scores.ts';
 
 /** Commands that take several sorted sets. Sets count as well: their members have the score 1. */
 
-/** The cost of looking at a member (State.work). */
+/** The cost of looking at a member (kv/work.ts). */
 const MEMBER_UNITS = 1;
 
 const NOT_A_WEIGHT = error('ERR weight value is not a float');

@@ -29,7 +29,7 @@ import { parseScore } from './scores.ts';
 
 /** Commands about members of one sorted set. sorted-ranges.ts has those about ranges of them. */
 
-// The cost of one member (State.work).
+// The cost of one member (kv/work.ts).
 const READ_UNITS = 0.5;
 const WRITE_UNITS = 2;
 

@@ -25,7 +25,7 @@ import { isRange, ranksByMember, ranksByScore } from './scores.ts';
 
 /** Commands about ranges of a sorted set: by rank, by score, or by member if all scores are equal. */
 
-// The cost of one member (State.work).
+// The cost of one member (kv/work.ts).
 const READ_UNITS = 0.3;
 const WRITE_UNITS = 2;
 

@@ -38,7 +38,7 @@ import { findConsumer } from './consumers.ts';
 
 /** Commands about entries that consumers have got and not acknowledged. */
 
-// The cost of one entry (State.work).
+// The cost of one entry (kv/work.ts).
 const _READ_UNITS = 1;
 const PASSED_UNITS = 1;
 const CLAIM_UNITS = 5;

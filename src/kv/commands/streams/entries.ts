@@ -52,7 +52,7 @@ import {
 
 /** Commands that add, read or remove entries of a stream. */
 
-// The cost of one entry (State.work).
+// The cost of one entry (kv/work.ts).
 export const READ_UNITS = 1;
 const WRITE_UNITS = 2;
 const REMOVE_UNITS = 0.2;

@@ -19,7 +19,7 @@ import { entryReply, safe, streamCommand, streamOf } from './arguments.ts';
 
 /** Without COUNT, XINFO STREAM FULL returns at most this many of each. */
 const FULL_COUNT = 10;
-// The cost of one item (State.work).
+// The cost of one item (kv/work.ts).
 const ITEM_UNITS = 1;
 
 const informing = {

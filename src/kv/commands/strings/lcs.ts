@@ -13,10 +13,8 @@ import { isWord } from '../words.ts';
 
 /** The product of the two lengths. Twice 4096 bytes take about 130 ms. */
 const CELLS_MAX = 2 ** 24;
-/** How many of them cost one unit (State.work). */
+/** How many of them cost one unit (kv/work.ts). */
 const CELLS_PER_UNIT = 128;
-/** The leader sends heartbeats after so many. */
-const BUSY_CELLS = 2 ** 20;
 
 const bothReplies = error('ERR If you want both the length and indexes, please just use IDX.');
 const notStrings = error('ERR The specified keys must contain string values');
@@ -121,7 +119,7 @@ function longerWithout(state: State, a: Uint8Array, b: Uint8Array): Uint8Array {
   const steps = new Uint8Array(a.length * b.length);
   // The longest lengths up to the place in `a`, and to each one in `b`.
   const lengths = new Uint16Array(b.length + 1);
-  for (let i = 0, at = 0, busyAt = BUSY_CELLS; i < a.length; i++) {
+  for (let i = 0, at = 0; i < a.length; i++) {
     const byte = a[i];
     let [diagonal, left] = [0, 0];
     for (let j = 0; j < b.length; j++, at++) {
@@ -134,10 +132,7 @@ function longerWithout(state: State, a: Uint8Array, b: Uint8Array): Uint8Array {
       lengths[j + 1] = left;
       diagonal = above;
     }
-    if (at > busyAt) {
-      busyAt += BUSY_CELLS;
-      state.whileBusy();
-    }
+    state.work.measure(b.length / CELLS_PER_UNIT);
   }
   return steps;
 }

@@ -13,7 +13,7 @@ import { TOO_LONG } from './values.ts';
 
 export const OVERFLOW = error('ERR increment or decrement would overflow');
 
-// The cost of adding decimals (State.work).
+// The cost of adding decimals (kv/work.ts).
 const DECIMAL_UNITS = 1;
 const DIGITS_PER_UNIT = 50;
 

@@ -1,0 +1,121 @@
+/*
+ * Counts what commands cost, in units of one to a few microseconds. A state machine has no clock, and all
+ * nodes must come to the same result, so work is counted instead of timed. The count has four uses:
+ *
+ * - A node sends heartbeats during a long command (`whileBusy`).
+ * - An entry can't hold the cluster for ever: its commands fail above a limit.
+ * - A script pays for its commands with steps.
+ * - A node ends its turn, or takes a snapshot, after much work.
+ *
+ * Work is *measured* where it is done: in the block tree, the keyspace and the lists of replies. So no command
+ * can forget it. A command may also *estimate* its cost, for arithmetic that none of them sees. It costs the
+ * higher of the two. Below feature level 8 it costs its estimate, because scripts have to count the same steps
+ * as on older builds.
+ *
+ * What is measured must be the same on all nodes: elements and bytes, never blocks or caches. All weights are
+ * binary fractions, so their sum doesn't depend on the order.
+ */
+
+export const BYTES_PER_UNIT = 256;
+
+/** `whileBusy` is called after this much work, which takes about a millisecond. */
+const HEARTBEAT_UNITS = 512;
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** Ends a command that would take its entry above the limit. */
+export class TooMuchWork extends Error {
+  override readonly name = 'TooMuchWork';
+}
+
+export class Work {
+  /** Called regularly during a long entry. It must not change the state. */
+  whileBusy: () => void = () => {};
+  /** The cost of everything since this node started. Not part of the state. */
+  total = 0;
+  /** The limit of an entry; Infinity below feature level 8. */
+  private entryMax = NEVER;
+  /** What the current entry has cost before the current command. */
+  private settled = 0;
+  private estimated = 0;
+  private measured = 0;
+  /** `measured` may not exceed this. */
+  private stopAt = NEVER;
+  /** When `measured` reaches this, the next heartbeat is due. */
+  private heartbeatAt = HEARTBEAT_UNITS;
+
+  /** From now on, measured work counts and entries have this limit. */
+  enforce(entryMax: number): void {
+    this.entryMax = entryMax;
+  }
+
+  /** Whether the current entry may not start another command. */
+  get isExhausted(): boolean {
+    return this.settled >= this.entryMax;
+  }
+
+  /** Starts an entry, or a read without one. */
+  beginEntry(): void {
+    this.settled = 0;
+    this.estimated = 0;
+    this.measured = 0;
+    this.heartbeatAt = HEARTBEAT_UNITS;
+  }
+
+  /** Until `mustFinish`, `measure` throws if the entry exceeds its limit. */
+  mayStop(): void {
+    this.stopAt = this.entryMax - this.settled;
+  }
+
+  mustFinish(): void {
+    this.stopAt = NEVER;
+  }
+
+  estimate(units: number): void {
+    this.total += units;
+    this.estimated += units;
+  }
+
+  /** @throws TooMuchWork */
+  measure(units: number): void {
+    const measured = this.measured + units;
+    this.measured = measured;
+    if (measured > this.stopAt) {
+      // A node that counts a whole block at once would otherwise stop at another sum.
+      this.measured = this.stopAt;
+      throw new TooMuchWork();
+    }
+    if (measured >= this.heartbeatAt) this.heartbeat();
+  }
+
+  /** @throws TooMuchWork */
+  measureBytes(bytes: number): void {
+    this.measure(bytes / BYTES_PER_UNIT);
+  }
+
+  /** Adds the work since the last call to that of the entry. Called before and after each command. */
+  settle(): void {
+    const { estimated, measured } = this;
+    const cost = Math.max(estimated, measured);
+    if (this.entryMax !== NEVER) this.total += cost - estimated;
+    this.settled += cost;
+    this.heartbeatAt -= cost;
+    this.estimated = 0;
+    this.measured = 0;
+    if (this.heartbeatAt <= 0) this.heartbeat();
+  }
+
+  /** Runs `action`. @returns what it has added to `total`. The sum starts at 0, so all nodes round alike. */
+  costOf(action: () => void): number {
+    const before = this.total;
+    this.total = 0;
+    action();
+    const cost = this.total;
+    this.total = before + cost;
+    return cost;
+  }
+
+  private heartbeat(): void {
+    this.heartbeatAt = this.measured + HEARTBEAT_UNITS;
+    this.whileBusy();
+  }
+}
