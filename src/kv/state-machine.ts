@@ -4,7 +4,7 @@ import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
 import { decodeFeatureLevel, type FeatureLevel } from '../base/feature-level.ts';
 import type { Index, Revision } from '../base/ids.ts';
 import { defaultLimits, type StateLimits } from '../base/limits.ts';
-import { error, OK, type Reply } from '../base/reply.ts';
+import { asResult, error, OK, type Reply } from '../base/reply.ts';
 import type { Users } from './access/users.ts';
 import type { AwaitedKeys } from './changes/awaited-keys.ts';
 import type { Changes, KeyVisitor } from './changes/history.ts';
@@ -20,6 +20,7 @@ import {
 } from './commands/command.ts';
 import { run } from './commands/definition.ts';
 import { type Command, definitionOf, definitionWithCode } from './commands/definitions.ts';
+import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { Item } from './memory/item.ts';
@@ -339,7 +340,7 @@ export class StateMachine {
     const earlier = sessions.replyTo(session, clockMs, lastApplied, this.sender);
     if (earlier !== null) return earlier;
     const reply = this.execute(record, at);
-    sessions.keep(session, reply);
+    sessions.keep(session, reply, this.state.featureLevel);
     return reply;
   }
 
@@ -356,9 +357,12 @@ export class StateMachine {
     if (definition === undefined) return this.stopAtUnknown();
     const command = definition.encoding.read(definition.name, record, at + 1);
     if (command === null) return MALFORMED;
-    return definition.needsMemory && state.isOutOfMemory
-      ? state.withinLimit(() => run(definition, state, command))
-      : run(definition, state, command);
+    const reply =
+      definition.needsMemory && state.isOutOfMemory
+        ? state.withinLimit(() => run(definition, state, command))
+        : run(definition, state, command);
+    // The reply of `outcome` is a verdict on another command.
+    return definition.opcode === outcome.opcode ? reply : asResult(reply);
   }
 
   private stopAtUnknown(): never {

@@ -222,6 +222,10 @@ export const needsFeatureLevel = (
 export const isTooNew = (text: string, name: string): boolean =>
   isUnknownCommand(text, name) || text.startsWith(`ERR ${name} needs feature level`);
 
+/** The same for any command or option. */
+export const needsNewerNodes = (text: string): boolean =>
+  isUnknownCommand(text) || /^ERR \S+ needs feature level/.test(text);
+
 export const unknownSubcommand = (command: string, subcommand: Uint8Array): ErrorReply =>
   error(
     `ERR unknown subcommand '${printable(subcommand, NAME_SHOWN_MAX)}'. ` +

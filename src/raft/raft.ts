@@ -179,9 +179,11 @@ export class Raft {
   propose(
     type: EntryType,
     record: Uint8Array,
-  ): Index | 'not-leader' | 'overloaded' | 'transferring' {
+  ): Index | 'not-leader' | 'too-long' | 'overloaded' | 'transferring' {
     const { state } = this;
     if (state.role !== 'leader') return 'not-leader';
+    // Storage and peers take no longer entry. This is the one check for all that is proposed.
+    if (record.length > state.limits.entryBytesMax) return 'too-long';
     if (state.transfer !== null) return 'transferring';
     // An entry stays in memory until it is committed, synced and applied. If no other entry is
     // waiting for that, there is room for one of any size. A configuration is never refused.

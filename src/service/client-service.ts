@@ -9,6 +9,7 @@ import type { Message } from '../raft/messages.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
+import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
 import { Clients } from './clients/clients.ts';
 import { Subscriptions } from './messages/subscriptions.ts';
@@ -25,6 +26,7 @@ export class ClientService implements Service {
   private readonly router: Router;
   private readonly connections: Clients;
   private readonly openClusterNotice: OpenClusterNotice;
+  private readonly lostPermissionsNotice: LostPermissionsNotice;
 
   constructor(replica: ReplicaContext, options: NodeOptions) {
     const { machine, storage, turns, view } = replica;
@@ -39,6 +41,7 @@ export class ClientService implements Service {
     this.router = new Router(this.context, this.proposals);
     this.connections = new Clients(this.context, this.router);
     this.openClusterNotice = new OpenClusterNotice(this.context);
+    this.lostPermissionsNotice = new LostPermissionsNotice(this.context);
   }
 
   get address(): Address {
@@ -59,10 +62,12 @@ export class ClientService implements Service {
 
   started(): void {
     this.openClusterNotice.start();
+    this.lostPermissionsNotice.start();
   }
 
   close(): void {
     this.openClusterNotice.close();
+    this.lostPermissionsNotice.close();
     this.connections.close();
     this.router.close();
   }
@@ -157,7 +162,10 @@ export class ClientService implements Service {
 
   applied(entry: Entry, reply: Reply): void {
     const { firstAdministrator, subscriptions, traces } = this.context;
-    if (entry.type === EntryType.Command) firstAdministrator.hasCommands();
+    if (entry.type === EntryType.Command) {
+      firstAdministrator.hasCommands();
+      this.router.applied(entry.record, reply);
+    }
     const receivers = subscriptions.applied(entry.index);
     const isCounted = receivers > 0 && isPublish(entry.record);
     if (traces.isActive) traces.applied(entry);

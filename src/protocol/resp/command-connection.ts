@@ -76,6 +76,10 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
   private state: 'connecting' | 'greeting' | 'open' | 'closed' = 'connecting';
   /** Above it, commands wait here instead of in the network. Default: the sender limits them. */
   protected readonly bufferedBytesMax: number = Number.POSITIVE_INFINITY;
+  /** The same for the number of unanswered commands. */
+  protected inflightMax: number = Number.POSITIVE_INFINITY;
+  /** That number was reached, so replies have to make room. */
+  private isFull = false;
   /** Oldest first. */
   private unsent: Command[] = [];
   /** Sent but unanswered, oldest first. */
@@ -212,6 +216,7 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
       }
     }
     this.replies.keep();
+    if (this.isFull && this.inflight.length <= this.inflightMax / 2) this.flush();
   }
 
   onEnd(): void {
@@ -269,9 +274,11 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
   /** The rest follows when the network has taken what was written. */
   private flush(): void {
     while (this.state === 'open' && this.unsent.length > 0) {
-      if (this.stream.bufferedBytes >= this.bufferedBytesMax) return;
+      this.isFull = this.inflight.length >= this.inflightMax;
+      if (this.isFull || this.stream.bufferedBytes >= this.bufferedBytesMax) return;
       let [count, bytes] = [0, 0];
-      while (count < this.unsent.length && bytes < BATCH_BYTES) {
+      const countMax = Math.min(this.unsent.length, this.inflightMax - this.inflight.length);
+      while (count < countMax && bytes < BATCH_BYTES) {
         bytes += this.sizeOf(this.unsent[count++]!);
       }
       const batch = this.unsent.splice(0, count);

@@ -11,8 +11,7 @@ const COLON = 0x3a;
 /** A reply in RESP2 or RESP3. */
 export type RespValue =
   | { readonly kind: 'simple'; readonly text: string }
-  /** `details`: what the node says to programs, if the client has asked for it. */
-  | { readonly kind: 'error'; readonly text: string; readonly details?: object }
+  | ({ readonly kind: 'error'; readonly text: string } & ErrorAttributes)
   | { readonly kind: 'integer'; readonly value: Int64 }
   /** A copy, so it keeps no other memory. */
   | { readonly kind: 'bulk'; readonly bytes: Uint8Array }
@@ -23,6 +22,14 @@ export type RespValue =
   | { readonly kind: 'boolean'; readonly value: boolean }
   | { readonly kind: 'bigNumber'; readonly value: bigint }
   | { readonly kind: 'verbatim'; readonly format: string; readonly bytes: Uint8Array };
+
+/** What a node says about an error, if the client has asked for it. */
+interface ErrorAttributes {
+  /** The same as the text, for programs. */
+  readonly details?: object;
+  /** It is the command's own error (protocol/verdict.ts). */
+  readonly isResult?: true;
+}
 
 export interface ReplyLimits {
   readonly bulkBytesMax: number;
@@ -37,11 +44,13 @@ export interface ReplyLimits {
   readonly lineBytesMax: number;
 }
 
+/** Every reply of a node is within them. A script can nest 100 tables, and return an error as long as any
+ *  string. */
 export const defaultReplyLimits: ReplyLimits = {
   bulkBytesMax: 512 * 1024 * 1024,
   itemsMax: 16 * 1024 * 1024,
-  depthMax: 32,
-  lineBytesMax: 64 * 1024,
+  depthMax: 256,
+  lineBytesMax: 512 * 1024 * 1024,
 };
 
 /** The first byte of each type. */
@@ -85,7 +94,7 @@ export class RespReader {
   /** Outermost first. */
   private readonly frames: Frame[] = [];
   /** Of the next element, if that is an error. */
-  private details: object | undefined;
+  private attributes: ErrorAttributes | null = null;
   private failed: ProtocolError | null = null;
 
   constructor(limits: ReplyLimits = defaultReplyLimits) {
@@ -200,9 +209,9 @@ export class RespReader {
    */
   private place(element: RespValue): RespValue | null {
     let value = element;
-    if (this.details !== undefined) {
-      if (element.kind === 'error') value = { ...element, details: this.details };
-      this.details = undefined;
+    if (this.attributes !== null) {
+      if (element.kind === 'error') value = { ...element, ...this.attributes };
+      this.attributes = null;
     }
     for (;;) {
       const frame = this.frames.at(-1);
@@ -211,7 +220,7 @@ export class RespReader {
       frame.left--;
       if (frame.left > 0) return null;
       this.frames.pop();
-      if (frame.type === Type.Attribute) this.details = detailsIn(frame.items);
+      if (frame.type === Type.Attribute) this.attributes = attributesIn(frame.items);
       const closed = closeFrame(frame);
       if (closed === null) return null;
       value = closed;
@@ -227,14 +236,16 @@ export class RespReader {
   }
 }
 
-/** The JSON in an attribute of an error; undefined: it is another attribute. */
-function detailsIn([name, value]: readonly RespValue[]): object | undefined {
-  const isDetails = name?.kind === 'bulk' && byteString(name.bytes) === 'details';
-  if (!isDetails || value?.kind !== 'bulk') return undefined;
+/** Null if the attribute is not about an error. */
+function attributesIn([key, value]: readonly RespValue[]): ErrorAttributes | null {
+  const name = key?.kind === 'bulk' ? byteString(key.bytes) : '';
+  if (name === 'result')
+    return value?.kind === 'boolean' && value.value ? { isResult: true } : null;
+  if (name !== 'details' || value?.kind !== 'bulk') return null;
   try {
-    return Object(JSON.parse(utf8Decode(value.bytes)));
+    return { details: Object(JSON.parse(utf8Decode(value.bytes))) };
   } catch {
-    return undefined;
+    return null;
   }
 }
 

@@ -28,6 +28,8 @@ export const capa: ConnectionHandler = (connection, _services, args) => {
   for (const word of args.slice(2)) {
     if (isWord(word, 'redirect')) connection.understandsRedirect = true;
     if (isWord(word, 'details')) connection.output.writer.hasDetails = true;
+    if (isWord(word, 'results')) connection.output.marksResults = true;
+    if (isWord(word, 'ordered')) connection.retriesInOrder = true;
     if (isWord(word, 'pairs')) connection.output.writer.keepsPairs = true;
     if (isWord(word, 'nowait')) connection.neverWaits = true;
   }

@@ -63,8 +63,10 @@ export const reset: ConnectionHandler = (connection, services) => {
   output.writer.protocol = 2;
   output.writer.hasDetails = false;
   output.writer.keepsPairs = false;
+  output.marksResults = false;
   output.repliesToSkip = 0;
   connection.understandsRedirect = false;
+  connection.retriesInOrder = false;
   connection.rejectedModes.clear();
   connection.transaction.end();
   services.subscriptions.leave(connection);

@@ -3,6 +3,7 @@ import { error, type Reply } from '../../base/reply.ts';
 import type { Rights } from '../../kv/access/rights.ts';
 import { hasTooMany } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { replyBytes } from '../../kv/commands/reply-size.ts';
 import type { Address, CloseReason, Stream, StreamHandlers } from '../../platform/network.ts';
 import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
@@ -10,8 +11,10 @@ import {
   type ErrorReply,
   TOO_MANY_CLIENTS,
   unblockedByClient,
+  unknownOutcome,
   wrongArity,
 } from '../../protocol/errors.ts';
+import type { ReadLevel } from '../../protocol/read-level.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
@@ -44,6 +47,9 @@ const BLOCKED_INPUT_MAX = 64 * 1024;
  * hundred microseconds, where most take one.
  */
 const SLOW_COMMAND_COST = 15;
+/** A shared connection always has room for a reply of this size. */
+const SHORT_REPLY_BYTES = 4096;
+const noRoomForReply = unknownOutcome('too many long replies were on their way to another node');
 
 /**
  * The connection of one client. It parses commands, runs those that concern the connection or the
@@ -64,7 +70,9 @@ export class ClientConnection implements StreamHandlers, Client {
   readonly identity: Identity;
   /** The client has sent CLIENT CAPA redirect. */
   understandsRedirect = false;
-  /** The client has sent CLIENT CAPA nowait: no blocking command waits. */
+  retriesInOrder = false;
+  /** The client has sent CLIENT CAPA nowait: no blocking command waits, because many clients share this
+   *  connection, as those of a follower do. */
   neverWaits = false;
   /** When the client last sent something. */
   activeMs: number;
@@ -88,6 +96,10 @@ export class ClientConnection implements StreamHandlers, Client {
   /** A command that must wait until all earlier ones are answered; null if there is none. */
   private held: readonly Uint8Array[] | null = null;
   private heldBytes = 0;
+  /** The command that is being run, as the client has sent it; null between two. */
+  private current: readonly Uint8Array[] | null = null;
+  /** The level of the unanswered reads without an entry. All have the same. */
+  private readsLevel: ReadLevel = 'log';
   /** The passwords in a command are being hashed. Then it will be held. */
   private isHashing = false;
   private chargedBytes = 0;
@@ -298,6 +310,12 @@ export class ClientConnection implements StreamHandlers, Client {
   }
 
   private execute(args: readonly Uint8Array[], inline: boolean): void {
+    this.current = args;
+    this.dispatch(args, inline);
+    this.current = null;
+  }
+
+  private dispatch(args: readonly Uint8Array[], inline: boolean): void {
     const spec = resolveCommand(args);
     if (this.rejectedModes.isActive) {
       const wasRejected = this.rejectedModes.isInTransaction;
@@ -408,6 +426,12 @@ export class ClientConnection implements StreamHandlers, Client {
   /** Sends a request to the log. Its reply follows those to all earlier commands.
    *  @param args lent: valid only during this call */
   submit(request: Request, spec: ReplicatedCommand, args: readonly Uint8Array[]): void {
+    // Each level has its own way through the node, so a read could overtake one of another level.
+    if (this.counts.reads > 0 && request.level !== this.readsLevel && this.hold(this.current!)) {
+      this.commands--;
+      return;
+    }
+    this.readsLevel = request.level;
     this.replies.push(request);
     if (request.command !== null && !this.clients.router.forwards) this.passedOn = request;
     this.clients.router.submit(request, spec, args);
@@ -478,10 +502,13 @@ export class ClientConnection implements StreamHandlers, Client {
    *  turn, which may answer many small requests with large replies. */
   private write(reply: Reply): void {
     if (this.state === 'closed') return;
-    this.replies.wrote(this.output.write(reply));
     const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.limits;
+    // A shared connection stays. Its follower retries the command, once it has read the other replies.
+    const lacksRoom = this.neverWaits && this.unsentBytes > clientOutputBytesMax;
+    const isDropped = lacksRoom && replyBytes(reply) > SHORT_REPLY_BYTES;
+    this.replies.wrote(this.output.write(isDropped ? noRoomForReply : reply));
     const unread = this.unsentBytes;
-    if (unread > clientOutputBytesMax) this.shed();
+    if (unread > clientOutputBytesMax && !this.neverWaits) this.shed();
     // Smaller amounts are recorded once in a turn, by `flush`.
     else if (unread > clientPauseOutputBytes) this.account();
   }

@@ -1,6 +1,7 @@
 import type { Reply } from '../../base/reply.ts';
 import type { Stream } from '../../platform/network.ts';
 import { RespWriter } from '../../protocol/resp/reply-writer.ts';
+import { RESULT_MARK } from '../../protocol/verdict.ts';
 import type { ClientStats } from './client.ts';
 
 /** What one connection sends: replies, and the messages of its subscriptions between them. */
@@ -8,6 +9,8 @@ export class ClientOutput {
   /** The number of following replies that are not written; Infinity: none is, until CLIENT REPLY ON.
    *  Messages are always written. */
   repliesToSkip = 0;
+  /** The client has sent CLIENT CAPA results. */
+  marksResults = false;
   /** Handed to the network since the connection opened. */
   sentBytes = 0;
   readonly writer = new RespWriter();
@@ -29,6 +32,9 @@ export class ClientOutput {
     if (isSkipped) this.repliesToSkip--;
     if (isSkipped && reply.kind !== 'push') return 0;
     const before = this.writer.length;
+    if (reply.kind === 'error' && reply.isResult && this.marksResults) {
+      this.writer.writeEncoded(RESULT_MARK);
+    }
     this.writer.write(reply);
     return this.writer.length - before;
   }

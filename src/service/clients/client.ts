@@ -66,6 +66,8 @@ export interface Client extends Requester, Subscriber {
   readonly rejectedModes: RejectedModes;
   /** The client has sent CLIENT CAPA redirect. */
   understandsRedirect: boolean;
+  /** The client has sent CLIENT CAPA ordered. */
+  retriesInOrder: boolean;
   /** How its replies are written, from the next one on. */
   readonly output: ClientOutput;
   /** The client has sent CLIENT CAPA nowait. */

@@ -7,12 +7,12 @@ import { isPublish, sessionOf } from '../../kv/commands/command.ts';
 import {
   clusterDown,
   type ErrorReply,
-  errorCode,
   moved,
   NOT_APPLIED_CODES,
   tryAgain,
   unknownOutcome,
 } from '../../protocol/errors.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import type { NodeView } from '../../replica/status.ts';
 import type { Turns } from '../../replica/turns.ts';
 import type { NodeOptions } from '../options.ts';
@@ -72,6 +72,8 @@ export class Forwarder {
   private waiting = new Queue<Request>();
   /** Requests that had no effect, oldest first, while later ones are still in flight. */
   private held: Request[] = [];
+  /** Writes that were applied, but whose reply was too long for the session. This node will apply them, too. */
+  private readonly applying: { readonly request: Request; readonly verdict: Reply }[] = [];
   /** The connection to the leader, or to the previous one while it owes replies. */
   private link: LeaderConnection | null = null;
   /** Since when the member of that connection has not been known to lead; Infinity while it is. */
@@ -107,6 +109,8 @@ export class Forwarder {
   get nextDeadlineMs(): number {
     const { outcomeWaitMs } = this.options.requestTiming;
     let atMs = this.waitingDeadlineMs;
+    for (const { request } of this.applying)
+      atMs = Math.min(atMs, request.arrivedMs + outcomeWaitMs);
     if (this.waiting.length > 0 && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
     if (this.link === null) return atMs;
     const { dialedAtMs, isOpen, oldestArrivalMs } = this.link;
@@ -146,6 +150,7 @@ export class Forwarder {
     if (this.retryAtMs !== null && this.retryAtMs <= nowMs) this.retryAtMs = null;
     this.checkConnection(nowMs);
     this.expireWaiting(nowMs);
+    this.answerApplied(nowMs);
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
       if (!this.route(head)) return;
       this.waiting.shift();
@@ -156,6 +161,22 @@ export class Forwarder {
   progress(): void {
     this.run();
     this.turns.soon();
+  }
+
+  /** This node has applied a command, perhaps one that it has forwarded. */
+  applied(record: Uint8Array, reply: Reply): void {
+    if (this.sessions.applied(record, reply)) this.answerApplied(this.options.clock.now());
+  }
+
+  /** Answers the writes that this node has applied by now, and those that can't wait for that any longer. */
+  private answerApplied(nowMs: number): void {
+    if (this.applying.length === 0) return;
+    const { outcomeWaitMs } = this.options.requestTiming;
+    for (const one of this.applying.splice(0)) {
+      const { arrivedMs, place } = one.request;
+      if (place!.result === null && nowMs < arrivedMs + outcomeWaitMs) this.applying.push(one);
+      else one.request.answer(one.verdict);
+    }
   }
 
   /** The node is stopping. What waits was certainly not appended. */
@@ -226,7 +247,7 @@ export class Forwarder {
 
   /** Called by the connection for each reply. */
   replied(request: Request, reply: Reply): void {
-    const code = reply.kind === 'error' ? errorCode(reply.text) : '';
+    const code = verdictCode(reply);
     if (this.mustRepeat(request, code)) {
       this.held.push(request);
       if (!SESSION_REFUSED.has(code)) this.pause();
@@ -235,7 +256,10 @@ export class Forwarder {
         this.refuseEarlier(request.connection);
         request.connection.lastIndex = ELSEWHERE;
       }
-      if (request.isStale && reply.kind !== 'error') this.reads.answerOnceCaughtUp(request, reply);
+      if (code === 'REPLYTOOLONG' && request.place !== null)
+        this.applying.push({ request, verdict: reply });
+      else if (request.isStale && reply.kind !== 'error')
+        this.reads.answerOnceCaughtUp(request, reply);
       else request.answer(reply);
     }
     if (this.held.length > 0 && this.link!.unanswered === 0) this.requeueHeld();

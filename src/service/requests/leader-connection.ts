@@ -1,5 +1,6 @@
 import { byteString, concatBytes } from '../../base/bytes.ts';
 import {
+  asResult,
   bulk,
   byKey,
   double,
@@ -116,7 +117,7 @@ const greetingOf = (name: string): readonly Uint8Array[] => [
   encodeRequest(['HELLO', '3']),
   // Shown by CLIENT LIST on the leader.
   encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', `dkvs-follower-${name}`]),
-  encodeRequest(['CLIENT', 'CAPA', 'redirect', 'pairs', 'nowait']),
+  encodeRequest(['CLIENT', 'CAPA', 'redirect', 'pairs', 'nowait', 'results']),
 ];
 
 type ArrayReply = Extract<Reply, { readonly kind: 'array' }>;
@@ -127,7 +128,7 @@ function replyOf(value: RespValue): Reply | null {
     case 'simple':
       return simple(value.text);
     case 'error':
-      return error(value.text);
+      return value.isResult ? asResult(error(value.text)) : error(value.text);
     case 'integer':
       return integer(value.value);
     case 'double':

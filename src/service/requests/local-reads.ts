@@ -103,7 +103,11 @@ export class LocalReads {
         request.answer(request.heldReply);
         continue;
       }
-      const reply = machine.read(request.record, timeMs, request.level === 'stale');
+      // An earlier read of this client has needed an entry after all, and comes first.
+      const isBehind = request.connection.counts.entries > 0;
+      const reply = isBehind
+        ? null
+        : machine.read(request.record, timeMs, request.level === 'stale');
       if (reply === null) this.toLog(request);
       else {
         bytes += textBytes(reply);

@@ -5,12 +5,17 @@ import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { LogPoint } from '../../base/snapshot.ts';
 import { encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
-import { isCancelled } from '../../kv/commands/once.ts';
-import { type ErrorReply, moved, notApplied, unknownOutcome } from '../../protocol/errors.ts';
+import {
+  type ErrorReply,
+  moved,
+  notApplied,
+  tooLong,
+  unknownOutcome,
+} from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/node-view.ts';
 import type { RequestTiming } from '../options.ts';
 import { diskLow, levelFell, logFull, noLeader } from './refusals.ts';
-import type { Request } from './request.ts';
+import { isCancellation, type Request } from './request.ts';
 
 /**
  * The requests whose entries this node has appended as the leader and that are not answered yet,
@@ -48,6 +53,12 @@ export class Proposals {
       request.answer(levelFell());
       return true;
     }
+    if (index === 'too-long') {
+      request.answer(
+        tooLong('command', request.record.length, log!.raft.state.limits.entryBytesMax),
+      );
+      return true;
+    }
     if (typeof index !== 'number') return false;
     const term = log!.raft.currentTerm;
     const last = this.queue.length === 0 ? null : this.queue.at(this.queue.length - 1);
@@ -81,7 +92,7 @@ export class Proposals {
     request.record = encodeCommand({ kind: 'outcome' }, undefined, clusterLevel, session, user);
     const { convert } = request;
     request.convert = (reply) => {
-      const truth = isCancelled(reply) ? refusal : reply;
+      const truth = isCancellation(reply) ? refusal : reply;
       return convert === null ? truth : convert(truth);
     };
     return true;

@@ -3,7 +3,6 @@ import type { Reply } from '../../base/reply.ts';
 import { isCancelled } from '../../kv/commands/once.ts';
 import {
   type ErrorReply,
-  errorCode,
   NOT_APPLIED_CODES,
   reasonIn,
   tryAgain,
@@ -11,6 +10,7 @@ import {
 } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
 import type { SessionPlace } from './session-place.ts';
 
@@ -30,12 +30,16 @@ const OF_LATEST_COPY: ReadonlySet<string> = new Set([
 
 /** What is true of a command if an earlier copy of it may have been applied. */
 const withDoubt = (reply: Reply): Reply =>
-  reply.kind === 'error' && OF_LATEST_COPY.has(errorCode(reply.text))
+  reply.kind === 'error' && (reply.isRefusal || OF_LATEST_COPY.has(verdictCode(reply)))
     ? unknownOutcome(reasonIn(reply.text))
     : reply;
 
 /** A leader has refused an earlier copy (proposals.ts), and that reply was lost. */
 const cancelledInPlace = tryAgain('the disks were almost full when this arrived');
+
+/** Whether the session says that the command was not applied, and never will be. */
+export const isCancellation = (reply: Reply): boolean =>
+  verdictCode(reply) !== '' && isCancelled(reply);
 
 /** The client of a request. */
 export interface Requester {
@@ -44,6 +48,8 @@ export interface Requester {
   lastIndex: Index;
   /** Its unanswered requests: those that are on their way to the log, and reads without an entry. */
   readonly counts: { entries: number; reads: number };
+  /** The client has sent CLIENT CAPA ordered: it can retry a command only if no later one was applied. */
+  readonly retriesInOrder?: boolean;
   /** The reply to a request for which this node knows of no leader. */
   detourOf(request: Request, refusal: ErrorReply): ErrorReply;
   /** The request has its reply, which is written once all earlier ones are. */
@@ -124,15 +130,16 @@ export class Request implements PipelinedCommand {
 
   /** What is true of the command, given the reply to its latest copy. */
   private outcomeOf(reply: Reply): Reply {
+    const known = this.place?.result ?? null;
+    if (known !== null && verdictCode(reply) !== '') return known;
     // The client knows nothing of the place, so the command is as good as new for it.
-    if (this.place !== null && isCancelled(reply)) return cancelledInPlace;
+    if (this.place !== null && isCancellation(reply)) return cancelledInPlace;
     return this.isDoubtful ? withDoubt(reply) : reply;
   }
 
   /** The client could look for a leader at another node. */
   private isLeaderless(outcome: Reply): outcome is ErrorReply {
-    if (outcome.kind !== 'error' || this.redirectForm !== 'moved') return false;
-    return errorCode(outcome.text) === 'CLUSTERDOWN';
+    return this.redirectForm === 'moved' && verdictCode(outcome) === 'CLUSTERDOWN';
   }
 
   /** Gives the reply to the client. */

@@ -1,6 +1,6 @@
 import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
-import { NULL } from '../../base/reply.ts';
+import { NULL, type Reply } from '../../base/reply.ts';
 import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
 import { clusterDown, type ErrorReply, moved, redirect, tryAgain } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
@@ -12,7 +12,9 @@ import type { Traces } from '../timing/traces.ts';
 import { Forwarder } from './forwarder.ts';
 import { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
-import type { Request } from './request.ts';
+import type { Request, Requester } from './request.ts';
+
+const earlierRefused = tryAgain('an earlier command of this connection was refused');
 
 /**
  * Decides where a request goes: into the log of this node if it leads, else to the leader, by a
@@ -39,6 +41,8 @@ export class Router {
   readonly forwards: boolean;
   /** Oldest first. */
   private readonly waiting = new Queue<Request>();
+  /** When a request of a client that retries in order last waited in vain. */
+  private readonly refusedAtMs = new WeakMap<Requester, number>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
   private pendingRequests = 0;
   private pendingBytes = 0;
@@ -118,6 +122,11 @@ export class Router {
     this.turns.soon();
   }
 
+  /** This node has applied a command. */
+  applied(record: Uint8Array, reply: Reply): void {
+    this.forwarder.applied(record, reply);
+  }
+
   /** Called by the connection for every request. */
   answered(request: Request): void {
     const { counts } = request.connection;
@@ -151,9 +160,15 @@ export class Router {
   private routeWaiting(): void {
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
       if (head.isWithdrawn) head.answer(NULL);
+      else if (this.isBehindRefusal(head)) head.answer(earlierRefused);
       else if (!this.proposals.propose(head) && !this.redirect(head)) return;
       this.waiting.shift();
     }
+  }
+
+  /** Whether the request would overtake one of the same client that has to be retried. */
+  private isBehindRefusal({ arrivedMs, connection }: Request): boolean {
+    return arrivedMs <= (this.refusedAtMs.get(connection) ?? Number.NEGATIVE_INFINITY);
   }
 
   /** @returns false if no other node is known to lead. */
@@ -181,7 +196,11 @@ export class Router {
   /** Refuses the requests that have waited for too long. */
   expire(nowMs: number): void {
     this.forwarder.run();
-    while (this.waitingDeadlineMs <= nowMs) this.waiting.shift()!.answer(this.proposals.refusal());
+    while (this.waitingDeadlineMs <= nowMs) {
+      const request = this.waiting.shift()!;
+      if (request.connection.retriesInOrder) this.refusedAtMs.set(request.connection, nowMs);
+      request.answer(this.proposals.refusal());
+    }
   }
 
   /** The node is stopping. */

@@ -1,18 +1,23 @@
 import { bytesOf, concatBytes } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
+import type { Reply } from '../../base/reply.ts';
 import {
   type CommandSession,
   decodeCommand,
   encodeCommand,
+  sessionOf,
   userOf,
 } from '../../kv/commands/command.ts';
 import { formatSessionId, newSessionId, parseSessionId } from '../../kv/sessions/session-id.ts';
 import { NEW_ID_MS, Session } from '../../protocol/session.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import type { ServiceContext } from '../service-context.ts';
 
 /** For so long, no write gets a place after other sessions have taken all the room. */
 const CROWDED_MS = 1000;
+
+const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
 
 /** The place of a forwarded write in a session of this node. With it, the write can be sent again, and
  *  takes effect once. */
@@ -21,10 +26,15 @@ export class SessionPlace {
   private readonly sequence: number;
   /** What the latest copy has acknowledged. */
   private acknowledged = 0;
+  /** The reply of the write, once this node has applied its entry. The session keeps only short ones. */
+  result: Reply | null = null;
+  private readonly pending: Map<string, SessionPlace>;
 
-  constructor(session: Session) {
+  /** @param pending has this place until it ends */
+  constructor(session: Session, pending = new Map<string, SessionPlace>()) {
     this.session = session;
     this.sequence = session.begin();
+    this.pending = pending.set(nameOf(session.id, this.sequence), this);
   }
 
   /** Whether another copy would make room in the session. */
@@ -41,6 +51,7 @@ export class SessionPlace {
   /** The write has its outcome, so the cluster may forget the reply. */
   end(): void {
     this.session.end(this.sequence);
+    this.pending.delete(nameOf(this.session.id, this.sequence));
   }
 
   /** What the leader gets. @param command a RESP array: `name …`, or `AS user name …` */
@@ -97,6 +108,8 @@ export class ForwardingSessions {
   private readonly context: ServiceContext;
   /** By the name of the user; empty for `default`, as a cluster begins. */
   private readonly sessions = new Map<string, Session>();
+  /** The places of writes without an outcome. */
+  private readonly pending = new Map<string, SessionPlace>();
   private crowdedUntilMs = 0;
 
   constructor(context: ServiceContext) {
@@ -118,7 +131,17 @@ export class ForwardingSessions {
       this.sessions.set(user, session);
     }
     session.usedAtMs = nowMs;
-    return new SessionPlace(session);
+    return new SessionPlace(session, this.pending);
+  }
+
+  /** This node has applied a command. @returns whether that gave a place its result */
+  applied(record: Uint8Array, reply: Reply): boolean {
+    if (this.pending.size === 0 || verdictCode(reply) !== '') return false;
+    const session = sessionOf(record, ENTRY_HEADER_BYTES);
+    const place =
+      session && this.pending.get(nameOf(formatSessionId(session.id), session.sequence));
+    if (place) place.result ??= reply;
+    return Boolean(place);
   }
 
   private newId(): string {

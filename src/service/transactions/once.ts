@@ -8,7 +8,7 @@ import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { type ErrorReply, notAnInteger, wrongArity } from '../../protocol/errors.ts';
 import type { Client, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
-import { needsUpgrade } from '../requests/refusals.ts';
+import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import { execute } from './transaction-commands.ts';
 
 const LEVEL_WITH_SESSIONS = 2;
@@ -31,7 +31,8 @@ export function once(
 ): Reply | Deferred | null {
   const { view } = services;
   if (view.clusterLevel < LEVEL_WITH_SESSIONS) {
-    return needsUpgrade('once', LEVEL_WITH_SESSIONS, view);
+    // Without a leader no write succeeds, and the members that are missing may be about to start.
+    return view.leader === null ? noLeader(view) : needsUpgrade('once', LEVEL_WITH_SESSIONS, view);
   }
   if (args.length === 2 && isWord(args[1]!, 'open')) {
     const { clockMs, lastApplied } = services.machine;

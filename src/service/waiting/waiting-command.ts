@@ -6,7 +6,8 @@ import { keyPlaces } from '../../kv/commands/command-info.ts';
 import type { Command, ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { REPLY_BYTES_MAX, replyBytes } from '../../kv/commands/reply-size.ts';
 import { commandSlot } from '../../protocol/commands/command-table.ts';
-import { type ErrorReply, errorCode } from '../../protocol/errors.ts';
+import type { ErrorReply } from '../../protocol/errors.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import type { Client, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { isForwarded, newRequest } from '../requests/new-request.ts';
@@ -162,7 +163,7 @@ export class WaitingCommand implements Deferred, Requester {
       else this.others.paused(this, request.level !== 'stale');
       return;
     }
-    const isUndone = reply.kind === 'error' && errorCode(reply.text) === 'NOTAPPLIED';
+    const isUndone = verdictCode(reply) === 'NOTAPPLIED';
     if (isUndone && !this.isLeaving) this.try();
     else this.end(reply);
   }

@@ -1,0 +1,22 @@
+import { bytesOf } from '../base/bytes.ts';
+import type { Reply } from '../base/reply.ts';
+import { errorCode } from './errors.ts';
+import type { RespValue } from './resp/reply-reader.ts';
+
+/*
+ * An error reply is a verdict or a result. A verdict says what became of a command: it was not applied,
+ * its outcome is unknown, or another node leads. A result is the command's own error. Its text proves
+ * nothing, because a script can return `TRYAGAIN …` after it has written.
+ *
+ * So the state machine marks each error of a command that ran (`isResult`), and only an error without that
+ * mark can be a verdict. A client that has sent `CLIENT CAPA results` gets the mark as an attribute before
+ * the error. Older nodes mark nothing: then the first word decides alone.
+ */
+
+/** The RESP attribute `result: true`. */
+export const RESULT_MARK: Uint8Array = bytesOf('|1\r\n$6\r\nresult\r\n#t\r\n');
+
+/** The code by which a reply may be a verdict; empty for every result, even an error. All code that
+ *  retries, redirects or doubts a command must ask here. */
+export const verdictCode = (reply: Reply | RespValue): string =>
+  reply.kind === 'error' && reply.isResult !== true ? errorCode(reply.text) : '';
