@@ -3,19 +3,20 @@ import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../protocol/resp/request-writer.ts';
 import type { Address } from './address.ts';
 import { AbortWatch } from './calls/abort-watch.ts';
-import { Answer } from './calls/answer.ts';
-import type { Call, CallOptions } from './calls/call.ts';
+import { Answer, type PendingCall } from './calls/answer.ts';
+import type { CallOptions } from './calls/call.ts';
 import { Calls } from './calls/calls.ts';
-import type { DirectCall } from './calls/direct-call.ts';
+import { KeyOrder } from './calls/key-order.ts';
 import { WaitingCalls } from './calls/waiting-calls.ts';
 import { type Change, ChangeFollower, type ChangesOptions, replyOf } from './changes.ts';
 import { ReplyError, UnavailableError, UsageError } from './errors.ts';
 import { Nodes } from './nodes/nodes.ts';
 import type { ClientOptions, CommandOptions } from './options.ts';
 import type { Outcome, Recipient } from './outcome.ts';
-import type { Argument } from './requests/argument.ts';
+import { type Argument, copied } from './requests/argument.ts';
 import { BlockingRequest } from './requests/blocking.ts';
 import { addressOf, checkedLevel, nameOf, refusalOf } from './requests/checks.ts';
+import { keysOf } from './requests/keys.ts';
 import { type CommandKind, kindOf } from './requests/known-commands.ts';
 import { Read, ReadLevels } from './requests/read.ts';
 import {
@@ -49,11 +50,14 @@ const PENDING_MAX = 65_536;
  * A client of one cluster. Every command ends within its deadline in one of four ways: with a
  * reply; `ReplyError`, refused; `UnavailableError`, not applied; `UnknownOutcomeError`, perhaps
  * applied. The client follows redirects, avoids nodes that are down, and waits for elections. It
- * repeats a write that may have been applied only with `exactlyOnce`.
+ * repeats a write that may have been applied only with `exactlyOnce`. Commands on one key take effect
+ * in the order of their calls (calls/key-order.ts).
  */
 export class Client {
   /** For other connections to the same cluster. */
   readonly transport: Transport;
+  /** Called once if `exactlyOnce` is on, and writes have to go without a session. */
+  warn: (message: string) => void = () => {};
   private readonly nodes: Nodes;
   private readonly sessions: Sessions | null;
   private readonly levels: ReadLevels;
@@ -66,6 +70,7 @@ export class Client {
   private readonly hasPatience: boolean;
   readonly detailedErrors: boolean;
   private readonly calls: Calls;
+  private readonly order: KeyOrder;
   /** Of the calls with the client's own deadline. */
   private readonly usual: Readonly<Record<CommandKind, CallOptions>>;
   private readonly waitingCalls: WaitingCalls;
@@ -83,7 +88,8 @@ export class Client {
     this.pendingBytesMax = options.pendingBytesMax ?? Number.POSITIVE_INFINITY;
     this.hasPatience = options.hasPatience ?? false;
     this.detailedErrors = options.detailedErrors ?? false;
-    this.sessions = options.exactlyOnce === true ? new Sessions(transport.clock) : null;
+    const warn = (message: string) => this.warn(message);
+    this.sessions = options.exactlyOnce === true ? new Sessions(transport.clock, warn) : null;
     this.levels = new ReadLevels(transport.clock);
     this.reads = checkedLevel(options.reads);
     const usual = (kind: CommandKind) => this.optionsFor(kind, null, this.deadlineMs);
@@ -96,6 +102,7 @@ export class Client {
     const seeds = options.nodes.map(addressOf);
     this.nodes = new Nodes(this.transport, this.attemptMs, seeds, this.sessions);
     this.calls = new Calls(this.transport, this.nodes, this.attemptMs);
+    this.order = new KeyOrder(transport.clock, this.calls);
     this.waitingCalls = new WaitingCalls(this.transport, this.attemptMs, () => this.addresses);
   }
 
@@ -157,9 +164,14 @@ export class Client {
    * @throws TooOldError if the cluster no longer has all changes since `from`; ReplyError if it has no
    * CHANGES; without `from`, what `nextRevision` throws
    */
-  async *changes(
+  changes(prefix: Argument, options: ChangesOptions = {}): AsyncGenerator<Change, void, undefined> {
+    // A generator runs nothing before its first value is requested.
+    return this.follow(copied(prefix), options);
+  }
+
+  private async *follow(
     prefix: Argument,
-    options: ChangesOptions = {},
+    options: ChangesOptions,
   ): AsyncGenerator<Change, void, undefined> {
     if (this.closed) throw new UnavailableError('the client is closed');
     const transport = inBackground(this.transport);
@@ -202,7 +214,7 @@ export class Client {
    * @throws UsageError
    */
   submit(args: readonly Argument[], deadlineMs: number, done: (outcome: Outcome) => void): void {
-    this.start(args, null, deadlineMs, this.reads, { ended: done });
+    this.start([...args], null, deadlineMs, this.reads, { ended: done });
   }
 
   /** The nodes that the client knows. */
@@ -218,6 +230,7 @@ export class Client {
   close(): void {
     if (this.closed) return;
     this.closed = true;
+    this.order.close('the client was closed');
     this.calls.giveUp('the client was closed');
     this.waitingCalls.close('the client was closed');
     for (const follower of this.followers) follower.end();
@@ -231,7 +244,7 @@ export class Client {
 
   /**
    * `command` without a promise of its own, for the rest of this library.
-   * @param args must not change afterwards
+   * @param args the list must not change afterwards; bytes in it are copied
    * @param only sends the command only to this node, and only once
    */
   ask(
@@ -262,7 +275,7 @@ export class Client {
     deadlineMs: number,
     reads: ReadLevel | undefined,
     recipient: Recipient,
-  ): Call | DirectCall | null {
+  ): PendingCall | null {
     const name = nameOf(args);
     const kind = kindOf(name);
     if (!(deadlineMs > 0))
@@ -270,7 +283,7 @@ export class Client {
     const isUsual = only === null && deadlineMs === this.deadlineMs;
     const options = isUsual ? this.usual[kind] : this.optionsFor(kind, only, deadlineMs);
     const deadlineAtMs = this.transport.clock.now() + deadlineMs;
-    const pending = this.calls.size + this.waitingCalls.size;
+    const pending = this.calls.size + this.order.size + this.waitingCalls.size;
     const isFull = pending >= this.pendingMax || this.pendingBytes > this.pendingBytesMax;
     if (this.closed || isFull) {
       const reason = this.closed ? 'the client is closed' : 'too many commands are pending';
@@ -282,18 +295,23 @@ export class Client {
       this.transport.clock.soon(() => recipient.ended({ kind: 'refused', text: refusal }));
       return null;
     }
-    const waiting = BlockingRequest.of(name, kept(args), this.transport.clock);
+    const own = kept(args);
+    const waiting = BlockingRequest.of(name, own, this.transport.clock);
     if (waiting !== null) return this.waitingCalls.begin(waiting, options, deadlineAtMs, recipient);
     const level = checkedLevel(reads);
     const { sessions } = this;
     const isOnce = sessions !== null && kind === 'write' && only === null;
     const hasLevel = kind === 'read' && level !== undefined;
     const request = isOnce
-      ? new Write(sessions, kept(args))
+      ? new Write(sessions, own)
       : hasLevel
-        ? new Read(this.levels, level, kept(args))
+        ? new Read(this.levels, level, own)
         : encodeRequest(args);
-    return this.calls.begin(request, options, deadlineAtMs, recipient);
+    const isOrdered = only === null && !(hasLevel && level === 'stale');
+    const keys = isOrdered ? keysOf(name, args) : [];
+    return keys.length === 0
+      ? this.calls.begin(request, options, deadlineAtMs, recipient)
+      : this.order.begin(keys, request, options, deadlineAtMs, recipient);
   }
 
   private optionsFor(
@@ -318,10 +336,7 @@ const sizeOf = (args: readonly Argument[]): number =>
 
 /** The program may change its bytes before they are sent. */
 function kept(args: readonly Argument[]): readonly Argument[] {
-  const isText = (arg: Argument) => typeof arg === 'string';
-  return args.every(isText)
-    ? args
-    : args.map((arg) => (typeof arg === 'string' ? arg : arg.slice()));
+  return args.every((arg) => typeof arg === 'string') ? args : args.map(copied);
 }
 
 /** Connects for as long as a command may take: a distant node needs several round trips. */

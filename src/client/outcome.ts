@@ -1,12 +1,14 @@
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
+import type { LeaderlessNodes } from './calls/leaderless-nodes.ts';
 import type { Finding } from './nodes/findings.ts';
 
 /** How a command ended. It is always certain, never a guess. */
 export type Outcome =
   /** `ageMs`: how old the state may be that a read of level `stale` has seen; null: unknown. */
   | { readonly kind: 'reply'; readonly value: RespValue; readonly ageMs?: number | null }
-  /** The cluster refused the command. `text` is the error reply. */
-  | { readonly kind: 'refused'; readonly text: string }
+  /** The cluster refused the command. `text` is the error reply. `isResult`: the command ran, and that
+   *  is its own error. */
+  | { readonly kind: 'refused'; readonly text: string; readonly isResult?: true }
   /** Not applied, and never will be. `reason` is the last problem. If the nodes are the reason, `nodes`
    *  says what is known of them, and `summary` the same in one sentence. */
   | {
@@ -22,4 +24,20 @@ export type Outcome =
 export interface Recipient {
   /** Called exactly once. */
   ended(outcome: Outcome): void;
+  /** Absent: the command needn't keep an order. */
+  readonly turn?: Turn;
+}
+
+/** The place of a command among the others on its keys (calls/key-order.ts). */
+export interface Turn {
+  /** A retry could change the order: others come before this command, or were sent after it. */
+  readonly hasOthers: boolean;
+  /** One of them has to be retried, so nothing may follow it yet. */
+  readonly isInterrupted: boolean;
+  /** Shared with the commands that wait for this one. */
+  readonly leaderless: LeaderlessNodes;
+  /** This command has to be retried. */
+  interrupt(): void;
+  /** It had no effect, and never will have. Its call ends next, and another begins when it is its turn. */
+  stepBack(): void;
 }

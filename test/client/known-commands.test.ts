@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
+import { keysOf } from '../../src/client/requests/keys.ts';
 import {
   type CommandKind,
   connectionBoundRefusal,
@@ -47,6 +48,25 @@ describe('what the client knows of commands', () => {
     const set = ['3', 'SET', 'b', '1'];
     assert.equal(firstKey('transaction', ['TRANSACTION', ...set]), 'b');
     assert.equal(firstKey('transaction', ['TRANSACTION', 'IFREV', 'a', '7', ...set]), 'a');
+  });
+
+  it("includes all keys of each command that doesn't block", () => {
+    for (const [name, spec] of specs) {
+      const { keys, where } = spec;
+      const blocks = where === 'replicated' && spec.waiting !== null && keys.after === undefined;
+      if (where !== 'replicated' || blocks || name === 'transaction') continue;
+      const before = name === 'xreadgroup' ? ['GROUP', 'STREAMS', 'c'] : [];
+      const args = [name, 'a', 'b', 'c', 'd', 'e', 'f'];
+      if (keys.countAt !== undefined) args[keys.countAt] = '2';
+      if (keys.after !== undefined) {
+        const after = keys.after.keys === 1 ? ['b'] : ['b', 'c', '0', '0'];
+        args.splice(keys.first + 1, 6, ...before, keys.after.word, ...after);
+      }
+      const expected = keyPlaces(keys, args.map(bytesOf)).map((at) => args[at]);
+      assert.deepEqual(keysOf(name, args), expected, name);
+    }
+    const transaction = 'TRANSACTION IFREV a 7 3 SET b 1 3 DEL b c ATOMIC'.split(' ');
+    assert.deepEqual(keysOf('transaction', transaction), ['a', 'b', 'c']);
   });
 
   it('includes the commands that need a connection of their own', () => {

@@ -115,8 +115,8 @@ describe('a write with a session', () => {
     const node = cluster.node(1, new Counter().answer);
     const run = start(cluster);
     for (let round = 0; round < 2; round++) {
-      run('INCR', 'n');
-      run('INCR', 'n');
+      run('INCR', 'a');
+      run('INCR', 'b');
       await cluster.run(cluster.now() + 100);
     }
     const numbers = node.received.map((text) => /(\d+) ACK (\d+) INCR/.exec(text)?.slice(1));
@@ -251,7 +251,8 @@ it('many writes through any accidents have one effect each, and their own result
     const run = start(cluster, { deadlineMs: 60_000 });
     const calls = [];
     for (let i = 0; i < 200; i++) {
-      calls.push(run('INCR', 'n'));
+      // On one key, a write that a later one has overtaken would fail (key-order.test.ts).
+      calls.push(run('INCR', `n${i}`));
       if (random.chance(0.2)) await cluster.run(cluster.now() + random.below(10));
     }
     await cluster.run(cluster.now() + 60_000);

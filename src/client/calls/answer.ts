@@ -6,8 +6,6 @@ import type { Outcome, Recipient } from '../outcome.ts';
 import type { Argument } from '../requests/argument.ts';
 import { firstKey } from '../requests/known-commands.ts';
 import type { CancelSignal, Transport } from '../transport.ts';
-import type { Call } from './call.ts';
-import type { DirectCall } from './direct-call.ts';
 
 type Reply = Extract<Outcome, { kind: 'reply' }>;
 type Failure = Exclude<Outcome, { kind: 'reply' }>;
@@ -18,6 +16,14 @@ const OUTCOMES = {
   unavailable: 'UNAVAILABLE',
   unknown: 'UNKNOWN',
 } as const;
+
+/** A command that has begun. */
+export interface PendingCall {
+  /** The node that has decided the outcome, if one has. */
+  readonly node: Address | null;
+  /** Ends the call at once: as unknown if a write may have been sent. */
+  giveUp(reason: string): void;
+}
 
 /** The client, as far as it concerns its answers. */
 export interface AnswerHost {
@@ -33,7 +39,7 @@ export class Answer implements Recipient {
   readonly args: readonly Argument[];
   readonly signal: CancelSignal | undefined;
   /** Null until the call has begun, and if it never will. */
-  call: Call | DirectCall | null = null;
+  call: PendingCall | null = null;
   private readonly host: AnswerHost;
   /** Null: there is no listener. */
   private readonly startMs: number | null;

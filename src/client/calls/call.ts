@@ -2,13 +2,14 @@ import { unreachable } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import { errorCode, leaderIn } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
 import type { Attempt, AttemptOutcome, ClientRequest, Connection } from '../nodes/connection.ts';
 import { type Finding, type NodeError, whySilent, whyUnavailable } from '../nodes/findings.ts';
 import { isPassingRefusal } from '../nodes/login.ts';
 import { stateIn, stateRequest } from '../nodes/node-state.ts';
 import type { Nodes } from '../nodes/nodes.ts';
-import type { Outcome } from '../outcome.ts';
+import type { Outcome, Turn } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
 import { OPEN_SESSION, type SessionRefusal, sessionRefusal, Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
@@ -31,6 +32,10 @@ export interface CallOptions {
 const BACKOFF_MIN_MS = 10;
 const BACKOFF_MAX_MS = 250;
 
+/** Why a command is unavailable, for people. */
+export const sentenceOf = (why: string, isRead: boolean): string =>
+  isRead ? `${why}.` : `${why}. Nothing was written.`;
+
 /** What another has sent for a call. */
 export interface Begun {
   readonly attempt: Attempt;
@@ -51,6 +56,8 @@ export class Call {
   private readonly request: ClientRequest;
   private readonly options: CallOptions;
   private readonly deadlineAtMs: number;
+  /** Null: the command needn't keep an order. */
+  private readonly turn: Turn | null;
   private done: ((outcome: Outcome) => void) | null;
   /** The node that was asked last, or has replied. */
   private latest: Address | null = null;
@@ -67,7 +74,7 @@ export class Call {
   private inquiry: Attempt | null = null;
   /** When `current` began. */
   private askedAtMs = 0;
-  private readonly leaderless = new LeaderlessNodes();
+  private readonly leaderless: LeaderlessNodes;
   /** A copy of this write was sent, and nothing is known of it. Only a `Write` goes on then. */
   private isDoubtful = false;
   private rounds = 0;
@@ -86,6 +93,7 @@ export class Call {
     request: ClientRequest,
     options: CallOptions,
     deadlineAtMs: number,
+    turn: Turn | null,
     done: (outcome: Outcome) => void,
   ) {
     this.transport = transport;
@@ -93,6 +101,8 @@ export class Call {
     this.nodes = nodes;
     this.request = request;
     this.options = options;
+    this.turn = turn;
+    this.leaderless = turn?.leaderless ?? new LeaderlessNodes();
     this.done = done;
     this.deadlineAtMs = deadlineAtMs;
     this.deadlineTimer = this.clock.timer(deadlineAtMs, () => this.outOfTime());
@@ -175,10 +185,33 @@ export class Call {
       typeof route === 'object'
         ? (whySilent(nodes[0]!) ?? this.reason)
         : whyUnavailable(nodes, this.leaderless.longestReply ?? this.routingReply);
-    return { summary: isRead ? `${why}.` : `${why}. Nothing was written.`, nodes };
+    return { summary: sentenceOf(why, isRead), nodes };
+  }
+
+  /**
+   * Called before each retry, which must not change the order of the commands on a key. A write that may have
+   * been applied goes on, but only asks for its outcome.
+   * @returns true if this call has ended, and the command waits for its turn
+   */
+  private stepsBack(): boolean {
+    const { request, turn } = this;
+    if (turn === null || !turn.hasOthers) return false;
+    turn.interrupt();
+    if (request instanceof Write && this.mayBeApplied) {
+      request.isQuestion = true;
+      return false;
+    }
+    this.stepBack();
+    return true;
+  }
+
+  private stepBack(): void {
+    this.turn!.stepBack();
+    this.finish({ kind: 'unavailable', reason: this.reason });
   }
 
   private askNext(): void {
+    if (this.stepsBack()) return;
     const { route } = this.options;
     if (typeof route === 'object') {
       const isAsked = this.tried.size === 0 && this.ask(route);
@@ -219,8 +252,12 @@ export class Call {
     // While the connection opens, its greeting asks for a session.
     if (request instanceof Write && connection.isOpen && request.needsSession) {
       this.askFirst(connection, address, OPEN_SESSION, (reply) => {
-        request.sessions.opened(reply);
-        return true;
+        const mustWait = !request.sessions.opened(reply);
+        if (mustWait && reply.kind === 'error') {
+          this.reason = reply.text;
+          this.routingReply = reply;
+        }
+        return !mustWait;
       });
       return;
     }
@@ -329,7 +366,9 @@ export class Call {
       if (attempt.isSent) {
         // A write that was sent can't go to another node. A read can, and this reply still counts
         // if it comes first: otherwise a slow leader could never answer a read.
-        if (!this.options.isRead && attempt !== this.inquiry) {
+        // A read among others would have to give up this reply, so it waits for the leader, too.
+        const staysInOrder = this.turn?.hasOthers === true && this.nodes.isLeader(address);
+        if ((!this.options.isRead || staysInOrder) && attempt !== this.inquiry) {
           this.endSearch();
           this.endSearch = this.nodes.searchSuccessor(address);
           return;
@@ -353,10 +392,15 @@ export class Call {
     this.latest = address;
     if (outcome.kind === 'reply') {
       const { value } = outcome;
-      const code = value.kind === 'error' ? errorCode(value.text) : '';
+      const code = verdictCode(value);
       if (code === 'UNKNOWN') this.isDoubtful = true;
       if (value.kind !== 'error' || !routingErrors.has(code)) this.answer(value, address);
       else if (isCurrent) this.reroute(value, address);
+      return;
+    }
+    if (outcome.kind === 'sessionless') {
+      this.tried.delete(formatAddress(address));
+      if (isCurrent) this.askNext();
       return;
     }
     if (outcome.kind === 'lost') this.isDoubtful = true;
@@ -397,23 +441,25 @@ export class Call {
       return;
     }
     if (this.request instanceof Write && value.kind === 'error') {
-      const refusal = this.request.isRepeatable ? sessionRefusal(value.text) : null;
+      const refusal = this.request.isRepeatable ? sessionRefusal(value, this.mayBeApplied) : null;
       if (refusal !== null) {
         this.sessionRefused(refusal, value.text);
         return;
       }
     }
-    if (value.kind === 'error') this.finish({ kind: 'refused', text: value.text });
+    if (value.kind === 'error') this.finish(refusedBy(value));
     else if (request instanceof Read) this.finish({ kind: 'reply', ...request.resultOf(value) });
     else this.finish({ kind: 'reply', value });
   }
 
   /** If no copy of the write can have been applied, it starts again with another session. */
   private sessionRefused(refusal: SessionRefusal, text: string): void {
+    const write = this.request as Write;
     this.reason = text;
-    if (refusal === 'cancelled') this.finish({ kind: 'unavailable', reason: text });
+    if (refusal === 'cancelled' && write.isQuestion) this.stepBack();
+    else if (refusal === 'cancelled') this.finish({ kind: 'unavailable', reason: text });
     else if (!this.mayBeApplied && refusal !== 'forgotten') {
-      (this.request as Write).restart(refusal === 'lost');
+      write.restart(refusal === 'lost', text);
       this.tried.clear();
       this.askNext();
     } else if (refusal === 'unsupported') this.backOff();
@@ -465,6 +511,7 @@ export class Call {
       this.nodes.learnLeader(leader);
       this.leaderless.delete(leader);
     }
+    if (this.stepsBack()) return;
     const waiting = leader === null ? null : this.waitingFor(leader);
     if (leader !== null && waiting !== null) {
       this.begin(...waiting, leader);
@@ -478,6 +525,7 @@ export class Call {
 
   /** Starts a new round after a pause, which grows each time. */
   private backOff(): void {
+    if (this.stepsBack()) return;
     this.current = null;
     const longest = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(this.rounds, 10));
     this.rounds++;
@@ -504,6 +552,9 @@ export class Call {
     done(outcome);
   }
 }
+
+const refusedBy = ({ text, isResult }: NodeError): Outcome =>
+  isResult ? { kind: 'refused', text, isResult } : { kind: 'refused', text };
 
 /** The errors that aren't about the command itself. All but UNKNOWN promise that the command was
  *  not applied, and never will be. */

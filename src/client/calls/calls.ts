@@ -1,12 +1,14 @@
 import type { Timer } from '../../platform/clock.ts';
 import type { ClientRequest, Connection } from '../nodes/connection.ts';
+import { whyUnavailable } from '../nodes/findings.ts';
 import type { Nodes } from '../nodes/nodes.ts';
 import type { Outcome, Recipient } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
-import { type Begun, Call, type CallOptions } from './call.ts';
+import { type Begun, Call, type CallOptions, sentenceOf } from './call.ts';
 import { DirectCall } from './direct-call.ts';
+import type { LeaderlessNodes } from './leaderless-nodes.ts';
 
 /** Of a burst on a new client, so many calls look for the right node. The others wait until one has
  *  found it. */
@@ -26,6 +28,8 @@ export class Calls {
   private isConnected = false;
   /** Looks after all direct calls. Null: there is none. */
   private timer: Timer | null = null;
+  /** When it fires. */
+  private lookAtMs = 0;
 
   constructor(transport: Transport, nodes: Nodes, attemptMs: number) {
     this.transport = transport;
@@ -54,11 +58,43 @@ export class Calls {
     if (!isDirect || (connection === null && !mayWait)) {
       return this.search(request, options, deadlineAtMs, recipient, null);
     }
+    return this.beginAt(connection, request, options, deadlineAtMs, recipient);
+  }
+
+  /** @param connection null: the call waits until another one has found the right node */
+  beginAt(
+    connection: Connection | null,
+    request: ClientRequest,
+    options: CallOptions,
+    deadlineAtMs: number,
+    recipient: Recipient,
+  ): DirectCall {
     const call = new DirectCall(this, request, options, deadlineAtMs, recipient);
     call.place = this.direct.push(call) - 1;
     this.timer ??= this.lookIn(this.attemptMs);
+    if (deadlineAtMs < this.lookAtMs) {
+      this.timer.cancel();
+      this.timer = this.lookIn(Math.max(0, deadlineAtMs - this.nowMs) / 2);
+    }
     if (connection !== null) call.sendTo(connection);
     return call;
+  }
+
+  /** Whether a command may be sent on this connection without a search. */
+  mayUse(connection: Connection, request: ClientRequest, { route }: CallOptions): boolean {
+    if (route !== 'leader') return false;
+    const isForAnyNode = request instanceof Read && request.isForAnyNode;
+    if (!isForAnyNode) return connection === this.connectionFor(request);
+    return connection.isOpen && connection.silentMs() < this.attemptMs;
+  }
+
+  /** The outcome of a command that no node has got in time. */
+  unavailable(reason: string, { isRead }: CallOptions, leaderless: LeaderlessNodes): Outcome {
+    const nodes = this.nodes.findings();
+    const reply = leaderless.longestReply;
+    const isServed = reply === null && this.nodes.leaderConnection() !== null;
+    const summary = sentenceOf(isServed ? reason : whyUnavailable(nodes, reply), isRead);
+    return { kind: 'unavailable', reason, summary, nodes };
   }
 
   giveUp(reason: string): void {
@@ -94,7 +130,8 @@ export class Calls {
     begun: Begun | null,
   ): Call {
     const { nodes, transport } = this;
-    const call = new Call(transport, nodes, request, options, deadlineAtMs, (outcome) => {
+    const { turn = null } = recipient;
+    const call = new Call(transport, nodes, request, options, deadlineAtMs, turn, (outcome) => {
       this.searching.delete(call);
       if (request instanceof Write) request.end();
       if (!this.isConnected) this.scouted(outcome);
@@ -127,7 +164,7 @@ export class Calls {
   }
 
   /** Null if no node is known to be the right one. */
-  private connectionFor(request: ClientRequest): Connection | null {
+  connectionFor(request: ClientRequest): Connection | null {
     if (request instanceof Write && request.needsSession) return null;
     const isForAnyNode = request instanceof Read && request.isForAnyNode;
     return isForAnyNode ? this.nodes.reader() : this.nodes.leaderConnection();
@@ -135,7 +172,8 @@ export class Calls {
 
   private lookIn(delayMs: number): Timer {
     const { clock } = this.transport;
-    return clock.timer(clock.now() + delayMs, () => this.look());
+    this.lookAtMs = clock.now() + delayMs;
+    return clock.timer(this.lookAtMs, () => this.look());
   }
 
   /** Hands over the direct calls whose node is silent, or whose deadline comes before the next look. */
@@ -155,6 +193,6 @@ export class Calls {
       if (silentMs >= attemptMs || isDue) call.handOver(null);
       else delayMs = Math.min(delayMs, attemptMs - silentMs);
     }
-    if (this.direct.length > 0) this.timer = this.lookIn(Math.max(LOOK_MS_MIN, delayMs));
+    if (this.direct.length > 0) this.timer ??= this.lookIn(Math.max(LOOK_MS_MIN, delayMs));
   }
 }

@@ -36,7 +36,7 @@ export class DirectCall extends Attempt {
     deadlineAtMs: number,
     recipient: Recipient,
   ) {
-    super(request, conclude, options.patienceMs === undefined ? undefined : claim);
+    super(request, conclude, claim);
     this.calls = calls;
     this.options = options;
     this.deadlineAtMs = deadlineAtMs;
@@ -48,14 +48,30 @@ export class DirectCall extends Attempt {
     return this.successor === null ? (this.connection?.address ?? null) : this.successor.node;
   }
 
+  /** The connection on which it waits for its reply; null: it has ended, or a `Call` has taken over. */
+  get pendingAt(): Connection | null {
+    return this.place >= 0 ? this.connection : null;
+  }
+
   /** Whether the client may keep it, because earlier ones of its burst are answered. */
   get mayWait(): boolean {
     return this.options.patienceMs !== undefined && !this.isSent;
   }
 
-  /** It is sent now. The time limit begins again if it had to wait. */
-  restartClock(): void {
-    const fullMs = this.calls.nowMs + (this.options.patienceMs ?? 0);
+  /** It is about to be sent. @returns false if it would overtake a command that has to be retried */
+  leave(): boolean {
+    if (this.recipient.turn?.isInterrupted) {
+      this.handOver(null);
+      return false;
+    }
+    this.restartClock();
+    return true;
+  }
+
+  /** The time limit begins again if it had to wait. */
+  private restartClock(): void {
+    if (this.options.patienceMs === undefined) return;
+    const fullMs = this.calls.nowMs + this.options.patienceMs;
     if (fullMs - this.deadlineAtMs > WAIT_MS) this.deadlineAtMs = fullMs;
   }
 
@@ -96,8 +112,7 @@ export class DirectCall extends Attempt {
 
 /** One function for all, instead of one for each. */
 function claim(this: Attempt): boolean {
-  (this as DirectCall).restartClock();
-  return true;
+  return (this as DirectCall).leave();
 }
 
 function conclude(this: Attempt, outcome: AttemptOutcome): void {

@@ -1,3 +1,4 @@
+import { defaultLimits } from '../../base/limits.ts';
 import { withoutArguments } from '../../protocol/errors.ts';
 import {
   CommandConnection,
@@ -15,18 +16,26 @@ import { type Address, formatAddress } from '../address.ts';
 import type { ConnectionReport } from '../reports.ts';
 import type { BlockingRequest } from '../requests/blocking.ts';
 import type { Read } from '../requests/read.ts';
-import { OPEN_SESSION, type Sessions, type Write } from '../requests/write.ts';
+import { OPEN_SESSION, type Sessions, Write } from '../requests/write.ts';
 import type { Login, Transport } from '../transport.ts';
 import { isPassingRefusal, loginRequest } from './login.ts';
 
-/** Tells the node that this client understands REDIRECT, and the details of errors. Older nodes ignore
- *  what they don't know. */
-const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details']);
+/** Tells the node that this client understands REDIRECT, the details of errors, and the mark of results
+ *  (protocol/verdict.ts), and that it retries in order (calls/key-order.ts). Older nodes ignore what they don't know. */
+const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
 
 /** The reply shows that the process is alive. It may be an error, because the user isn't known yet. */
 const PING = encodeRequest(['PING']);
 /** What was sent may have been applied. So most of a burst waits until the node can read it. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
+/**
+ * The session keeps the replies to all writes in flight, and refuses writes when it is full. So no more
+ * commands are in flight than would fill half of it, if each got a reply as long as the recent ones.
+ */
+const INFLIGHT_REPLY_BYTES = defaultLimits.sessions.sessionBytesMax / 2;
+/** What a short reply counts there, at most. */
+const SHORT_REPLY_BYTES = 128;
+const REPLIES_REMEMBERED = 16;
 /** For so long, a node that is alive may check a password. Other logins can come first. */
 const LOGIN_MS = 1000;
 
@@ -41,6 +50,8 @@ export type AttemptOutcome =
   | { readonly kind: 'unsent'; readonly reason: string }
   /** Nothing was sent: the node refused the login. `reason` is its error reply. */
   | { readonly kind: 'refused'; readonly reason: string }
+  /** Nothing was sent: the write needs a session first. */
+  | { readonly kind: 'sessionless'; readonly reason: string }
   /** The connection was lost after the command was sent: the node may have appended it. */
   | { readonly kind: 'lost'; readonly reason: string };
 
@@ -73,10 +84,21 @@ export class Attempt implements PipelinedCommand {
 const wordsOf = ({ request }: Attempt): RequestWords | Uint8Array =>
   request instanceof Uint8Array ? request : request.words();
 
+/** About what a reply takes besides `SHORT_REPLY_BYTES`. */
+function textBytes(value: RespValue): number {
+  if (value.kind === 'bulk') return value.bytes.length;
+  if (value.kind === 'array')
+    return value.items.reduce((sum, item) => sum + 9 + textBytes(item), 0);
+  return value.kind === 'error' && value.isResult ? value.text.length : 0;
+}
+
 /** A connection of the client library to one node. All commands of the client share it. */
 export class Connection extends CommandConnection<Attempt> {
   readonly address: Address;
   protected override readonly bufferedBytesMax: number = BUFFERED_BYTES_MAX;
+  protected override inflightMax: number = INFLIGHT_REPLY_BYTES / SHORT_REPLY_BYTES;
+  /** The length of the longest recent reply to a write. */
+  private replyBytes = 0;
   private readonly sessions: Sessions | null;
   private readonly transport: Transport;
   private wasOpen = false;
@@ -208,6 +230,9 @@ export class Connection extends CommandConnection<Attempt> {
 
   protected override isWanted(attempt: Attempt): boolean {
     if (attempt.done !== null && !attempt.claim()) this.withdraw(attempt);
+    if (attempt.request instanceof Write && attempt.request.needsSession) {
+      this.finish(attempt, { kind: 'sessionless', reason: 'the client has no session yet' });
+    }
     return attempt.done !== null;
   }
 
@@ -220,6 +245,9 @@ export class Connection extends CommandConnection<Attempt> {
   }
 
   protected override replied(attempt: Attempt, value: RespValue): void {
+    const bytes = attempt.request instanceof Write ? textBytes(value) : 0;
+    this.replyBytes = Math.max(bytes, this.replyBytes - this.replyBytes / REPLIES_REMEMBERED);
+    this.inflightMax = Math.ceil(INFLIGHT_REPLY_BYTES / (SHORT_REPLY_BYTES + this.replyBytes));
     this.finish(attempt, { kind: 'reply', value });
   }
 

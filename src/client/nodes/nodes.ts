@@ -122,6 +122,10 @@ export class Nodes {
     return connection?.isOpen && connection.silentMs() <= this.silentAfterMs ? connection : null;
   }
 
+  isLeader(address: Address): boolean {
+    return this.leader === formatAddress(address);
+  }
+
   /** This node hasn't answered a command, or could not carry it out. */
   avoidForReads(address: Address): void {
     const node = this.byName.get(formatAddress(address));
@@ -156,7 +160,7 @@ export class Nodes {
 
   /** This node no longer leads, or can't be reached. */
   doubtLeader(address: Address): void {
-    if (this.leader === formatAddress(address)) this.leader = null;
+    if (this.isLeader(address)) this.leader = null;
     this.avoidForReads(address);
   }
 

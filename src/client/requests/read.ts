@@ -51,7 +51,7 @@ export class Read {
 
   /** Takes the reply of a node. @returns whether the read must be sent again, as a normal one */
   mustRepeat(reply: RespValue): boolean {
-    if (this.isNormal || reply.kind !== 'error') return false;
+    if (this.isNormal || reply.kind !== 'error' || reply.isResult) return false;
     if (!isUnknownCommand(reply.text, 'READS')) return false;
     this.levels.areUnknown();
     this.isNormal = true;

@@ -1,16 +1,17 @@
 import { byteString } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { errorCode, isTooNew } from '../../protocol/errors.ts';
+import { errorCode, isTooNew, NOT_APPLIED_CODES, needsNewerNodes } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { Session } from '../../protocol/session.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import type { Argument } from './argument.ts';
 
 /** Asks a node for the id of a new session. Every node answers at once. */
 export const OPEN_SESSION = encodeRequest(['ONCE', 'OPEN']);
 
-/** How long a client waits before it asks again whether the cluster supports sessions. A new cluster
- *  soon does, one with an old build may not for weeks: each wait is twice the last one. */
+/** How long a client waits before it asks again whether the cluster supports sessions. One that waits for
+ *  a member soon does, one with an old build may not for weeks: each wait is twice the last one. */
 const ASK_AGAIN_MIN_MS = 50;
 const ASK_AGAIN_MAX_MS = 10_000;
 
@@ -19,18 +20,21 @@ const RESTARTS_MAX = 3;
 
 /**
  * What an error reply says about the session, not about the command. `lost` and `unsupported`: this
- * copy was not applied. `cancelled`: no copy was, because a leader with full disks has refused an earlier
- * one. `forgotten`: the command was applied, but its reply is gone.
+ * copy was not applied. `cancelled`: no copy was, and none will be: a leader with full disks has refused an
+ * earlier one, or the client has asked for the outcome first. `forgotten`: the command was applied, but its reply is gone.
  */
 export type SessionRefusal = 'lost' | 'unsupported' | 'cancelled' | 'forgotten';
 
-/** @returns null if the error is that of the command. */
-export function sessionRefusal(text: string): SessionRefusal | null {
-  const code = errorCode(text);
+/** @param isRetry an earlier copy may have been applied, which a node that lags or is older can't tell
+ *  @returns null if the error is that of the command. */
+export function sessionRefusal(reply: RespValue, isRetry: boolean): SessionRefusal | null {
+  const code = verdictCode(reply);
+  if (reply.kind !== 'error' || code === '') return null;
   if (code === 'NOSESSION') return 'lost';
   if (code === 'CANCELLED') return 'cancelled';
   if (code === 'REPLYTOOLONG' || code === 'ACKNOWLEDGED') return 'forgotten';
-  const isUnsupported = code === 'ONCEFULL' || isTooNew(text, 'ONCE');
+  if (isRetry && needsNewerNodes(reply.text)) return 'unsupported';
+  const isUnsupported = code === 'ONCEFULL' || isTooNew(reply.text, 'ONCE');
   return isUnsupported ? 'unsupported' : null;
 }
 
@@ -42,9 +46,15 @@ export class Sessions {
   /** Until then, writes go without a session. */
   private unsupportedUntilMs = Number.NEGATIVE_INFINITY;
   private askAgainMs = ASK_AGAIN_MIN_MS;
+  /** Why they do; empty: no write will succeed anyway. */
+  private refusal = '';
+  /** Null once it was called. */
+  private warn: ((message: string) => void) | null;
 
-  constructor(clock: Clock) {
+  /** @param warn called when the first write has to go without a session */
+  constructor(clock: Clock, warn: (message: string) => void) {
     this.clock = clock;
+    this.warn = warn;
   }
 
   /** Whether a node should be asked for a session before the next write. */
@@ -53,15 +63,20 @@ export class Sessions {
     return this.usable(nowMs) === null && nowMs >= this.unsupportedUntilMs;
   }
 
-  /** Takes the reply to OPEN_SESSION. */
-  opened(reply: RespValue): void {
+  /** Takes the reply to OPEN_SESSION. @returns false if writes must wait: the node has no session yet, as in
+   *  a new cluster */
+  opened(reply: RespValue): boolean {
     const nowMs = this.clock.now();
-    if (this.usable(nowMs) !== null) return;
+    if (this.usable(nowMs) !== null) return true;
+    const code = verdictCode(reply);
+    if (NOT_APPLIED_CODES.has(code)) return false;
     if (reply.kind === 'bulk') this.current = new Session(byteString(reply.bytes), nowMs);
     else if (nowMs >= this.unsupportedUntilMs) {
       this.unsupportedUntilMs = nowMs + this.askAgainMs;
       this.askAgainMs = Math.min(2 * this.askAgainMs, ASK_AGAIN_MAX_MS);
+      this.refusal = reply.kind === 'error' && code !== 'NOAUTH' ? reply.text : '';
     }
+    return true;
   }
 
   /** For a write that is about to be sent; null: the cluster has no sessions. */
@@ -69,6 +84,12 @@ export class Sessions {
     const nowMs = this.clock.now();
     const session = this.usable(nowMs);
     if (session !== null) session.usedAtMs = nowMs;
+    else if (this.warn !== null && this.refusal !== '') {
+      this.warn(
+        `writes are sent without a session, so one can end with UnknownOutcomeError when a node fails: ${this.refusal}`,
+      );
+      this.warn = null;
+    }
     return session;
   }
 
@@ -76,7 +97,9 @@ export class Sessions {
     if (this.current === session) this.current = null;
   }
 
-  refused(): void {
+  /** @param refusal the error reply */
+  refused(refusal: string): void {
+    this.refusal = refusal;
     this.current = null;
     this.unsupportedUntilMs = this.clock.now() + ASK_AGAIN_MAX_MS;
   }
@@ -100,6 +123,8 @@ export class Write {
   /** All earlier writes of the session that had ended when this one was first sent. */
   private acknowledged = 0;
   private isPlaced = false;
+  /** Only asks for the outcome of earlier copies. If none was applied, the session cancels them all. */
+  isQuestion = false;
 
   constructor(sessions: Sessions, args: readonly Argument[]) {
     this.sessions = sessions;
@@ -120,6 +145,8 @@ export class Write {
     if (!this.isPlaced) this.place();
     const { acknowledged, args, sequence, session } = this;
     if (session === null) return args;
+    if (this.isQuestion)
+      return ['ONCE', session.id, `${sequence}`, 'ACK', `${session.acknowledged}`];
     return ['ONCE', session.id, `${sequence}`, 'ACK', `${acknowledged}`, ...args];
   }
 
@@ -133,14 +160,25 @@ export class Write {
 
   /** The cluster has refused the session, and no copy of this write can have been applied: the next
    *  `words` begins anew. */
-  restart(isSupported: boolean): void {
+  restart(isSupported: boolean, refusal: string): void {
     const { session } = this;
+    // The next copy acknowledges more replies, which makes room.
+    const findsRoom =
+      errorCode(refusal) === 'ONCEFULL' && session!.acknowledged > this.acknowledged;
     this.end();
-    this.restarts++;
-    if (!isSupported || this.restarts > RESTARTS_MAX) this.sessions.refused();
-    else if (session !== null) this.sessions.lose(session);
+    if (!findsRoom) {
+      this.restarts++;
+      if (!isSupported || this.restarts > RESTARTS_MAX) this.sessions.refused(refusal);
+      else if (session !== null) this.sessions.lose(session);
+    }
+    this.renew();
+  }
+
+  /** It has ended, and no copy was applied: the next `words` takes another place in the session. */
+  renew(): void {
     this.session = null;
     this.isPlaced = false;
+    this.isQuestion = false;
   }
 
   /** The write has its outcome, so the cluster may forget the reply. */

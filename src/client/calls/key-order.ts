@@ -1,0 +1,362 @@
+import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Address } from '../address.ts';
+import type { ClientRequest, Connection } from '../nodes/connection.ts';
+import type { Outcome, Recipient, Turn } from '../outcome.ts';
+import { Write } from '../requests/write.ts';
+import type { Call, CallOptions } from './call.ts';
+import type { Calls } from './calls.ts';
+import { DirectCall } from './direct-call.ts';
+import { LeaderlessNodes } from './leaderless-nodes.ts';
+
+/*
+ * Makes the commands of one client on one key take effect in the order of their calls.
+ *
+ * Each key with pending commands has a queue. A node runs the commands of a connection in their order, so a
+ * command is sent at once if it can follow its predecessor on the same connection. Otherwise it waits here
+ * until the predecessor has ended. A write never follows a read: if the reply to the read were lost, a retry
+ * would see the write.
+ *
+ * Only a retry can break the order. So a command with others before it, or in flight after it, is never
+ * retried at once. It *interrupts* the queue and steps back to wait here. A write that may have been applied
+ * first asks its session, which returns the reply or cancels the write. When nothing is in flight any more,
+ * the first command looks for the leader alone, and then the others follow.
+ *
+ * If a node has refused one write and applied a later one, the earlier one fails as unavailable.
+ */
+
+const OVERTAKEN = 'it had to be retried, but a later command for the same key was applied first';
+const LATE = 'an earlier command for the same key did not end in time';
+
+/** The pending commands of one key, oldest first. */
+class KeyQueue {
+  readonly key: string;
+  first: Link | null = null;
+  last: Link | null = null;
+  /** How many of them have begun, and don't wait here. */
+  running = 0;
+  /** Nothing may be sent until none is running, and then only the first. */
+  isInterrupted = false;
+  /** The number of the latest write that is known to be applied. */
+  applied = 0;
+  /** When the cluster last answered a command that others were waiting for. */
+  answeredAtMs = Number.NEGATIVE_INFINITY;
+  /** What the commands since then have found out. The next one may have too little time for that. */
+  leaderless: LeaderlessNodes | null = null;
+
+  constructor(key: string) {
+    this.key = key;
+  }
+}
+
+/** A command in the queue of one of its keys. */
+interface Link {
+  readonly call: OrderedCall;
+  readonly queue: KeyQueue;
+  previous: Link | null;
+  next: Link | null;
+}
+
+/** A command with keys, from its call to its outcome. */
+export class OrderedCall implements Recipient, Turn {
+  /** Counts the calls of the client. */
+  readonly number: number;
+  readonly request: ClientRequest;
+  readonly options: CallOptions;
+  deadlineAtMs: number;
+  readonly recipient: Recipient;
+  links: readonly Link[] = [];
+  /** Null while it waits here. */
+  running: Call | DirectCall | null = null;
+  /** It was sent before its predecessor had ended. */
+  hasFollowed = false;
+  /** The next outcome only means that it waits here again. */
+  hasSteppedBack = false;
+  /** Why the program no longer wants it; null: it does. */
+  abortReason: string | null = null;
+  /** For the deadline, while it waits here. */
+  timer: Timer | null = null;
+  private readonly order: KeyOrder;
+
+  constructor(
+    order: KeyOrder,
+    number: number,
+    request: ClientRequest,
+    options: CallOptions,
+    deadlineAtMs: number,
+    recipient: Recipient,
+  ) {
+    this.order = order;
+    this.number = number;
+    this.request = request;
+    this.options = options;
+    this.deadlineAtMs = deadlineAtMs;
+    this.recipient = recipient;
+  }
+
+  /** The node that has decided the outcome, if one has. */
+  get node(): Address | null {
+    return this.running?.node ?? null;
+  }
+
+  /** Ends the call at once: as unknown if a write may have been sent. */
+  giveUp(reason: string): void {
+    this.abortReason = reason;
+    if (this.running !== null) this.running.giveUp(reason);
+    else if (this.timer !== null) this.order.refuse(this, { kind: 'unavailable', reason });
+  }
+
+  get isFirst(): boolean {
+    return this.links.every(({ previous }) => previous === null);
+  }
+
+  get isOvertaken(): boolean {
+    return this.links.some(({ queue }) => queue.applied > this.number);
+  }
+
+  // For the running call.
+
+  get turn(): Turn {
+    return this;
+  }
+
+  get hasOthers(): boolean {
+    return !this.isFirst || this.isOvertaken || this.links.some(({ queue }) => queue.running > 1);
+  }
+
+  get isInterrupted(): boolean {
+    return this.links.some(({ queue }) => queue.isInterrupted);
+  }
+
+  get leaderless(): LeaderlessNodes {
+    const { queue } = this.links[0]!;
+    queue.leaderless ??= new LeaderlessNodes();
+    return queue.leaderless;
+  }
+
+  interrupt(): void {
+    for (const { queue } of this.links) queue.isInterrupted = true;
+  }
+
+  stepBack(): void {
+    this.hasSteppedBack = true;
+  }
+
+  ended(outcome: Outcome): void {
+    this.order.ended(this, outcome);
+  }
+}
+
+/** The queues of all keys with pending commands. */
+export class KeyOrder {
+  private readonly clock: Clock;
+  private readonly calls: Calls;
+  private readonly queues = new Map<string, KeyQueue>();
+  private readonly waiting = new Set<OrderedCall>();
+  /** Those that may have nothing to wait for any more. A list keeps a long queue off the stack. */
+  private readonly candidates: OrderedCall[] = [];
+  private isAdvancing = false;
+  /** Null until the client is closed. */
+  private closeReason: string | null = null;
+  private lastNumber = 0;
+
+  constructor(clock: Clock, calls: Calls) {
+    this.clock = clock;
+    this.calls = calls;
+  }
+
+  /** The number of commands that wait here. */
+  get size(): number {
+    return this.waiting.size;
+  }
+
+  /** @param keys at least one, all different
+   *  @param recipient gets the outcome later, never at once */
+  begin(
+    keys: readonly string[],
+    request: ClientRequest,
+    options: CallOptions,
+    deadlineAtMs: number,
+    recipient: Recipient,
+  ): OrderedCall {
+    const call = new OrderedCall(
+      this,
+      ++this.lastNumber,
+      request,
+      options,
+      deadlineAtMs,
+      recipient,
+    );
+    call.links = keys.map((key) => this.append(key, call));
+    if (!this.start(call)) this.wait(call);
+    return call;
+  }
+
+  /** Ends the commands that wait here. Final. */
+  close(reason: string): void {
+    this.closeReason = reason;
+    for (const call of this.waiting) call.giveUp(reason);
+  }
+
+  /** The running call has ended. */
+  ended(call: OrderedCall, outcome: Outcome): void {
+    for (const { queue } of call.links) queue.running--;
+    const isAnswer = outcome.kind === 'reply' || outcome.kind === 'refused';
+    // The read ran before the retry of an earlier command.
+    const isEarly =
+      isAnswer && call.options.isRead && call.hasFollowed && (!call.isFirst || call.isInterrupted);
+    if (call.hasSteppedBack || isEarly) {
+      this.takeBack(call);
+      return;
+    }
+    if (isAnswer) this.noteAnswer(call, outcome.kind === 'reply' || outcome.isResult === true);
+    this.finish(call, outcome);
+  }
+
+  /** Ends a command that waits here. */
+  refuse(call: OrderedCall, outcome: Outcome): void {
+    this.endWait(call);
+    this.finish(call, outcome);
+  }
+
+  private append(key: string, call: OrderedCall): Link {
+    let queue = this.queues.get(key);
+    if (queue === undefined) {
+      queue = new KeyQueue(key);
+      this.queues.set(key, queue);
+    }
+    const link: Link = { call, queue, previous: queue.last, next: null };
+    if (queue.last === null) queue.first = link;
+    else queue.last.next = link;
+    queue.last = link;
+    return link;
+  }
+
+  private remove({ next, previous, queue }: Link): void {
+    if (previous === null) queue.first = next;
+    else previous.next = next;
+    if (next === null) queue.last = previous;
+    else next.previous = previous;
+    if (queue.first === null) this.queues.delete(queue.key);
+  }
+
+  /** @returns false if the command has to wait */
+  private start(call: OrderedCall): boolean {
+    const { calls } = this;
+    const { deadlineAtMs, isFirst, isInterrupted, links, options, request } = call;
+    if (isInterrupted && links.some(({ queue }) => queue.isInterrupted && queue.running > 0)) {
+      return false;
+    }
+    let connection: Connection | null = null;
+    if (!isFirst) {
+      connection = isInterrupted ? null : connectionBefore(call);
+      if (connection === null || !calls.mayUse(connection, request, options)) return false;
+    } else if (!isInterrupted && options.route === 'leader' && links.some(({ next }) => next)) {
+      connection = calls.connectionFor(request);
+    }
+    for (const { queue } of links) queue.running++;
+    call.hasFollowed = !isFirst;
+    call.running =
+      connection !== null
+        ? calls.beginAt(connection, request, options, deadlineAtMs, call)
+        : isInterrupted
+          ? calls.search(request, options, deadlineAtMs, call, null)
+          : calls.begin(request, options, deadlineAtMs, call);
+    return true;
+  }
+
+  private wait(call: OrderedCall): void {
+    this.waiting.add(call);
+    call.timer = this.clock.timer(call.deadlineAtMs, () => {
+      if (!this.expire(call)) this.wait(call);
+    });
+  }
+
+  private endWait(call: OrderedCall): void {
+    this.waiting.delete(call);
+    call.timer?.cancel();
+    call.timer = null;
+  }
+
+  /** Ends a waiting command whose time is over. @returns false if it isn't */
+  private expire(call: OrderedCall): boolean {
+    const { patienceMs } = call.options;
+    for (const { queue } of patienceMs === undefined ? [] : call.links) {
+      call.deadlineAtMs = Math.max(call.deadlineAtMs, queue.answeredAtMs + patienceMs!);
+    }
+    if (this.clock.now() < call.deadlineAtMs) return false;
+    this.refuse(call, this.calls.unavailable(LATE, call.options, call.leaderless));
+    return true;
+  }
+
+  /** The command had no effect, and waits for its turn again. */
+  private takeBack(call: OrderedCall): void {
+    const reason = call.abortReason ?? this.closeReason;
+    if (reason !== null) {
+      this.finish(call, { kind: 'unavailable', reason });
+      return;
+    }
+    call.hasSteppedBack = false;
+    call.running = null;
+    call.interrupt();
+    if (call.request instanceof Write) call.request.renew();
+    this.wait(call);
+    for (const { queue } of call.links) this.candidates.push(queue.first!.call);
+    this.advance();
+  }
+
+  /** @param hasRun false: the command was refused before it ran */
+  private noteAnswer(call: OrderedCall, hasRun: boolean): void {
+    for (const { previous, next, queue } of call.links) {
+      if (previous === null && next === null) continue;
+      if (hasRun && !call.options.isRead) queue.applied = Math.max(queue.applied, call.number);
+      if (previous === null && queue.running === 0) queue.isInterrupted = false;
+      queue.answeredAtMs = this.clock.now();
+      queue.leaderless = null;
+    }
+  }
+
+  private finish(call: OrderedCall, outcome: Outcome): void {
+    for (const link of call.links) {
+      this.remove(link);
+      if (link.next !== null) this.candidates.push(link.next.call);
+      if (link.previous !== null) this.candidates.push(link.queue.first!.call);
+    }
+    call.recipient.ended(outcome);
+    this.advance();
+  }
+
+  /** Starts the waiting commands whose turn it is, and those that can follow them. */
+  private advance(): void {
+    if (this.isAdvancing || this.closeReason !== null) return;
+    this.isAdvancing = true;
+    try {
+      for (let call = this.candidates.pop(); call !== undefined; call = this.candidates.pop()) {
+        if (call.timer !== null) this.resume(call);
+      }
+    } finally {
+      this.isAdvancing = false;
+    }
+  }
+
+  private resume(call: OrderedCall): void {
+    if (call.isOvertaken) this.refuse(call, { kind: 'unavailable', reason: OVERTAKEN });
+    else if (!this.expire(call) && this.start(call)) {
+      this.endWait(call);
+      for (const { next } of call.links) if (next !== null) this.candidates.push(next.call);
+    }
+  }
+}
+
+/** The connection that has all predecessors of a command, if it may follow them; otherwise null. */
+function connectionBefore({ links, options }: OrderedCall): Connection | null {
+  let found: Connection | null = null;
+  for (const { previous } of links) {
+    if (previous === null) continue;
+    const { options: before, running } = previous.call;
+    const connection = running instanceof DirectCall ? running.pendingAt : null;
+    if (connection === null || (found ?? connection) !== connection) return null;
+    if (before.isRead && !options.isRead) return null;
+    found = connection;
+  }
+  return found;
+}

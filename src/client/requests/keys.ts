@@ -1,0 +1,72 @@
+import { utf8Decode } from '../../base/utf8.ts';
+import type { Argument } from './argument.ts';
+import { firstKey } from './known-commands.ts';
+
+/** Finds the keys among the arguments of a command, which begin with its name. */
+type KeyFinder = (args: readonly Argument[]) => readonly Argument[];
+
+const textOf = (arg: Argument = ''): string => (typeof arg === 'string' ? arg : utf8Decode(arg));
+const isWord = (arg: Argument | undefined, word: string): boolean =>
+  arg?.length === word.length && textOf(arg).toLowerCase() === word;
+
+/** The keys after the argument that has their number. */
+function counted(args: readonly Argument[], countAt: number): readonly Argument[] {
+  const count = Number(textOf(args[countAt]));
+  return count > 0 ? args.slice(countAt + 1, countAt + 1 + count) : [];
+}
+
+/** Half of the arguments after STREAMS. @param from a group can have that name, too */
+function streams(args: readonly Argument[], from: number): readonly Argument[] {
+  const at = args.findIndex((arg, i) => i >= from && isWord(arg, 'streams'));
+  return at === -1 ? [] : args.slice(at + 1, at + 1 + (args.length - at - 1) / 2);
+}
+
+/** Guards come first, and then the commands, each after its length. */
+function inTransaction(args: readonly Argument[]): readonly Argument[] {
+  const keys: Argument[] = [];
+  for (let at = 1; at < args.length; ) {
+    const length = Number(textOf(args[at]));
+    if (isWord(args[at], 'ifrev')) {
+      keys.push(...args.slice(at + 1, at + 2));
+      at += 3;
+    } else if (Number.isInteger(length) && length > 0) {
+      const command = args.slice(at + 1, at + 1 + length);
+      const name = textOf(command[0]).toLowerCase();
+      if (name !== 'transaction') for (const key of keysOf(name, command)) keys.push(key);
+      at += 1 + length;
+    } else at++;
+  }
+  return keys;
+}
+
+const each = (names: string, find: KeyFinder) =>
+  names.split(' ').map((name) => [name, find] as const);
+
+/** The commands whose keys `firstKey` doesn't tell completely. A test compares them with the nodes'. */
+const FINDERS: ReadonlyMap<string, KeyFinder> = new Map([
+  ...each('mget del unlink exists touch keyrev', (args) => args.slice(1)),
+  ...each('sinter sunion sdiff sinterstore sunionstore sdiffstore', (args) => args.slice(1)),
+  ...each('mset msetnx', (args) => args.filter((_, at) => at % 2 === 1)),
+  ...each('lcs smove zrangestore lmove rpoplpush rename renamenx copy', (args) => args.slice(1, 3)),
+  ...each('bitop', (args) => args.slice(2)),
+  ...each('xinfo object memory', (args) => args.slice(2, 3)),
+  ...each('sintercard zmpop zunion zinter zdiff zintercard lmpop', (args) => counted(args, 1)),
+  ...each('eval evalsha eval_ro evalsha_ro', (args) => counted(args, 2)),
+  ...each('zunionstore zinterstore zdiffstore', (args) => [
+    ...args.slice(1, 2),
+    ...counted(args, 2),
+  ]),
+  ...each('sort', (args) => args.filter((_, at) => at === 1 || isWord(args[at - 1], 'store'))),
+  ...each('xread', (args) => streams(args, 1)),
+  ...each('xreadgroup', (args) => streams(args, 4)),
+  ...each('transaction', inTransaction),
+]);
+
+/** The keys of a command that doesn't block, each once. Bytes are decoded, so that they equal the same key
+ *  as text. @param name in lower case */
+export function keysOf(name: string, args: readonly Argument[]): readonly string[] {
+  const find = FINDERS.get(name);
+  if (find !== undefined) return [...new Set(find(args).map((key) => textOf(key)))];
+  const key = firstKey(name, args);
+  return key === null ? [] : [textOf(key)];
+}
