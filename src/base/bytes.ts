@@ -122,6 +122,10 @@ export class ByteReader {
     return this.take(length) ? byteString(this.bytes, this.at - length, this.at) : '';
   }
 
+  skip(length: number): void {
+    this.take(length);
+  }
+
   private take(length: number): boolean {
     if (!this.ok || this.end - this.at < length) {
       this.ok = false;

@@ -7,10 +7,11 @@ export type Reply =
       readonly kind: 'error';
       readonly text: string;
       readonly details?: object;
-      /** This node doesn't take the command, because of its limits or settings. Redis has no such errors. */
+      /** This node doesn't take the command, because of its limits or settings. Redis has no such
+       *  errors. */
       readonly isRefusal?: true;
-      /** The command ran, and this is its own error. A script can choose any text, so the code says nothing
-       *  about the cluster (protocol/verdict.ts). */
+      /** The command ran, and this is its own error. A script can choose any text, so the code says
+       *  nothing about the cluster (protocol/verdict.ts). */
       readonly isResult?: true;
     }
   /** A signed 64-bit integer; a bigint where a number would be inexact. */
@@ -36,9 +37,13 @@ export type Reply =
   /** Text to show to a person as it is. */
   | { readonly kind: 'verbatim'; readonly bytes: string }
   /** Messages of subscriptions; arrays in RESP2. SUBSCRIBE replies with one for each channel. */
-  | { readonly kind: 'push'; readonly messages: readonly (readonly Reply[])[] };
+  | { readonly kind: 'push'; readonly messages: readonly (readonly Reply[])[] }
+  /** A long array, set, map, list of pairs or `by-key`, as bytes (packed-reply.ts). They must not
+   *  change. */
+  | { readonly kind: 'packed'; readonly bytes: Uint8Array };
 
 export type ErrorReply = Extract<Reply, { readonly kind: 'error' }>;
+export type PackedReply = Extract<Reply, { readonly kind: 'packed' }>;
 
 export const OK: Reply = { kind: 'simple', text: 'OK' };
 export const PONG: Reply = { kind: 'simple', text: 'PONG' };

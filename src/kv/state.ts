@@ -169,9 +169,9 @@ export class State extends Store {
   }
 
   /**
-   * Every command runs within this, also in a script or transaction. If it answers with an error, or exceeds a
-   * limit, it has changed nothing: what it did to collections is taken back. It can't fail after it has
-   * written a key, because limits don't apply from then on.
+   * Every command runs within this, also in a script or transaction. If it answers with an error, or
+   * exceeds a limit, it has changed nothing: what it did to collections is taken back. It can't fail
+   * after it has written a key, because limits don't apply from then on.
    */
   allOrNothing(command: () => Reply): Reply {
     const { publications, work } = this;

@@ -49,9 +49,9 @@ const LEVEL_WITH_NESTED_UNDO: FeatureLevel = 7;
 const LEVEL_WITH_MEASURED_WORK: FeatureLevel = 8;
 
 /**
- * How far the current command has come. While it is `preparing`, it can still fail without a trace. Once it is
- * `writing` keys, it must succeed. A `compound` command has run others, or removed expired keys, and these
- * changes stay whatever it replies.
+ * How far the current command has come. While it is `preparing`, it can still fail without a trace. Once
+ * it is `writing` keys, it must succeed. A `compound` command has run others, or removed expired keys,
+ * and these changes stay whatever it replies.
  */
 type Stage = 'preparing' | 'writing' | 'compound';
 
@@ -179,7 +179,8 @@ export class Store {
     this.spend(bytes / BYTES_PER_UNIT);
   }
 
-  /** The cost of copying a key's cell, or of hashing it again. That of a large collection has only a summary. */
+  /** The cost of copying a key's cell, or of hashing it again. That of a large collection has only a
+   *  summary. */
   spendOnCell(key: Uint8Array): void {
     this.spendOnBytes(this.currentKeyspace.value(key)?.length ?? 0);
   }
@@ -214,8 +215,8 @@ export class Store {
     return this.undo?.bytes ?? 0;
   }
 
-  /** About how much heap the current entry holds for its changes and messages. It is the same on all nodes,
-   *  with or without subscribers, so it can count against the memory of a script. */
+  /** About how much heap the current entry holds for its changes and messages. It is the same on all
+   *  nodes, with or without subscribers, so it can count against the memory of a script. */
   get heldBytes(): number {
     return this.held + (this.undo?.heapBytes ?? 0);
   }

@@ -11,7 +11,8 @@ interface Before {
   readonly removal: Revision | undefined;
 }
 
-/** A shorter value is kept as a byte string, because a Uint8Array takes about this much heap by itself. */
+/** A shorter value is kept as a byte string, because a Uint8Array takes about this much heap by
+ *  itself. */
 const ARRAY_BYTES = 200;
 /** The heap that a changed key takes besides its name and its value. */
 const KEY_BYTES = 192;

@@ -7,13 +7,13 @@
  * - A script pays for its commands with steps.
  * - A node ends its turn, or takes a snapshot, after much work.
  *
- * Work is *measured* where it is done: in the block tree, the keyspace and the lists of replies. So no command
- * can forget it. A command may also *estimate* its cost, for arithmetic that none of them sees. It costs the
- * higher of the two. Below feature level 8 it costs its estimate, because scripts have to count the same steps
- * as on older builds.
+ * Work is *measured* where it is done: in the block tree, the keyspace and the lists of replies. So no
+ * command can forget it. A command may also *estimate* its cost, for arithmetic that none of them sees.
+ * It costs the higher of the two. Below feature level 8 it costs its estimate, because scripts have to
+ * count the same steps as on older builds.
  *
- * What is measured must be the same on all nodes: elements and bytes, never blocks or caches. All weights are
- * binary fractions, so their sum doesn't depend on the order.
+ * What is measured must be the same on all nodes: elements and bytes, never blocks or caches. All weights
+ * are binary fractions, so their sum doesn't depend on the order.
  */
 
 export const BYTES_PER_UNIT = 256;
@@ -104,7 +104,8 @@ export class Work {
     if (this.heartbeatAt <= 0) this.heartbeat();
   }
 
-  /** Runs `action`. @returns what it has added to `total`. The sum starts at 0, so all nodes round alike. */
+  /** Runs `action`. @returns what it has added to `total`. The sum starts at 0, so all nodes round
+   *  alike. */
   costOf(action: () => void): number {
     const before = this.total;
     this.total = 0;

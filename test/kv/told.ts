@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { unpack } from '../../src/base/packed-reply.ts';
 import type { Reply } from '../../src/base/reply.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
@@ -65,6 +66,8 @@ export function plain(reply: Reply): unknown {
     case 'map':
     case 'pairs':
       return reply.entries.flat().map(plain);
+    case 'packed':
+      return plain(unpack(reply));
     case 'by-key':
       return reply.entries.map((entry) => entry.map(plain));
     default:

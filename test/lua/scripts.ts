@@ -1,5 +1,6 @@
 import { unreachable } from '../../src/base/assert.ts';
 import { bytesOf } from '../../src/base/bytes.ts';
+import { unpack } from '../../src/base/packed-reply.ts';
 import type { Reply } from '../../src/base/reply.ts';
 import { sha1Hex } from '../../src/base/sha1.ts';
 import { type Edition, NEWEST_EDITION } from '../../src/lua/edition.ts';
@@ -54,6 +55,8 @@ export function replyText(reply: Reply): string {
       return 'nil';
     case 'array':
       return `{${reply.items.map(replyText).join(', ')}}`;
+    case 'packed':
+      return replyText(unpack(reply));
     case 'blob':
     case 'by-key':
     case 'null-array':

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
 import { formatDouble } from '../../src/base/double.ts';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../../src/base/int64.ts';
+import { unpack } from '../../src/base/packed-reply.ts';
 import {
   array,
   blob,
@@ -162,6 +163,8 @@ function asRead(reply: Reply, protocol: ProtocolVersion): RespValue {
     case 'by-key':
       if (protocol === 2) return asRead(array(reply.entries.map(array)), protocol);
       return asRead(map(reply.entries), protocol);
+    case 'packed':
+      return asRead(unpack(reply), protocol);
     case 'null-array':
       return { kind: 'null' };
     case 'push':

@@ -6,8 +6,8 @@ import { Journal } from './journal.ts';
 const JOURNAL_MAX = 256;
 
 /**
- * What all trees of a state share. Above all, it decides which nodes may be changed in place. Snapshots and
- * undo keep the root of a tree, and what they see must not change: a node that is older than the last
+ * What all trees of a state share. Above all, it decides which nodes may be changed in place. Snapshots
+ * and undo keep the root of a tree, and what they see must not change: a node that is older than the last
  * `protect` is copied instead.
  */
 export class BlockAge {

@@ -1,9 +1,9 @@
 import { type Block, type Inner, makeRoom, type Node } from './block.ts';
 
 /**
- * Remembers what a command has changed in place in the trees of stored collections, so that the changes can
- * be taken back if the command fails before it has stored them. Copying each block first would do the same,
- * but costs more than most commands. So only a command that has filled the journal copies
+ * Remembers what a command has changed in place in the trees of stored collections, so that the changes
+ * can be taken back if the command fails before it has stored them. Copying each block first would do the
+ * same, but costs more than most commands. So only a command that has filled the journal copies
  * (`BlockAge.beforeChange`).
  *
  * Each method is called before the change that it names.

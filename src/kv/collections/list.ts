@@ -3,6 +3,7 @@ import type { BlockAge } from './block-age.ts';
 import { Elements } from './elements.ts';
 import { entryHash } from './entry.ts';
 import { ListDigest } from './list-digest.ts';
+import type { RankList } from './rank-list.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 
 /** Elements in the order in which they were placed. Each is the key of an entry without a value. Changes
@@ -48,13 +49,13 @@ export class List extends Elements {
     this.convert();
   }
 
-  /** Removes the elements with these ranks, which are in ascending order. */
-  removeAll(ranks: readonly number[]): void {
+  /** Removes the elements with these ranks. */
+  removeAll(ranks: RankList): void {
     if (ranks.length === 1) {
-      this.remove(ranks[0]!);
+      this.remove(ranks.at(0));
       return;
     }
-    for (const rank of ranks.toReversed()) this.tree.remove(rank);
+    for (const rank of ranks.descending()) this.tree.remove(rank);
     if (this.digest !== null) this.digest = this.newDigest();
     this.convert();
   }

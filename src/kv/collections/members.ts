@@ -61,8 +61,9 @@ export class Members {
     return this.fields.at(rank);
   }
 
-  entries(): Generator<Entry, void> {
-    return this.fields.entries();
+  /** As `Elements.entries`. */
+  entries(from?: number, to?: number): Generator<Entry, void> {
+    return this.fields.entries(from, to);
   }
 
   /** As `Fields.scan`. */

@@ -1,9 +1,10 @@
 import { byteString } from '../../base/bytes.ts';
 import { INT64_MIN, parseInt64 } from '../../base/int64.ts';
-import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
+import { type ErrorReply, error } from '../../base/reply.ts';
 import type { State } from '../state.ts';
 import { notAnInteger, tooLow } from './errors.ts';
-import { REPEATS_TOO_MUCH, repeatsTooMuch, textBytes } from './reply-size.ts';
+import { ReplyList } from './reply-list.ts';
+import { REPEATS_TOO_MUCH, repeatsTooMuch } from './reply-size.ts';
 
 /** Random elements of a collection: HRANDFIELD, SRANDMEMBER, ZRANDMEMBER. */
 
@@ -15,6 +16,8 @@ const TOO_MANY = error(
 
 /** What one element costs (kv/work.ts). */
 const DRAW_UNITS = 0.5;
+/** More ranks than this are remembered as bits, off the heap. */
+const SET_SIZE_MAX = 4096;
 
 /** @returns how many elements are drawn; negative: they can repeat */
 export function parseDraws(text: Uint8Array): number | ErrorReply {
@@ -27,37 +30,48 @@ export function parseDraws(text: Uint8Array): number | ErrorReply {
 /**
  * Draws from `size` elements.
  * @param count as from `parseDraws`
- * @param show what the command returns of the element at this rank
+ * @param add adds what the command returns of the element at this rank
  */
-export function draw<T extends readonly Reply[]>(
+export function draw(
   state: State,
   key: Uint8Array,
   size: number,
   count: number,
-  show: (rank: number) => T,
-): readonly T[] | ErrorReply {
-  const drawn: T[] = [];
-  let bytes = 0;
-  for (const rank of drawRanks(state, size, count)) {
-    const shown = show(rank);
-    for (const part of shown) bytes += textBytes(part);
-    if (repeatsTooMuch(state, key, bytes)) return REPEATS_TOO_MUCH;
-    drawn.push(shown);
+  kind: 'array' | 'pairs',
+  add: (drawn: ReplyList, rank: number) => void,
+): ReplyList | ErrorReply {
+  const drawn = ReplyList.limitedFromLevel8(state, kind);
+  if (size === 0) return drawn;
+  const length = count < 0 ? Math.min(-count, REPEATED_MAX) : Math.min(count, size);
+  drawn.expect(length);
+  state.spend(DRAW_UNITS * length);
+  const random = state.random();
+  const isNew = count < 0 ? null : newRanks(size, length);
+  // Without repetitions, each set of ranks is equally likely (Floyd's algorithm: Bentley, "Programming
+  // pearls", 1987).
+  for (let last = size - length; last < size; last++) {
+    let rank = random.below(isNew === null ? size : last + 1);
+    if (isNew !== null && !isNew(rank)) {
+      rank = last;
+      isNew(rank);
+    }
+    add(drawn, rank);
+    if (repeatsTooMuch(state, key, drawn.textBytes)) return REPEATS_TOO_MUCH;
   }
   return drawn;
 }
 
-function drawRanks(state: State, size: number, count: number): readonly number[] {
-  if (size === 0) return [];
-  const length = count < 0 ? Math.min(-count, REPEATED_MAX) : Math.min(count, size);
-  state.spend(DRAW_UNITS * length);
-  const random = state.random();
-  if (count < 0) return Array.from({ length }, () => random.below(size));
-  // Each set of ranks is equally likely (Floyd's algorithm: Bentley, "Programming pearls", 1987).
-  const drawn = new Set<number>();
-  for (let last = size - length; last < size; last++) {
-    const rank = random.below(last + 1);
-    drawn.add(drawn.has(rank) ? last : rank);
+/** @returns a function that remembers a rank below `size`, and says whether it is new */
+function newRanks(size: number, countMax: number): (rank: number) => boolean {
+  if (countMax <= SET_SIZE_MAX) {
+    const ranks = new Set<number>();
+    return (rank) => ranks.size < ranks.add(rank).size;
   }
-  return [...drawn];
+  const bits = new Uint8Array(Math.ceil(size / 8));
+  return (rank) => {
+    const at = Math.floor(rank / 8);
+    const before = bits[at]!;
+    bits[at] = before | (1 << (rank % 8));
+    return bits[at] !== before;
+  };
 }

@@ -5,6 +5,7 @@ import type { State } from '../state.ts';
 import { keyError, patternError } from './checks.ts';
 import { fields } from './encoding.ts';
 import { Glob } from './glob.ts';
+import { ReplyList } from './reply-list.ts';
 import { PATTERN_TOO_COSTLY, parseScanOptions, type ScanOptions } from './scan-options.ts';
 
 /** Scans of the elements of a collection: HSCAN, SSCAN and ZSCAN. */
@@ -49,15 +50,15 @@ export function scanReply<T extends { readonly name: string }>(
   show: (element: T) => readonly Reply[],
 ): Reply {
   const glob = new Glob(byteString(pattern));
-  const found: Reply[] = [];
+  const found = ReplyList.limitedFromLevel8(state, 'array');
   let visited = 0;
   let isTooCostly = false;
   const next = scan(cursor, count, (element) => {
     visited++;
     const matches = isTooCostly ? false : glob.matches(element.name, STEPS_MAX);
     if (matches === 'too costly') isTooCostly = true;
-    else if (matches) found.push(...show(element));
+    else if (matches) for (const item of show(element)) found.add(item);
   });
   state.spend(VISIT_UNITS * visited + STEP_UNITS * glob.steps);
-  return isTooCostly ? PATTERN_TOO_COSTLY : array([bulk(String(next)), array(found)]);
+  return isTooCostly ? PATTERN_TOO_COSTLY : array([bulk(String(next)), found.finish()]);
 }

@@ -1,4 +1,5 @@
-import { error, type Reply } from '../../base/reply.ts';
+import { ReplyCursor } from '../../base/packed-reply.ts';
+import { error, type PackedReply, type Reply } from '../../base/reply.ts';
 import type { State } from '../state.ts';
 import { ReplyTooLong } from './errors.ts';
 
@@ -10,34 +11,9 @@ export const REPLY_TOO_LONG = error(
 /** What an item takes besides its text. */
 export const ITEM_BYTES = 8;
 
-/** Nodes disconnect a client with more unread replies (`Limits.clientOutputBytesMax`), so none could get a
- *  longer one. And each node keeps a reply in memory, in several times its length. */
-const WHOLE_REPLY_BYTES_MAX = 60 * 1024 * 1024;
-
-/** Makes the items of a reply. @param show what the reply has for an element @throws ReplyTooLong */
-export function itemsFor<E, Item extends Reply | readonly Reply[]>(
-  elements: Iterable<E>,
-  show: (element: E) => Item,
-): Item[] {
-  const items: Item[] = [];
-  let bytes = 0;
-  for (const element of elements) {
-    const item = show(element);
-    bytes += sizeOf(item);
-    if (bytes > WHOLE_REPLY_BYTES_MAX) throw new ReplyTooLong(WHOLE_REPLY_BYTES_MAX);
-    items.push(item);
-  }
-  return items;
-}
-
-function sizeOf(item: Reply | readonly Reply[]): number {
-  if (!('kind' in item)) return item.reduce((sum, part) => sum + sizeOf(part), 0);
-  return item.kind === 'bulk' ? ITEM_BYTES + item.bytes.length : replyBytes(item);
-}
-
-/** The texts in a reply, without those in maps. */
+/** The texts in a reply, without those in maps; all bytes of a packed one. */
 export function textBytes(reply: Reply): number {
-  if (reply.kind === 'bulk') return reply.bytes.length;
+  if (reply.kind === 'bulk' || reply.kind === 'packed') return reply.bytes.length;
   return reply.kind === 'array' ? reply.items.reduce((sum, item) => sum + textBytes(item), 0) : 0;
 }
 
@@ -51,21 +27,35 @@ export const REPEATS_TOO_MUCH = error(
  * @param bytes the texts so far
  * @throws ReplyTooLong
  */
-export function repeatsTooMuch({ keyspace }: State, key: Uint8Array, bytes: number): boolean {
+export function repeatsTooMuch(
+  { keyspace, limits }: State,
+  key: Uint8Array,
+  bytes: number,
+): boolean {
   if (bytes <= REPLY_BYTES_MAX) return false;
   if (bytes > (keyspace.get(key)?.valueLength ?? 0)) return true;
-  if (bytes > WHOLE_REPLY_BYTES_MAX) throw new ReplyTooLong(WHOLE_REPLY_BYTES_MAX);
+  if (bytes > limits.replyBytesMax) throw new ReplyTooLong(limits.replyBytesMax);
   return false;
 }
 
 /** About how many bytes a reply takes. */
 export function replyBytes(reply: Reply): number {
+  if (reply.kind === 'packed') return packedBytes(reply);
   let bytes = ITEM_BYTES;
   if ('bytes' in reply) bytes += reply.bytes.length;
   else if ('text' in reply) bytes += reply.text.length;
   else if ('items' in reply) for (const item of reply.items) bytes += replyBytes(item);
   else if ('entries' in reply) {
     for (const [name, value] of reply.entries) bytes += replyBytes(name) + replyBytes(value);
+  }
+  return bytes;
+}
+
+function packedBytes(reply: PackedReply): number {
+  let bytes = 0;
+  for (const cursor = ReplyCursor.of(reply); !cursor.isAtEnd; ) {
+    cursor.next();
+    bytes += ITEM_BYTES + cursor.to - cursor.from;
   }
   return bytes;
 }

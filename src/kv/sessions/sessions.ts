@@ -1,12 +1,19 @@
-import { ByteReader, ByteWriter, byteString, bytesEqual, EMPTY_BYTES } from '../../base/bytes.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  byteString,
+  bytesEqual,
+  bytesOf,
+  EMPTY_BYTES,
+} from '../../base/bytes.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
+import { isList, readReply, writeReply } from '../../base/packed-reply.ts';
 import { type ErrorReply, error, OK, type Reply } from '../../base/reply.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { isFresh, SESSION_ID_BYTES } from './session-id.ts';
-import { readReply, writeReply } from './stored-reply.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
 export interface CommandSession {
@@ -51,7 +58,9 @@ function encodedOk(): { readonly bytes: number; readonly hash: number } {
 }
 
 interface StoredReply {
-  readonly reply: Reply;
+  /** A list is kept packed, as a byte string: as objects, the replies of all sessions could fill the
+   *  heap. */
+  readonly reply: Reply | string;
   readonly bytes: number;
   /** What it adds to the digest. */
   readonly share: number;
@@ -107,7 +116,7 @@ export class Sessions {
     this.acknowledge(session, command.acknowledged);
     if (command.sequence <= session.acknowledged) return acknowledgedBefore;
     const stored = session.replies.get(command.sequence);
-    if (stored !== undefined) return stored.reply;
+    if (stored !== undefined) return replyIn(stored);
     const { sessionBytesMax } = this.limits;
     const hasRoom = session.bytes < sessionBytesMax && this.makeRoom(0, clockMs, index, session);
     return hasRoom ? null : tooManyReplies;
@@ -121,6 +130,11 @@ export class Sessions {
 
   private put(session: Session, sequence: number, reply: Reply): void {
     let { bytes, hash } = ENCODED_OK;
+    let kept: Reply | string = reply;
+    if (reply.kind === 'packed' && reply.bytes.length > this.limits.replyBytesMax) {
+      this.put(session, sequence, tooLongReply);
+      return;
+    }
     if (reply !== OK) {
       const { scratch } = this;
       scratch.clear();
@@ -132,10 +146,11 @@ export class Sessions {
         return;
       }
       hash = murmur3(scratch.bytes, 0, bytes, 0);
+      if (isList(reply)) kept = byteString(scratch.bytes, 0, bytes);
     }
     bytes += REPLY_BYTES;
     const share = mix(hash ^ session.idHash, sequence);
-    session.replies.set(sequence, { reply, bytes, share });
+    session.replies.set(sequence, { reply: kept, bytes, share });
     session.bytes += bytes;
     this.bytes += bytes;
     this.digest = (this.digest + share) | 0;
@@ -254,7 +269,7 @@ export class Sessions {
       bytes += SESSION_BYTES;
       for (const [sequence, { reply, share }] of session.replies) {
         writer.clear();
-        writeReply(writer, reply);
+        writeStored(writer, reply);
         const hash = murmur3(writer.bytes, 0, writer.length, 0);
         findings.compare(mix(hash ^ idHash, sequence), share);
         bytes += REPLY_BYTES + writer.length;
@@ -270,13 +285,13 @@ export class Sessions {
    * For a snapshot, the sessions in the order of their last use:
    *
    *     id, 16 bytes · lastUsedMs u64 · acknowledged u64 · count u32 · replies, each
-   *       sequence u64 · reply (stored-reply.ts)
+   *       sequence u64 · reply (base/packed-reply.ts)
    */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.byId.size * 64 + this.bytes);
     for (const { id, lastUsedMs, acknowledged, replies } of this.byId.values()) {
       writer.raw(id).u64(lastUsedMs).u64(acknowledged).u32(replies.size);
-      for (const [sequence, { reply }] of replies) writeReply(writer.u64(sequence), reply);
+      for (const [sequence, { reply }] of replies) writeStored(writer.u64(sequence), reply);
     }
     return writer.view();
   }
@@ -307,6 +322,14 @@ export class Sessions {
     }
     return reader.ok ? sessions : null;
   }
+}
+
+const replyIn = ({ reply }: StoredReply): Reply =>
+  typeof reply === 'string' ? readReply(new ByteReader(bytesOf(reply))) : reply;
+
+function writeStored(writer: ByteWriter, reply: StoredReply['reply']): void {
+  if (typeof reply === 'string') writer.rawText(reply);
+  else writeReply(writer, reply);
 }
 
 function decodeOwners(bytes: Uint8Array): ReadonlyMap<string, number> | null {

@@ -1,6 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { byteString } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
+import { unpack } from '../../base/packed-reply.ts';
 import { array, type Reply } from '../../base/reply.ts';
 import {
   REPLY_BYTES_MAX,
@@ -45,6 +46,8 @@ export function luaValueOf(machine: Machine, reply: Reply): LuaValue {
       return list(machine, reply.entries.flat());
     case 'by-key':
       return list(machine, reply.entries.map(array));
+    case 'packed':
+      return luaValueOf(machine, unpack(reply));
     case 'push':
       return list(machine, reply.messages.flat());
     default:

@@ -2,7 +2,8 @@ import { unreachable } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
 import { native } from '../../base/native.ts';
-import { array, type ErrorReply, type Reply } from '../../base/reply.ts';
+import { copyBytes, type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
+import type { ErrorReply, Reply } from '../../base/reply.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 
 const CR = 0x0d;
@@ -33,6 +34,8 @@ const BLOCK_MAX = 16 * 1024;
  * large.
  */
 const REST_MIN = 64;
+/** A packed reply leaves in parts of this length, instead of being copied to ever larger blocks. */
+const PART_BYTES = 256 * 1024;
 /** Type, sign, 19 digits, CR LF. */
 const NUMBER_LINE_MAX = 24;
 
@@ -47,7 +50,8 @@ export class RespWriter {
   /** The client wants the details of errors. */
   hasDetails = false;
   /** Whether RESP3 has pairs as a set of pairs, and what several keys have as a set with a map. A
-   *  follower has to know them from other arrays and maps: its own client may speak RESP2. */
+   *  follower has to know them from other arrays and maps, and the two nulls from each other: its own
+   *  client may speak RESP2. */
   keepsPairs = false;
   private block: Uint8Array = EMPTY_BYTES;
   /** The bytes that `take` hasn't returned yet are block[start, end). */
@@ -115,31 +119,27 @@ export class RespWriter {
         else this.writeLine(UNDERSCORE, '');
         return;
       case 'null-array':
-        if (this.protocol === 2) this.writeLine(ASTERISK, '-1');
+        if (this.protocol === 2 || this.keepsPairs) this.writeLine(ASTERISK, '-1');
         else this.writeLine(UNDERSCORE, '');
         return;
       case 'array':
-        this.writeItems(ASTERISK, reply.items);
-        return;
       case 'set':
-        this.writeItems(this.protocol === 2 ? ASTERISK : TILDE, reply.items);
+        this.writeHead(reply.kind, reply.items.length);
+        for (const item of reply.items) this.write(item);
         return;
       case 'map':
-        this.writeMap(reply.entries);
-        return;
       case 'pairs':
-        if (this.protocol === 2) this.writeMap(reply.entries);
-        else {
-          const type = this.keepsPairs && reply.entries.length > 0 ? TILDE : ASTERISK;
-          this.writeItems(type, reply.entries.map(array));
+      case 'by-key': {
+        const arePairsArrays = this.writeHead(reply.kind, reply.entries.length);
+        for (const [name, value] of reply.entries) {
+          if (arePairsArrays) this.writeNumber(ASTERISK, 2);
+          this.write(name);
+          this.write(value);
         }
         return;
-      case 'by-key':
-        if (this.protocol === 2) this.writeItems(ASTERISK, reply.entries.map(array));
-        else {
-          if (this.keepsPairs) this.writeNumber(TILDE, 1);
-          this.writeMap(reply.entries);
-        }
+      }
+      case 'packed':
+        this.writeNext(ReplyCursor.of(reply));
         return;
       case 'verbatim':
         if (this.protocol === 2) this.writeBulk(DOLLAR, reply.bytes);
@@ -147,7 +147,8 @@ export class RespWriter {
         return;
       case 'push':
         for (const items of reply.messages) {
-          this.writeItems(this.protocol === 2 ? ASTERISK : GREATER, items);
+          this.writeNumber(this.protocol === 2 ? ASTERISK : GREATER, items.length);
+          for (const item of items) this.write(item);
         }
         return;
       default:
@@ -163,18 +164,45 @@ export class RespWriter {
     this.writeBlob(utf8Encode(JSON.stringify(details)));
   }
 
-  private writeItems(type: number, items: readonly Reply[]): void {
-    this.writeNumber(type, items.length);
-    for (const item of items) this.write(item);
+  /** Starts a list. @returns whether each of its pairs has to be written as an array of two */
+  private writeHead(kind: ListKind, count: number): boolean {
+    if (this.protocol === 2) {
+      this.writeNumber(ASTERISK, kind === 'map' || kind === 'pairs' ? 2 * count : count);
+      return kind === 'by-key';
+    }
+    if (kind === 'by-key' && this.keepsPairs) this.writeNumber(TILDE, 1);
+    const isSet = kind === 'set' || (kind === 'pairs' && this.keepsPairs && count > 0);
+    const isMap = kind === 'map' || kind === 'by-key';
+    this.writeNumber(isSet ? TILDE : isMap ? PERCENT : ASTERISK, count);
+    return kind === 'pairs';
   }
 
-  private writeMap(entries: readonly (readonly [Reply, Reply])[]): void {
-    if (this.protocol === 2) this.writeNumber(ASTERISK, 2 * entries.length);
-    else this.writeNumber(PERCENT, entries.length);
-    for (const [key, value] of entries) {
-      this.write(key);
-      this.write(value);
+  /** Writes the next value of a packed reply, from bytes to bytes. */
+  private writeNext(cursor: ReplyCursor): void {
+    if (this.end - this.start >= PART_BYTES) this.startPart();
+    cursor.next();
+    const { list, itemCount, from, to } = cursor;
+    if (list !== null) {
+      const arePairsArrays = this.writeHead(list, cursor.count);
+      for (let i = 0; i < itemCount; i++) {
+        if (arePairsArrays && i % 2 === 0) this.writeNumber(ASTERISK, 2);
+        this.writeNext(cursor);
+      }
+    } else if (!cursor.isBulk) this.write(cursor.leaf);
+    else if (to - from > BLOCK_MAX) this.writeBlob(cursor.bytes.subarray(from, to));
+    else {
+      this.writeNumber(DOLLAR, to - from);
+      this.reserve(to - from + 2);
+      this.end = copyBytes(cursor.bytes, from, to, this.block, this.end);
+      this.writeLineEnd();
     }
+  }
+
+  private startPart(): void {
+    this.pass(EMPTY_BYTES);
+    this.block = new Uint8Array(PART_BYTES + BLOCK_MAX);
+    this.start = 0;
+    this.end = 0;
   }
 
   private writeBulk(type: number, bytes: string): void {

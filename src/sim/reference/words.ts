@@ -1,5 +1,6 @@
 import { byteString, concatBytes, hex } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
+import { unpack } from '../../base/packed-reply.ts';
 import { array, type Reply } from '../../base/reply.ts';
 import { type Command, type CommandSession, decodeCommand } from '../../kv/commands/command.ts';
 import { type CommandField, fieldsOf } from '../../kv/commands/definitions.ts';
@@ -288,6 +289,8 @@ export function replyText(reply: Reply): ReplyText {
     case 'array':
     case 'set':
       return `[${reply.items.map(replyText).join(' ')}]`;
+    case 'packed':
+      return replyText(unpack(reply));
     case 'by-key':
       return replyText(array(reply.entries.map(array)));
     case 'map':

@@ -5,6 +5,7 @@ import { Prng } from '../../../src/base/prng.ts';
 import { blocksOf } from '../../../src/kv/collections/block.ts';
 import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { List } from '../../../src/kv/collections/list.ts';
+import { RankList } from '../../../src/kv/collections/rank-list.ts';
 import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections/stored.ts';
 
 const contentOf = (list: List): string[] => Array.from(list.entries(), ({ name }) => name);
@@ -38,7 +39,9 @@ test('a list behaves like an array, and its hash follows from its elements and t
         model[at] = element;
       } else if (random.chance(0.05)) {
         const ranks = model.flatMap((_, rank) => (random.chance(0.1) ? rank : []));
-        if (ranks.length > 0) list.removeAll(ranks);
+        const removed = new RankList();
+        for (const rank of ranks) removed.push(rank);
+        if (ranks.length > 0) list.removeAll(removed);
         model = model.filter((_, rank) => !ranks.includes(rank));
       } else {
         const to = Math.min(length, at + (random.chance(0.02) ? random.below(300) : 1));

@@ -34,7 +34,6 @@ export class Group {
   private readonly records: Records;
   private readonly number: number;
   private consumersCreated = 0;
-  private readonly names = new Map<number, string>();
 
   /** @param from its record, or what a new group has */
   constructor(
@@ -47,7 +46,7 @@ export class Group {
       this.number = from.number;
       return;
     }
-    this.name = from.bytes.slice(from.keyFrom + 1, from.valueFrom);
+    this.name = from.nameBytes.slice(1);
     const reader = new PartReader(from.bytes, from.valueFrom);
     this.number = reader.number();
     this.lastId = reader.id();
@@ -71,10 +70,10 @@ export class Group {
     records.delete(keyOf(Kind.Group, name));
   }
 
-  /** All consumers, sorted by name. */
-  get consumers(): readonly Consumer[] {
+  /** All consumers, sorted by name. The stream must not change during the iteration. */
+  *consumers(): Generator<Consumer, void> {
     const { from, to } = this.ranks(Kind.Consumer);
-    return Array.from(this.records.entries(from, to), consumerIn);
+    for (const entry of this.records.entries(from, to)) yield consumerIn(entry);
   }
 
   get consumerCount(): number {
@@ -88,12 +87,7 @@ export class Group {
   }
 
   nameOf(consumer: number): string {
-    let name = this.names.get(consumer);
-    if (name === undefined) {
-      name = this.records.get(keyOf(Kind.Name, this.number, consumer))!.value;
-      this.names.set(consumer, name);
-    }
-    return name;
+    return this.records.get(keyOf(Kind.Name, this.number, consumer))!.value;
   }
 
   /** @param name of no other consumer */
@@ -115,13 +109,11 @@ export class Group {
   /** Entries that it hasn't acknowledged are no longer pending. @returns how many there were */
   deleteConsumer({ number, name }: Consumer): number {
     const { records } = this;
-    const { from, to } = this.ranks(Kind.Held, number);
-    const ids = Array.from(records.entries(from, to), heldId);
-    records.remove(from, to);
-    for (const id of ids) records.delete(keyOf(Kind.Pending, this.number, id));
+    const count = this.pendingCount(number);
+    for (const { id } of this.pendingFrom(0n, number)) this.acknowledge(id);
     records.delete(keyOf(Kind.Name, this.number, number));
     records.delete(keyOf(Kind.Consumer, this.number, bytesOf(name)));
-    return ids.length;
+    return count;
   }
 
   /** How many entries are pending. @param consumer the number of one; absent: all of them */
@@ -198,11 +190,12 @@ export class Group {
 const stored = (value: number | null): number => (value === null ? 0 : value + 1);
 const optional = (value: number): number | null => (value === 0 ? null : value - 1);
 
-function consumerIn({ bytes, keyFrom, valueFrom }: Entry): Consumer {
+function consumerIn(entry: Entry): Consumer {
+  const { bytes, keyFrom, valueFrom } = entry;
   const key = new PartReader(bytes, keyFrom, true);
   key.number();
   const value = new PartReader(bytes, valueFrom);
-  const name = byteString(bytes, key.at, valueFrom);
+  const name = entry.name.slice(key.at - keyFrom);
   return {
     number: value.number(),
     name,

@@ -10,6 +10,7 @@ import { ID_MAX, type StreamId } from './stream-id.ts';
 
 const HEADER = keyOf(Kind.Header);
 const GROUPS = keyOf(Kind.Group);
+const AFTER_GROUPS = nextKey(Kind.Group);
 const ENTRIES = keyOf(Kind.Entry);
 
 /** Ranks [from, to) of entries among the records. */
@@ -113,12 +114,25 @@ export class Stream {
     return entry === undefined ? undefined : new Group(this.records, entry);
   }
 
-  /** All groups, sorted by name. */
-  get groups(): readonly Group[] {
+  get groupCount(): number {
+    return this.records.rankOf(AFTER_GROUPS) - this.records.rankOf(GROUPS);
+  }
+
+  /** All groups, sorted by name. The stream may change between two of them, but must keep its groups. */
+  *groups(): Generator<Group, void> {
     const { records } = this;
-    const from = records.rankOf(GROUPS);
-    const to = records.rankOf(nextKey(Kind.Group));
-    return Array.from(records.entries(from, to), (entry) => new Group(records, entry));
+    const to = records.rankOf(AFTER_GROUPS);
+    for (let rank = records.rankOf(GROUPS); rank < to; rank++)
+      yield new Group(records, records.at(rank));
+  }
+
+  /** The IDs of the entries in a range. The stream may change between two of them. */
+  *ids({ from, to }: Range): Generator<StreamId, void> {
+    const { records } = this;
+    // Counted from the end, which changes of groups and of earlier entries don't move.
+    const end = records.count - to;
+    for (let after = records.count - from; after > end; after--)
+      yield idIn(records.at(records.count - after));
   }
 
   /** @param name of no other group */

@@ -1,7 +1,8 @@
-import { array, bulk, integer, map, NULL, pairs, type Reply } from '../../../base/reply.ts';
+import { bulk, integer, type Reply } from '../../../base/reply.ts';
 import { METADATA, READ } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import type { Fields } from '../../collections/fields.ts';
+import { RankList } from '../../collections/rank-list.ts';
 import type { State } from '../../state.ts';
 import { keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
@@ -11,25 +12,32 @@ import { fields } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import { hashCommand, hashOf, isDue, READ_UNITS, reading } from './hash-command.ts';
 
 /** Commands about all fields of a hash, or about any of them. */
 
-/** All fields, each as `show` returns it. */
-function allOf<Item extends Reply | readonly Reply[]>(
+/** All fields. @param add adds what the reply has for one */
+function allOf(
   state: State,
   key: Uint8Array,
-  show: (entry: Entry) => Item,
-): Item[] {
+  kind: 'array' | 'map',
+  add: (found: ReplyList, entry: Entry) => void,
+): Reply {
   const hash = hashOf(state, key);
   state.spend(READ_UNITS * hash.count);
-  return itemsFor(liveFields(state, hash), show);
+  const found = new ReplyList(state, kind);
+  for (const entry of hash.entries()) if (!isDue(state, entry)) add(found, entry);
+  return found.finish();
 }
 
-function* liveFields(state: State, hash: Fields): Generator<Entry, void> {
-  for (const entry of hash.entries()) if (!isDue(state, entry)) yield entry;
+const addName = (found: ReplyList, entry: Entry): void => found.addName(entry);
+const addValue = (found: ReplyList, entry: Entry): void => found.addValue(entry);
+
+function addField(found: ReplyList, entry: Entry): void {
+  found.addName(entry);
+  found.addValue(entry);
 }
 
 const ofAll = { ...reading, exits: [], flags: ['readonly'] } as const;
@@ -47,8 +55,7 @@ export const hgetall = defineCommand({
   remark: ORDER,
   opcode: 145,
   stored: '"user:7"',
-  apply: (state, { key }) =>
-    map(allOf(state, key, (entry) => [bulk(entry.name), bulk(entry.value)])),
+  apply: (state, { key }) => allOf(state, key, 'map', addField),
 });
 
 export const hkeys = defineCommand({
@@ -60,7 +67,7 @@ export const hkeys = defineCommand({
   complexity: 'O(N) where N is the number of fields.',
   opcode: 146,
   stored: '"user:7"',
-  apply: (state, { key }) => array(allOf(state, key, ({ name }) => bulk(name))),
+  apply: (state, { key }) => allOf(state, key, 'array', addName),
 });
 
 export const hvals = defineCommand({
@@ -72,7 +79,7 @@ export const hvals = defineCommand({
   complexity: 'O(N) where N is the number of fields.',
   opcode: 147,
   stored: '"user:7"',
-  apply: (state, { key }) => array(allOf(state, key, ({ value }) => bulk(value))),
+  apply: (state, { key }) => allOf(state, key, 'array', addValue),
 });
 
 export const hlen = defineCommand({
@@ -115,26 +122,19 @@ export const hrandfield = defineCommand({
     const hash = hashOf(state, key);
     const ranks = state.keyspace.hasDueField ? ranksOfLive(state, hash) : null;
     const size = ranks?.length ?? hash.count;
-    const at = (rank: number) => hash.at(ranks === null ? rank : ranks[rank]!);
-    if (withValues) {
-      const drawn = draw(state, key, size, Number(count), (rank): [Reply, Reply] => {
-        const { name, value } = at(rank);
-        return [bulk(name), bulk(value)];
-      });
-      return 'kind' in drawn ? drawn : pairs(drawn);
-    }
-    const names = draw(state, key, size, hasCount ? Number(count) : 1, (rank) => [
-      bulk(at(rank).name),
-    ]);
-    if ('kind' in names) return names;
-    return hasCount ? array(names.flat()) : (names[0]?.[0] ?? NULL);
+    const [kind, add] = withValues ? (['pairs', addField] as const) : (['array', addName] as const);
+    const drawn = draw(state, key, size, hasCount ? Number(count) : 1, kind, (list, rank) =>
+      add(list, hash.at(ranks?.at(rank) ?? rank)),
+    );
+    if (!(drawn instanceof ReplyList)) return drawn;
+    return hasCount ? drawn.finish() : drawn.first;
   },
 });
 
 /** The ranks of the fields that aren't due. */
-function ranksOfLive(state: State, hash: Fields): readonly number[] {
+function ranksOfLive(state: State, hash: Fields): RankList {
   state.spend(READ_UNITS * hash.count);
-  const ranks: number[] = [];
+  const ranks = new RankList();
   let rank = 0;
   for (const entry of hash.entries()) {
     if (!isDue(state, entry)) ranks.push(rank);

@@ -1,7 +1,7 @@
 import { byteString } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { array, type ErrorReply, error, integer, type Reply } from '../../../base/reply.ts';
+import { array, type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { METADATA, READ_WRITE, WRITE } from '../../access/user.ts';
 import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
 import type { Fields } from '../../collections/fields.ts';
@@ -25,15 +25,16 @@ import {
   type TimeOption,
   timeOptionOf,
 } from '../keys/deadlines.ts';
+import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import {
+  addValue,
   fieldOf,
   hashCommand,
   hashOf,
   openHash,
   setField,
   store,
-  valueReply,
   valuesOf,
 } from './hash-command.ts';
 
@@ -50,7 +51,8 @@ const DELETED = 2;
 const DEADLINE_MAX = 2 ** 46 - 1;
 /** Parsers have no clock, so they add a time that no clock is before. */
 const PRESENT_MS = 1_700_000_000_000;
-/** Stands for the time 0, which stored fields use for NO_DEADLINE. Older builds make the field permanent. */
+/** Stands for the time 0, which stored fields use for NO_DEADLINE. Older builds make the field
+ *  permanent. */
 const LONG_AGO = -1;
 const LEVEL_WITH_TIME_ZERO = 8;
 const WRITE_UNITS = 1;
@@ -317,20 +319,20 @@ export const hgetex = defineCommand({
     state.spend(WRITE_UNITS * names.length);
     const hash = openHash(state, key);
     const values = valuesOf(state, key, hash, names);
-    if ('kind' in values) return values;
-    if (expiry === 'keep') return array(values);
+    if (values.kind === 'error' || expiry === 'keep') return values;
     const results: number[] = [];
-    const replies = names.map((name): Reply => {
+    // A field that is named twice may be gone the second time.
+    const replies = ReplyList.limitedFromLevel8(state, 'array');
+    for (const name of names) {
       const entry = fieldOf(state, hash, name);
-      const reply = valueReply(entry);
-      if (entry === undefined) return reply;
+      addValue(replies, entry);
+      if (entry === undefined) continue;
       const after = deadlineAfter(state, command, entry.deadlineMs);
       const isSame = after === NO_DEADLINE && entry.deadlineMs === NO_DEADLINE;
       results.push(isSame ? UNCHANGED : setTime(state, hash, entry, after));
-      return reply;
-    });
+    }
     storeChanged(state, key, hash, results, expiry === 'never' ? 'hpersist' : 'hexpire');
-    return array(replies);
+    return replies.finish();
   },
 });
 
@@ -354,16 +356,16 @@ export const hgetdel = defineCommand({
     state.spend(WRITE_UNITS * names.length);
     const hash = openHash(state, key);
     const values = valuesOf(state, key, hash, names);
-    if ('kind' in values) return values;
+    if (values.kind === 'error') return values;
     const results: number[] = [];
-    const replies = names.map((name) => {
+    const replies = ReplyList.limitedFromLevel8(state, 'array');
+    for (const name of names) {
       const entry = fieldOf(state, hash, name);
-      const reply = valueReply(entry);
+      addValue(replies, entry);
       if (entry !== undefined && hash.delete(name)) results.push(DELETED);
-      return reply;
-    });
+    }
     storeChanged(state, key, hash, results, 'hdel');
-    return array(replies);
+    return replies.finish();
   },
 });
 

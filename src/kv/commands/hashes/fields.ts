@@ -1,5 +1,5 @@
 import type { CommandLimits } from '../../../base/limits.ts';
-import { array, type ErrorReply, integer, OK } from '../../../base/reply.ts';
+import { type ErrorReply, integer, OK } from '../../../base/reply.ts';
 import { METADATA, WRITE } from '../../access/user.ts';
 import { elementsError } from '../checks.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
@@ -135,8 +135,7 @@ export const hmget = defineCommand({
     elementsError(args, limits) ?? { kind: 'hmget', key: args[1]!, names: args.slice(2) },
   apply(state, { key, names }) {
     state.spend(READ_UNITS * names.length);
-    const values = valuesOf(state, key, hashOf(state, key), names);
-    return 'kind' in values ? values : array(values);
+    return valuesOf(state, key, hashOf(state, key), names);
   },
 });
 

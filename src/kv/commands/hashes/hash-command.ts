@@ -1,10 +1,11 @@
-import { bulk, type ErrorReply, NULL, type Reply } from '../../../base/reply.ts';
+import { bulk, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
 import { Fields } from '../../collections/fields.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { State } from '../../state.ts';
-import { REPEATS_TOO_MUCH, repeatsTooMuch, textBytes } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
+import { REPEATS_TOO_MUCH, repeatsTooMuch } from '../reply-size.ts';
 
 /** What the commands of hashes share. */
 
@@ -55,16 +56,18 @@ export function valuesOf(
   key: Uint8Array,
   hash: Fields,
   names: readonly Uint8Array[],
-): readonly Reply[] | ErrorReply {
-  const values: Reply[] = [];
-  let bytes = 0;
+): Reply {
+  const values = ReplyList.limitedFromLevel8(state, 'array');
   for (const name of names) {
-    const value = valueReply(fieldOf(state, hash, name));
-    bytes += textBytes(value);
-    if (repeatsTooMuch(state, key, bytes)) return REPEATS_TOO_MUCH;
-    values.push(value);
+    addValue(values, fieldOf(state, hash, name));
+    if (repeatsTooMuch(state, key, values.textBytes)) return REPEATS_TOO_MUCH;
   }
-  return values;
+  return values.finish();
+}
+
+export function addValue(values: ReplyList, entry: Entry | undefined): void {
+  if (entry === undefined) values.add(NULL);
+  else values.addValue(entry);
 }
 
 /** What most of these commands have in common. */

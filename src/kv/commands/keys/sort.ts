@@ -1,16 +1,11 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import {
-  array,
-  bulk,
-  type ErrorReply,
-  error,
-  integer,
-  NULL,
-  type Reply,
-} from '../../../base/reply.ts';
+import { bulk, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
+import type { Entry } from '../../collections/entry.ts';
 import { List } from '../../collections/list.ts';
+import { byScore, SCORE_BYTES } from '../../collections/sort-keys.ts';
+import { Sorter } from '../../collections/sorter.ts';
 import { typeName, ValueType } from '../../collections/value-type.ts';
 import type { State } from '../../state.ts';
 import { elementsError, keyError } from '../checks.ts';
@@ -20,7 +15,9 @@ import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { fieldOf, hashOf } from '../hashes/hash-command.ts';
 import { listOf } from '../lists/list-command.ts';
-import { ITEM_BYTES, itemsFor, REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
+import type { Ranks } from '../ranks.ts';
+import { ReplyList } from '../reply-list.ts';
+import { ITEM_BYTES, REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
 import { setOf } from '../sets/members.ts';
 import { sortedSetOf } from '../sorted-sets/members.ts';
 import { parseScore } from '../sorted-sets/scores.ts';
@@ -93,22 +90,26 @@ const KEYS: KeyPositions = {
   },
 };
 
-/** The elements in the order in which they are stored; null if the key has another type. */
-function elementsOf(state: State, key: Uint8Array): string[] | null {
-  const type = state.keyspace.typeOf(key);
-  if (type === undefined) return [];
-  const collections: Readonly<Record<string, () => Iterable<{ readonly name: string }>>> = {
-    list: () => listOf(state, key).entries(),
-    set: () => setOf(state, key).entries(),
-    zset: () => sortedSetOf(state, key).entries(),
-  };
-  const entries = collections[typeName(type)];
-  return entries === undefined ? null : Array.from(entries(), ({ name }) => name);
+interface Collection {
+  readonly count: number;
+  entries(from?: number, to?: number): Iterable<Entry>;
+}
+
+/** @returns null if the key has another type */
+function collectionOf(state: State, key: Uint8Array, type: string): Collection | null {
+  if (type === 'list') return listOf(state, key);
+  if (type === 'set') return setOf(state, key);
+  return type === 'zset' ? sortedSetOf(state, key) : null;
+}
+
+function* namesOf(entries: Iterable<Entry>): Iterable<string> {
+  for (const { name } of entries) yield name;
 }
 
 /** What a pattern such as "weight_*" or "user:*->name" means for an element; null: there is nothing. */
 function lookUp(state: State, pattern: string, element: string): string | null {
   if (pattern === '#') return element;
+  state.work.measureBytes(pattern.length);
   const star = pattern.indexOf('*');
   if (star === -1) return null;
   const arrow = pattern.indexOf('->', star + 1);
@@ -123,86 +124,105 @@ function lookUp(state: State, pattern: string, element: string): string | null {
   return fieldOf(state, hashOf(state, key), bytesOf(pattern.slice(arrow + 2)))?.value ?? null;
 }
 
-const compareText = (a: string | null, b: string | null): number => {
-  if (a === b) return 0;
-  return a === null || (b !== null && a < b) ? -1 : 1;
-};
+/** Bytes that sort as this text does, whatever follows them. Null comes first. */
+const textKey = (text: string | null): string =>
+  text === null ? '\0' : `\x01${text.replaceAll('\0', '\0\xff')}\0\0`;
 
-/** Sorts elements by what `by` finds for them. */
+/** Sorts elements by what `by` finds for them, and then by their bytes. @returns those at these ranks */
 function sorted(
   state: State,
-  elements: readonly string[],
-  { isAlphabetic, isDescending }: Options,
-  by: string | null,
-): readonly string[] | ErrorReply {
-  const items: { element: string; text: string | null; number: number | null }[] = [];
+  elements: Collection,
+  { by, isAlphabetic, isDescending }: Options,
+  { from, to }: Ranks,
+): Iterable<string> | ErrorReply {
+  const sorter = new Sorter(state.blockAge, isDescending, to);
   let bytes = 0;
-  for (const element of elements) {
+  let areNumbers = true;
+  for (const element of namesOf(elements.entries())) {
+    state.work.measure(ELEMENT_UNITS / 2);
     const text = by === null ? element : lookUp(state, by, element);
     if (by !== null) bytes += text?.length ?? 0;
     if (bytes > REPLY_BYTES_MAX) return REPLY_TOO_LONG;
+    if (isAlphabetic) {
+      if (by === null) sorter.add(bytesOf(element));
+      else sorter.add(bytesOf(textKey(text) + element), bytesOf(element));
+      continue;
+    }
     // As C reads numbers: nothing is 0, and spaces may come first.
-    const number = isAlphabetic || !text ? 0 : parseScore(bytesOf(text.trimStart()));
-    items.push({ element, text, number });
+    const number = text ? parseScore(bytesOf(text.trimStart())) : 0;
+    if (number === null) areNumbers = false;
+    else if (areNumbers) sorter.add(byScore(number, bytesOf(element)));
   }
-  if (items.some(({ number }) => number === null)) return notNumbers;
-  const sign = isDescending ? -1 : 1;
-  items.sort((a, b) => {
-    const byText = isAlphabetic ? compareText(a.text, b.text) : 0;
-    return sign * (byText || a.number! - b.number! || compareText(a.element, b.element));
-  });
-  return items.map(({ element }) => element);
+  if (!areNumbers) return notNumbers;
+  return (function* () {
+    for (const entry of sorter.entries(from)) {
+      if (!isAlphabetic) yield entry.name.slice(SCORE_BYTES);
+      else yield by === null ? entry.name : entry.value;
+    }
+  })();
 }
 
-/** @returns what SORT found, with null where a pattern has found nothing */
+/** The elements that SORT selects, in its order. */
+function selected(state: State, key: Uint8Array, options: Options): Iterable<string> | ErrorReply {
+  const { by, count, isDescending, start, storeAt } = options;
+  const type = typeName(state.keyspace.typeOf(key) ?? ValueType.List);
+  const elements = collectionOf(state, key, type);
+  if (elements === null) return wrongType;
+  const size = elements.count;
+  state.spend(ELEMENT_UNITS * size);
+  const from = Math.min(size, Math.max(0, Number(start)));
+  const to = count < 0 ? size : Math.min(size, from + Number(count));
+  if (by === null || by.includes('*')) return sorted(state, elements, options, { from, to });
+  if (type === 'zset' && isDescending)
+    return namesOf(sortedSetOf(state, key).reversed(size - to, size - from));
+  // A set has no order of its own that a list or a script could rely on.
+  if (type === 'set' && (storeAt !== -1 || state.runsScript))
+    return sorted(state, elements, { ...options, by: null, isAlphabetic: true }, { from, to });
+  return namesOf(elements.entries(from, to));
+}
+
+/** @param emit gets each value of the result; null where a pattern has found nothing */
 function sort(
   state: State,
   key: Uint8Array,
   options: Options,
-): readonly (string | null)[] | ErrorReply {
-  const { by, count, gets, isDescending, start, storeAt } = options;
+  emit: (value: string | null) => void,
+): ErrorReply | null {
+  const { by, gets } = options;
   const mayReadAll = state.actor === null || state.actor.rights.mayAccessAllKeys(READ);
   if (!mayReadAll && by?.includes('*')) return denied('BY');
   if (!mayReadAll && gets.some((pattern) => pattern !== '#')) return denied('GET');
-  const elements = elementsOf(state, key);
-  if (elements === null) return wrongType;
-  state.spend(ELEMENT_UNITS * elements.length);
-  const type = typeName(state.keyspace.typeOf(key) ?? ValueType.List);
-  let result: readonly string[] | ErrorReply = elements;
-  if (by === null || by.includes('*')) result = sorted(state, elements, options, by);
-  else if (type === 'zset' && isDescending) result = elements.reverse();
-  // A set has no order of its own that a list or a script could rely on.
-  else if (type === 'set' && (storeAt !== -1 || state.runsScript)) {
-    result = sorted(state, elements, { ...options, isAlphabetic: true }, null);
-  }
-  if ('kind' in result) return result;
-  const from = Math.max(0, Number(start));
-  const found = result.slice(from, count < 0 ? undefined : from + Number(count));
-  if (gets.length === 0) return found;
-  const values: (string | null)[] = [];
+  const elements = selected(state, key, options);
+  if ('kind' in elements) return elements;
   let bytes = 0;
-  for (const element of found) {
+  for (const element of elements) {
+    if (gets.length === 0) emit(element);
     for (const pattern of gets) {
       const value = lookUp(state, pattern, element);
       bytes += ITEM_BYTES + (value?.length ?? 0);
       if (bytes > REPLY_BYTES_MAX) return REPLY_TOO_LONG;
-      values.push(value);
+      emit(value);
     }
   }
-  return values;
+  return null;
 }
 
-function store(state: State, destination: Uint8Array, values: readonly (string | null)[]): Reply {
+function sortIntoKey(state: State, key: Uint8Array, options: Options, to: Uint8Array): Reply {
   const list = new List(state.blockAge);
-  for (const value of values) list.insert(list.count, bytesOf(value ?? ''));
-  if (list.count === 0) state.delete(destination);
-  else state.store(destination, ValueType.List, list, false);
+  const wrong = sort(state, key, options, (value) => list.insert(list.count, bytesOf(value ?? '')));
+  if (wrong !== null) return wrong;
+  if (list.count === 0) state.delete(to);
+  else state.store(to, ValueType.List, list, false);
   return integer(list.count);
 }
 
-/** @throws ReplyTooLong */
-const reply = (values: readonly (string | null)[]): Reply =>
-  array(itemsFor(values, (value) => (value === null ? NULL : bulk(value))));
+function sortIntoReply(state: State, key: Uint8Array, options: Options): Reply {
+  const found = new ReplyList(state, 'array');
+  const wrong = sort(state, key, options, (value) =>
+    found.add(value === null ? NULL : bulk(value)),
+  );
+  return wrong ?? found.finish();
+}
 
 const OPTIONS =
   '[BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
@@ -237,9 +257,8 @@ export const sortCommand = defineCommand({
   apply(state, { key, options: words }) {
     const options = parseOptions(words);
     if ('kind' in options) return options;
-    const found = sort(state, key, options);
-    if ('kind' in found) return found;
-    return options.storeAt === -1 ? reply(found) : store(state, words[options.storeAt]!, found);
+    if (options.storeAt === -1) return sortIntoReply(state, key, options);
+    return sortIntoKey(state, key, options, words[options.storeAt]!);
   },
 });
 
@@ -262,8 +281,6 @@ export const sortReadOnly = defineCommand({
   },
   apply(state, { key, options: words }) {
     const options = parseOptions(words);
-    if ('kind' in options) return options;
-    const found = sort(state, key, options);
-    return 'kind' in found ? found : reply(found);
+    return 'kind' in options ? options : sortIntoReply(state, key, options);
   },
 });

@@ -1,17 +1,9 @@
 import { byteString } from '../../../base/bytes.ts';
 import { INT64_MIN, type Int64, parseInt64 } from '../../../base/int64.ts';
-import {
-  array,
-  bulk,
-  type ErrorReply,
-  error,
-  integer,
-  NULL,
-  OK,
-  type Reply,
-} from '../../../base/reply.ts';
+import { bulk, type ErrorReply, error, integer, NULL, OK } from '../../../base/reply.ts';
 import { METADATA, WRITE } from '../../access/user.ts';
 import type { List } from '../../collections/list.ts';
+import { RankList } from '../../collections/rank-list.ts';
 import type { State } from '../../state.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
@@ -20,7 +12,7 @@ import { notAnInteger, syntaxError, tooLow } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { fromStart, ranksBetween } from '../ranks.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import {
   listOf,
@@ -87,7 +79,7 @@ export const lrange = defineCommand({
     const list = listOf(state, key);
     const { from, to } = ranksBetween(list.count, start, stop);
     state.spend(READ_UNITS * (to - from));
-    return array(itemsFor(list.entries(from, to), ({ name }) => bulk(name)));
+    return new ReplyList(state, 'array').addNames(list.entries(from, to)).finish();
   },
 });
 
@@ -262,14 +254,14 @@ export const lrem = defineCommand({
     if (!state.keyspace.has(key)) return integer(0);
     const list = openList(state, key);
     const countMax = count === 0 ? Number.POSITIVE_INFINITY : Math.abs(Number(count));
-    const ranks: number[] = [];
+    const ranks = new RankList();
     for (const rank of ranksOf(state, list, element, count < 0)) {
       ranks.push(rank);
       if (ranks.length === countMax) break;
     }
     if (ranks.length === 0) return integer(0);
     state.spend(WRITE_UNITS * ranks.length);
-    list.removeAll(ranks.sort((a, b) => a - b));
+    list.removeAll(ranks);
     store(state, key, list);
     return integer(ranks.length);
   },
@@ -323,12 +315,12 @@ export const lpos = defineCommand({
     const list = listOf(state, key);
     const fromEnd = rank < 0;
     let left = Math.abs(Number(rank));
-    const found: Reply[] = [];
+    const found = ReplyList.limitedFromLevel8(state, 'array');
     for (const at of ranksOf(state, list, element, fromEnd, lengthMax || list.count)) {
       if (--left > 0) continue;
-      found.push(integer(at));
+      found.add(integer(at));
       if (found.length === count) break;
     }
-    return hasCount ? array(found) : (found[0] ?? NULL);
+    return hasCount ? found.finish() : found.first;
   },
 });

@@ -1,5 +1,5 @@
 import { byteString, bytesEqual } from '../../../base/bytes.ts';
-import { array, bulk, integer, NULL, NULL_ARRAY, type Reply } from '../../../base/reply.ts';
+import { array, bulk, integer, NULL, NULL_ARRAY } from '../../../base/reply.ts';
 import { READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { ValueType } from '../../collections/value-type.ts';
@@ -11,7 +11,7 @@ import { fields } from '../encoding.ts';
 import { syntaxError, wrongArity, wrongType } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { parsePop } from '../key-arguments.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import { openList, store, WRITE_UNITS, writing } from './list-command.ts';
 
@@ -80,15 +80,15 @@ export const rpushx = defineAlias(lpush, {
 });
 
 /** Removes elements from one end and returns them. */
-function pop(state: State, key: Uint8Array, atEnd: boolean, countMax: number): readonly Reply[] {
+function pop(state: State, key: Uint8Array, atEnd: boolean, countMax: number): ReplyList {
+  const popped = new ReplyList(state, 'array');
   const list = openList(state, key);
   const count = Math.min(countMax, list.count);
-  if (count === 0) return [];
+  if (count === 0) return popped;
   state.spend(WRITE_UNITS * count);
   state.eventNames = { set: atEnd ? 'rpop' : 'lpop', del: 'del' };
   const from = atEnd ? list.count - count : 0;
-  const entries = atEnd ? list.reversed(from) : list.entries(0, count);
-  const popped = itemsFor(entries, ({ name }) => bulk(name));
+  popped.addNames(atEnd ? list.reversed(from) : list.entries(0, count));
   list.remove(from, from + count);
   store(state, key, list);
   return popped;
@@ -131,7 +131,7 @@ export const lpop = defineCommand({
   apply(state, { atEnd, hasCount, count, key }) {
     if (!state.keyspace.has(key)) return hasCount ? NULL_ARRAY : NULL;
     const popped = pop(state, key, atEnd, count);
-    return hasCount ? array(popped) : (popped[0] ?? NULL);
+    return hasCount ? popped.finish() : popped.first;
   },
 });
 
@@ -243,7 +243,7 @@ export const lmpop = defineCommand({
     for (const key of keys) {
       if (state.hasOtherType(key, ValueType.List)) return wrongType;
       if (!state.keyspace.has(key)) continue;
-      return array([bulk(byteString(key)), array(pop(state, key, atEnd, count))]);
+      return array([bulk(byteString(key)), pop(state, key, atEnd, count).finish()]);
     }
     return NULL_ARRAY;
   },

@@ -1,14 +1,9 @@
-import { byteString } from '../../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import {
-  bulk,
-  type ErrorReply,
-  integer,
-  type Reply,
-  set as setReply,
-} from '../../../base/reply.ts';
+import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
+import type { Entry } from '../../collections/entry.ts';
 import { Members } from '../../collections/members.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { State } from '../../state.ts';
@@ -18,7 +13,7 @@ import { defineAlias, defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { syntaxError, wrongType } from '../errors.ts';
 import { anyKeys, keysWithLimit } from '../key-arguments.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
 import { setOf } from './members.ts';
 
 /** Commands that combine sets. Small results have Redis's order, which depends on how they are found. */
@@ -52,24 +47,33 @@ function setsOf(state: State, keys: readonly Uint8Array[]): readonly Members[] |
 }
 
 /** One after another: all of them at once could take gigabytes. */
-function* membersOf(set: Members): Generator<Uint8Array, void> {
-  for (const { nameBytes } of set.entries()) yield nameBytes;
+function* namesOf(entries: Iterable<Entry>): Generator<Uint8Array, void> {
+  for (const { nameBytes } of entries) yield nameBytes;
 }
 
+const membersOf = (set: Members): Iterable<Uint8Array> => namesOf(set.entries());
+
 /** The members that all sets have, in the order of the smallest one. */
-function* common(sets: readonly Members[]): Generator<Uint8Array, void> {
+function* common(sets: readonly Members[]): Generator<Entry, void> {
   const [smallest, ...others] = [...sets].sort((a, b) => a.count - b.count) as [
     Members,
     ...Members[],
   ];
-  for (const { nameBytes: member } of smallest.entries())
-    if (others.every((set) => set.has(member))) yield member;
+  for (const entry of smallest.entries()) {
+    const member = others.length === 0 ? EMPTY_BYTES : entry.nameBytes;
+    if (others.every((set) => set.has(member))) yield entry;
+  }
 }
 
+/** As in Redis, the result is sorted by number only if all of its members are integers. */
 const intersection: Combine = ({ blockAge }, sets) => {
-  const members = [...common(sets)];
-  const areIntegers = members.every((member) => parseInt64(byteString(member)) !== null);
-  return newSet(new Members(blockAge, undefined, areIntegers), members);
+  const integers = new Members(blockAge);
+  for (const entry of common(sets)) {
+    if (parseInt64(entry.name) === null)
+      return newSet(new Members(blockAge, undefined, false), namesOf(common(sets)));
+    integers.add(entry.nameBytes);
+  }
+  return integers;
 };
 
 const union: Combine = ({ blockAge }, sets) => {
@@ -98,12 +102,12 @@ function newSet(set: Members, members: Iterable<Uint8Array>): Members {
   return set;
 }
 
-const reply = (members: Iterable<Uint8Array>): Reply =>
-  setReply(itemsFor(members, (member) => bulk(byteString(member))));
+const reply = (state: State, members: Iterable<Entry>): Reply =>
+  new ReplyList(state, 'set').addNames(members).finish();
 
 function combine(state: State, keys: readonly Uint8Array[], how: Combine): Reply {
   const sets = setsOf(state, keys);
-  return 'kind' in sets ? sets : reply(membersOf(how(state, sets)));
+  return 'kind' in sets ? sets : reply(state, how(state, sets).entries());
 }
 
 /** The result replaces whatever the destination had, with its deadline. */
@@ -132,7 +136,7 @@ export const sinter = defineCommand({
   stored: '02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply(state, { keys }) {
     const sets = setsOf(state, keys);
-    return 'kind' in sets ? sets : reply(common(sets));
+    return 'kind' in sets ? sets : reply(state, common(sets));
   },
 });
 

@@ -1,5 +1,5 @@
-import { byteString, bytesEqual } from '../../../base/bytes.ts';
-import { array, bulk, integer, NULL, type Reply, set as setReply } from '../../../base/reply.ts';
+import { bytesEqual } from '../../../base/bytes.ts';
+import { array, bulk, integer } from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { Members } from '../../collections/members.ts';
@@ -14,7 +14,8 @@ import { fields } from '../encoding.ts';
 import { syntaxError, wrongType } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey, parsePop } from '../key-arguments.ts';
-import { ITEM_BYTES, REPLY_BYTES_MAX } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
+import { REPLY_BYTES_MAX } from '../reply-size.ts';
 
 /** Commands that read or change one set, and SMOVE. set-algebra.ts has those that combine sets. */
 
@@ -205,22 +206,21 @@ export const spop = defineCommand({
   },
   apply(state, { key, isSingle, count }) {
     const exists = state.keyspace.has(key);
-    const popped: Reply[] = [];
+    const popped = new ReplyList(state, 'set');
     if (exists && count > 0) {
       const set = openSet(state, key);
       const random = state.random();
-      let bytes = 0;
       // The next call returns the others.
-      for (let left = Math.min(count, set.count); left > 0 && bytes <= REPLY_BYTES_MAX; left--) {
-        const member = set.at(random.below(set.count)).nameBytes;
-        set.delete(member);
-        popped.push(bulk(byteString(member)));
-        bytes += ITEM_BYTES + member.length;
+      for (let left = Math.min(count, set.count); left > 0; left--) {
+        if (popped.bytes > REPLY_BYTES_MAX) break;
+        const member = set.at(random.below(set.count));
+        popped.addName(member);
+        set.delete(member.nameBytes);
       }
       state.spend(WRITE_UNITS * popped.length);
       store(state, key, set);
     }
-    return isSingle ? (popped[0] ?? NULL) : setReply(popped);
+    return isSingle ? popped.first : popped.finish();
   },
 });
 
@@ -248,9 +248,11 @@ export const srandmember = defineCommand({
   },
   apply(state, { key, isSingle, count }) {
     const set = setOf(state, key);
-    const found = draw(state, key, set.count, Number(count), (rank) => [bulk(set.at(rank).name)]);
-    if ('kind' in found) return found;
-    return isSingle ? (found[0]?.[0] ?? NULL) : array(found.flat());
+    const drawn = draw(state, key, set.count, Number(count), 'array', (list, rank) =>
+      list.addName(set.at(rank)),
+    );
+    if (!(drawn instanceof ReplyList)) return drawn;
+    return isSingle ? drawn.first : drawn.finish();
   },
 });
 

@@ -1,16 +1,9 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import {
-  array,
-  bulk,
-  type ErrorReply,
-  error,
-  integer,
-  NULL_ARRAY,
-  pairs as pairsReply,
-} from '../../../base/reply.ts';
+import { array, bulk, type ErrorReply, error, integer, NULL_ARRAY } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
+import type { Entry } from '../../collections/entry.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { State } from '../../state.ts';
@@ -19,10 +12,9 @@ import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { keysWithLimit } from '../key-arguments.ts';
-import { itemsFor } from '../reply-size.ts';
 import { setOf } from '../sets/members.ts';
 import { isWord } from '../words.ts';
-import { popEntries, reading, scored, sortedSetOf, writing } from './members.ts';
+import { membersReply, popEntries, reading, sortedSetOf, writing } from './members.ts';
 import { replaceSortedSet } from './ranges.ts';
 import { parseScore } from './scores.ts';
 
@@ -96,26 +88,34 @@ function parseCombine(
   return keysError(keys, 1, limits) ?? { operation, aggregate, withScores, pairs };
 }
 
+type Scored = readonly [member: Uint8Array, score: number];
+
 /** A set with a weight for its scores. */
 interface Source {
   readonly count: number;
   readonly weight: number;
   scoreOf(member: Uint8Array): number | undefined;
-  members(): Iterable<readonly [member: string, score: number]>;
+  members(): Iterable<Scored>;
 }
 
 function sourceOf(state: State, { key, value }: Pair): Source {
   const weight = parseScore(value) ?? 1;
   if (!state.hasOtherType(key, ValueType.SortedSet)) {
     const set = sortedSetOf(state, key);
-    const members = () =>
-      Array.from(set.entries(), (entry) => [entry.name, scoreIn(entry)] as const);
+    const members = () => scoredMembers(set.entries(), scoreIn);
     return { count: set.count, weight, scoreOf: (member) => set.scoreOf(member), members };
   }
   const set = setOf(state, key);
-  const members = () => Array.from(set.entries(), ({ name }) => [name, 1] as const);
+  const members = () => scoredMembers(set.entries(), () => 1);
   const scoreOf = (member: Uint8Array) => (set.has(member) ? 1 : undefined);
   return { count: set.count, weight, scoreOf, members };
+}
+
+function* scoredMembers(
+  entries: Iterable<Entry>,
+  scoreOf: (entry: Entry) => number,
+): Iterable<Scored> {
+  for (const entry of entries) yield [entry.nameBytes, scoreOf(entry)];
 }
 
 /** @returns an error if a key is neither a sorted set nor a set. */
@@ -145,59 +145,46 @@ function aggregated(aggregate: number, a: number, b: number): number {
 const bySize = (sources: readonly Source[]): readonly Source[] =>
   [...sources].sort((a, b) => a.count - b.count);
 
-function union(sources: readonly Source[], aggregate: number): Map<string, number> {
-  const scores = new Map<string, number>();
+function unite(result: SortedSet, sources: readonly Source[], aggregate: number): void {
   for (const { weight, members } of bySize(sources)) {
     for (const [member, score] of members()) {
-      const before = scores.get(member);
+      const before = result.scoreOf(member);
       const weighted = orZero(weight * score);
-      scores.set(member, before === undefined ? weighted : aggregated(aggregate, before, weighted));
+      result.set(member, before === undefined ? weighted : aggregated(aggregate, before, weighted));
     }
   }
-  return scores;
 }
 
-function intersection(
-  sources: readonly Source[],
-  aggregate: number,
-  countMax = Number.POSITIVE_INFINITY,
-): Map<string, number> {
+function* intersection(sources: readonly Source[], aggregate: number): Iterable<Scored> {
   const [smallest, ...others] = bySize(sources) as [Source, ...Source[]];
-  const scores = new Map<string, number>();
   for (const [member, score] of smallest.members()) {
-    if (scores.size === countMax) break;
-    const found = others.map((source) => source.scoreOf(bytesOf(member)));
-    if (found.includes(undefined)) continue;
-    const weighted = others.map(({ weight }, i) => weight * found[i]!);
-    const first = orZero(smallest.weight * score);
-    scores.set(
-      member,
-      weighted.reduce((sum, next) => aggregated(aggregate, sum, next), first),
-    );
+    let sum = orZero(smallest.weight * score);
+    const isInAll = others.every(({ scoreOf, weight }) => {
+      const other = scoreOf(member);
+      if (other !== undefined) sum = aggregated(aggregate, sum, weight * other);
+      return other !== undefined;
+    });
+    if (isInAll) yield [member, sum];
   }
-  return scores;
 }
 
-function difference([first, ...others]: readonly Source[]): Map<string, number> {
-  const left = [...first!.members()].filter(
-    ([member]) => !others.some((source) => source.scoreOf(bytesOf(member)) !== undefined),
-  );
-  return new Map(left);
+function* difference([first, ...others]: readonly Source[]): Iterable<Scored> {
+  for (const scored of first!.members())
+    if (others.every(({ scoreOf }) => scoreOf(scored[0]) === undefined)) yield scored;
 }
 
+/** The result is built in blocks from the start: a `Map` of millions of members would fill the heap. */
 function combined(state: State, command: CombineFields): SortedSet | ErrorReply {
   const { operation, aggregate, pairs } = command;
   const sources = sourcesOf(state, pairs);
   if ('kind' in sources) return sources;
-  const scores =
-    operation === UNION
-      ? union(sources, aggregate)
-      : operation === INTER
-        ? intersection(sources, aggregate)
-        : difference(sources);
-  const set = new SortedSet(state.blockAge);
-  for (const [member, score] of scores) set.set(bytesOf(member), score);
-  return set;
+  const result = new SortedSet(state.blockAge);
+  if (operation === UNION) unite(result, sources, aggregate);
+  else {
+    const found = operation === INTER ? intersection(sources, aggregate) : difference(sources);
+    for (const [member, score] of found) result.set(member, score);
+  }
+  return result;
 }
 
 const algebra = {
@@ -230,8 +217,7 @@ export const zunion = defineCommand({
   apply(state, command) {
     const set = combined(state, command);
     if ('kind' in set) return set;
-    const found = itemsFor(set.entries(), scored);
-    return command.withScores ? pairsReply(found) : array(found.map(([member]) => member));
+    return membersReply(state, set.entries(), command.withScores ? 'pairs' : 'members');
   },
 });
 
@@ -318,7 +304,9 @@ export const zintercard = defineCommand({
       keys.map((key) => ({ key, value: ONE })),
     );
     if ('kind' in sources) return sources;
-    return integer(intersection(sources, 0, limit === 0 ? undefined : limit).size);
+    let count = 0;
+    for (const _member of intersection(sources, 0)) if (++count === limit) break;
+    return integer(count);
   },
 });
 
@@ -344,8 +332,7 @@ export const zmpop = defineCommand({
     for (const key of keys) {
       if (state.hasOtherType(key, ValueType.SortedSet)) return wrongType;
       if (!state.keyspace.has(key)) continue;
-      const popped = popEntries(state, key, isMax, count).map(array);
-      return array([bulk(byteString(key)), array(popped)]);
+      return array([bulk(byteString(key)), popEntries(state, key, isMax, count, 'arrays')]);
     }
     return NULL_ARRAY;
   },

@@ -7,7 +7,6 @@ import {
   integer,
   NULL,
   NULL_ARRAY,
-  pairs as pairsReply,
   type Reply,
 } from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
@@ -23,7 +22,8 @@ import { fields, type Pair } from '../encoding.ts';
 import { notAFloat, syntaxError } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey, parsePop } from '../key-arguments.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
+import { ITEM_BYTES } from '../reply-size.ts';
 import { isWord } from '../words.ts';
 import { parseScore } from './scores.ts';
 
@@ -44,10 +44,29 @@ export const openSortedSet = (state: State, key: Uint8Array): SortedSet =>
 export const storeSortedSet = (state: State, key: Uint8Array, set: SortedSet): void =>
   state.store(key, ValueType.SortedSet, set);
 
-export const scored = (entry: Entry): readonly [Reply, Reply] => [
-  bulk(entry.name),
-  double(scoreIn(entry)),
-];
+function addScored(list: ReplyList, entry: Entry): void {
+  list.addName(entry);
+  list.add(double(scoreIn(entry)));
+}
+
+/** How a reply has members: alone, or with their scores one after another, as pairs, or as arrays of
+ *  two. */
+type Layout = 'members' | 'flat' | 'pairs' | 'arrays';
+
+/** Whatever the layout, each member counts with its score against the limit on replies. */
+export function membersReply(state: State, entries: Iterable<Entry>, layout: Layout): Reply {
+  const list = new ReplyList(state, layout === 'pairs' ? 'pairs' : 'array');
+  for (const entry of entries) {
+    if (layout === 'members') {
+      list.charge(ITEM_BYTES);
+      list.addName(entry);
+    } else if (layout === 'arrays') {
+      list.charge(-ITEM_BYTES);
+      list.add(array([bulk(entry.name), double(scoreIn(entry))]));
+    } else addScored(list, entry);
+  }
+  return list.finish();
+}
 
 const sortedSet = { group: 'sorted-set', featureLevel: 7, exits: [] } as const;
 export const writing = { ...sortedSet, flags: ['write', 'fast'] } as const;
@@ -282,15 +301,17 @@ export function popEntries(
   key: Uint8Array,
   isMax: boolean,
   countMax: number,
-): readonly (readonly [Reply, Reply])[] {
+  layout: Layout,
+): Reply {
+  if (!state.keyspace.has(key)) return membersReply(state, [], layout);
   const set = openSortedSet(state, key);
   const count = Math.min(countMax, set.count);
-  if (count === 0) return [];
+  if (count === 0) return membersReply(state, [], layout);
   state.spend(WRITE_UNITS * count);
   state.eventNames = { set: isMax ? 'zpopmax' : 'zpopmin', del: 'del' };
   const from = isMax ? set.count - count : 0;
   const entries = isMax ? set.reversed(from) : set.entries(0, count);
-  const popped = itemsFor(entries, scored);
+  const popped = membersReply(state, entries, layout);
   set.remove(from, from + count);
   storeSortedSet(state, key, set);
   return popped;
@@ -324,10 +345,8 @@ export const zpopmin = defineCommand({
   stored: '00 00 0100000000000000 "queue"',
   encoding: fields({ isMax: 'flag', hasCount: 'flag', count: 'u64', key: 'rest' }),
   parse: parseEndPop(false),
-  apply(state, { isMax, hasCount, count, key }) {
-    const popped = state.keyspace.has(key) ? popEntries(state, key, isMax, count) : [];
-    return hasCount ? pairsReply(popped) : array(popped.flat());
-  },
+  apply: (state, { isMax, hasCount, count, key }) =>
+    popEntries(state, key, isMax, count, hasCount ? 'pairs' : 'flat'),
 });
 
 export const zpopmax = defineAlias(zpopmin, {
@@ -363,11 +382,12 @@ export const zrandmember = defineCommand({
   },
   apply(state, { key, isSingle, withScores, count }) {
     const set = sortedSetOf(state, key);
-    const found = draw(state, key, set.count, Number(count), (rank) => scored(set.at(rank)));
-    if ('kind' in found) return found;
-    if (withScores) return pairsReply(found);
-    const members = found.map(([member]) => member);
-    return isSingle ? (members[0] ?? NULL) : array(members);
+    const kind = withScores ? 'pairs' : 'array';
+    const drawn = draw(state, key, set.count, Number(count), kind, (list, rank) =>
+      withScores ? addScored(list, set.at(rank)) : list.addName(set.at(rank)),
+    );
+    if (!(drawn instanceof ReplyList)) return drawn;
+    return isSingle && !withScores ? drawn.first : drawn.finish();
   },
 });
 

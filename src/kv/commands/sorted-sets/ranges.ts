@@ -1,13 +1,6 @@
 import { byteString } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import {
-  array,
-  type ErrorReply,
-  error,
-  integer,
-  pairs as pairsReply,
-  type Reply,
-} from '../../../base/reply.ts';
+import { type ErrorReply, error, integer, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
@@ -18,9 +11,15 @@ import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { type Ranks, ranksBetween } from '../ranks.ts';
-import { itemsFor } from '../reply-size.ts';
 import { isWord } from '../words.ts';
-import { openSortedSet, reading, scored, sortedSetOf, storeSortedSet, writing } from './members.ts';
+import {
+  membersReply,
+  openSortedSet,
+  reading,
+  sortedSetOf,
+  storeSortedSet,
+  writing,
+} from './members.ts';
 import { isRange, ranksByMember, ranksByScore } from './scores.ts';
 
 /** Commands about ranges of a sorted set: by rank, by score, or by member if all scores are equal. */
@@ -174,8 +173,7 @@ export const zrange = defineCommand({
     const { from, to } = ranks;
     state.spend(READ_UNITS * (to - from));
     const entries = range.isReversed ? set.reversed(from, to) : set.entries(from, to);
-    const found = itemsFor(entries, scored);
-    return range.withScores ? pairsReply(found) : array(found.map(([member]) => member));
+    return membersReply(state, entries, range.withScores ? 'pairs' : 'members');
   },
 });
 

@@ -2,7 +2,6 @@ import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import { array, bulk, type ErrorReply, error, type Reply } from '../../../base/reply.ts';
 import type { Entry } from '../../collections/entry.ts';
-import type { Group } from '../../collections/streams/group.ts';
 import { fieldsIn, idTextIn, Stream } from '../../collections/streams/stream.ts';
 import { HALF_MAX, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
@@ -108,8 +107,16 @@ export function parseReferences(word: Uint8Array): References | null {
 export const KEEPREF: References = { removesPending: false, onlyAcknowledged: false };
 
 /** Whether a group has still to get the entry, or to acknowledge it. */
-export const isNeeded = (groups: readonly Group[], id: StreamId): boolean =>
-  groups.some((group) => group.lastId < id || group.pending(id) !== undefined);
+export function isNeeded(stream: Stream, id: StreamId): boolean {
+  for (const group of stream.groups())
+    if (group.lastId < id || group.pending(id) !== undefined) return true;
+  return false;
+}
+
+/** Makes an entry no longer pending for any group. */
+export function acknowledgeInAll(stream: Stream, id: StreamId): void {
+  for (const group of stream.groups()) group.acknowledge(id);
+}
 
 /** Which of the first entries are removed. */
 export interface Trimming extends References {

@@ -20,7 +20,8 @@ import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
-import { itemsFor, REPLY_BYTES_MAX, repeatsTooMuch, replyBytes, textBytes } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
+import { REPLY_BYTES_MAX, repeatsTooMuch, textBytes } from '../reply-size.ts';
 import { isWord } from '../words.ts';
 import {
   entryReply,
@@ -39,7 +40,6 @@ import { findConsumer } from './consumers.ts';
 /** Commands about entries that consumers have got and not acknowledged. */
 
 // The cost of one entry (kv/work.ts).
-const _READ_UNITS = 1;
 const PASSED_UNITS = 1;
 const CLAIM_UNITS = 5;
 
@@ -92,7 +92,8 @@ export const xpending = defineCommand({
     const group = streamOf(state, key).group(name);
     if (group === undefined) return noGroup(key, name);
     const [start, end, count, consumerName] = range;
-    if (start === undefined || end === undefined || count === undefined) return summaryOf(group);
+    if (start === undefined || end === undefined || count === undefined)
+      return summaryOf(state, group);
     const ids = parseRange(start, end);
     if ('kind' in ids) return ids;
     const countMax = safe(parseInt64(byteString(count)) ?? 0);
@@ -100,7 +101,7 @@ export const xpending = defineCommand({
     if (countMax <= 0 || (consumerName && !consumer)) return array([]);
     const pending = group.pendingFrom(ids.start, consumer?.number);
     const found = pendingReplies(state, group, pending, { idMax: ids.end, idleMinMs, countMax });
-    return array(itemsFor(found, (item) => item));
+    return new ReplyList(state, 'array').addAll(found, (item) => item).finish();
   },
 });
 
@@ -123,15 +124,16 @@ function* pendingReplies(
 }
 
 /** How many entries are pending, the first and the last one, and how many each consumer has. */
-function summaryOf(group: Group): Reply {
+function summaryOf(state: State, group: Group): Reply {
   const count = group.pendingCount();
   if (count === 0) return array([integer(0), NULL, NULL, NULL_ARRAY]);
-  const holders = group.consumers.flatMap(({ name, number }) => {
+  const holders = ReplyList.limitedFromLevel8(state, 'array');
+  for (const { name, number } of group.consumers()) {
     const held = group.pendingCount(number);
-    return held === 0 ? [] : [array([bulk(name), bulk(`${held}`)])];
-  });
+    if (held > 0) holders.add(array([bulk(name), bulk(`${held}`)]));
+  }
   const ends = group.pendingEnds.map((id) => bulk(formatId(id)));
-  return array([integer(count), ...ends, array(holders)]);
+  return array([integer(count), ...ends, holders.finish()]);
 }
 
 const claiming = {
@@ -261,7 +263,7 @@ export const xclaim = defineCommand({
     const wanted = !options.hasTime ? now : options.isIdleTime ? now - time : time;
     const deliveredMs = wanted < 0 || wanted > now ? now : wanted;
     const consumer = findConsumer(state, key, group, consumerName);
-    const claimed: Reply[] = [];
+    const claimed = ReplyList.limitedFromLevel8(state, 'array');
     let bytes = 0;
     for (const id of ids) {
       if (repeatsTooMuch(state, key, bytes)) break; // the reply says what was claimed
@@ -277,14 +279,14 @@ export const xclaim = defineCommand({
       const reply = claim(state, stream, group, pending, onlyIds);
       if (reply === null) group.acknowledge(id);
       else {
-        claimed.push(reply);
+        claimed.add(reply);
         bytes += textBytes(reply);
         consumer.activeMs = now;
       }
     }
     group.saveConsumer(consumer);
     storeStream(state, key, stream);
-    return array(claimed);
+    return claimed.finish();
   },
 });
 
@@ -346,14 +348,13 @@ export const xautoclaim = defineCommand({
     if (group === undefined) return noGroup(key, name);
     const consumer = findConsumer(state, key, group, consumerName);
     const { clockMs: now } = state;
-    const claimed: Reply[] = [];
-    const removed: Reply[] = [];
+    const claimed = ReplyList.limitedFromLevel8(state, 'array');
+    const removed = ReplyList.limitedFromLevel8(state, 'array');
     let passed = 0;
-    let bytes = 0;
     let cursor = 0n;
     for (const before of group.pendingFrom(start)) {
       const { id, deliveredMs, deliveries } = before;
-      const isDone = claimed.length + removed.length >= countMax || bytes > REPLY_BYTES_MAX;
+      const isDone = claimed.length + removed.length >= countMax || claimed.bytes > REPLY_BYTES_MAX;
       if (isDone || passed === countMax * ATTEMPTS_PER_ENTRY) {
         cursor = id;
         break;
@@ -365,17 +366,15 @@ export const xautoclaim = defineCommand({
       const next = onlyIds ? deliveries : deliveries + 1;
       const pending = { id, consumer: consumer.number, deliveredMs: now, deliveries: next };
       const reply = claim(state, stream, group, pending, onlyIds);
-      if (reply !== null) {
-        claimed.push(reply);
-        bytes += replyBytes(reply);
-      } else {
+      if (reply !== null) claimed.add(reply);
+      else {
         group.acknowledge(id);
-        removed.push(bulk(formatId(id)));
+        removed.add(bulk(formatId(id)));
       }
     }
     if (claimed.length > 0) consumer.activeMs = now;
     group.saveConsumer(consumer);
     storeStream(state, key, stream);
-    return array([bulk(formatId(cursor)), array(claimed), array(removed)]);
+    return array([bulk(formatId(cursor)), claimed.finish(), removed.finish()]);
   },
 });

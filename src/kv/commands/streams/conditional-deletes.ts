@@ -3,7 +3,6 @@ import { parseInt64 } from '../../../base/int64.ts';
 import { array, type ErrorReply, error, integer, type Reply } from '../../../base/reply.ts';
 import { WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
-import type { Group } from '../../collections/streams/group.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import type { StreamId } from '../../collections/streams/stream-id.ts';
 import type { State } from '../../state.ts';
@@ -13,6 +12,7 @@ import { fields } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
 import { isWord } from '../words.ts';
 import {
+  acknowledgeInAll,
   invalidId,
   isNeeded,
   KEEPREF,
@@ -66,17 +66,11 @@ function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
   return { ...(references ?? KEEPREF), ids };
 }
 
-/** Deletes an entry if the options allow it.
- *  @param groups all of the stream */
-function deleteIf(
-  stream: Stream,
-  groups: readonly Group[],
-  id: StreamId,
-  options: References,
-): Reply {
-  if (options.removesPending) for (const group of groups) group.acknowledge(id);
+/** Deletes an entry if the options allow it. */
+function deleteIf(stream: Stream, id: StreamId, options: References): Reply {
+  if (options.removesPending) acknowledgeInAll(stream, id);
   // As in Redis, also if there is no such entry.
-  if (options.onlyAcknowledged && isNeeded(groups, id)) return STILL_NEEDED;
+  if (options.onlyAcknowledged && isNeeded(stream, id)) return STILL_NEEDED;
   return stream.delete(id) ? DELETED : MISSING;
 }
 
@@ -115,9 +109,9 @@ export const xdelex = defineCommand({
     if (ids === null) return invalidId;
     if (!state.keyspace.has(key)) return array(ids.map(() => MISSING));
     const stream = openStream(state, key);
-    const { groups, length } = stream;
-    state.spend(GROUP_UNITS * ids.length * (1 + groups.length));
-    const replies = ids.map((id) => deleteIf(stream, groups, id, options));
+    const { groupCount, length } = stream;
+    state.spend(GROUP_UNITS * ids.length * (1 + groupCount));
+    const replies = ids.map((id) => deleteIf(stream, id, options));
     storeAfter(state, key, stream, length);
     return array(replies);
   },
@@ -145,12 +139,12 @@ export const xackdel = defineCommand({
     const stream = openStream(state, key);
     const group = stream.group(name);
     if (group === undefined) return array(ids.map(() => MISSING));
-    const { groups, length } = stream;
-    state.spend(GROUP_UNITS * ids.length * (1 + groups.length));
+    const { groupCount, length } = stream;
+    state.spend(GROUP_UNITS * ids.length * (1 + groupCount));
     const replies = ids.map((id) => {
       if (!group.acknowledge(id)) return MISSING;
       // An entry that is gone counts as deleted.
-      const reply = deleteIf(stream, groups, id, options);
+      const reply = deleteIf(stream, id, options);
       return reply === MISSING ? DELETED : reply;
     });
     storeAfter(state, key, stream, length);

@@ -1,7 +1,6 @@
 import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import {
-  array,
   bulk,
   type ErrorReply,
   error,
@@ -12,8 +11,7 @@ import {
   type Reply,
 } from '../../../base/reply.ts';
 import { METADATA, READ, WRITE } from '../../access/user.ts';
-import type { Group } from '../../collections/streams/group.ts';
-import { idIn, type Range, type Stream } from '../../collections/streams/stream.ts';
+import type { Range, Stream } from '../../collections/streams/stream.ts';
 import {
   formatId,
   HALF_MAX,
@@ -31,9 +29,10 @@ import { fields } from '../encoding.ts';
 import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import {
+  acknowledgeInAll,
   entryReply,
   invalidId,
   isNeeded,
@@ -109,46 +108,39 @@ function trim(state: State, stream: Stream, trimming: Trimming): number {
     const { from, to } = stream.range(0n, firstId - 1n);
     count = to - from;
   }
-  const groups = removesPending || onlyAcknowledged ? stream.groups : [];
-  if (onlyAcknowledged && groups.length > 0) {
+  const groupCount = removesPending || onlyAcknowledged ? stream.groupCount : 0;
+  if (onlyAcknowledged && groupCount > 0) {
     const { from, to } = stream.range(0n, firstId === null ? ID_MAX : firstId - 1n);
     const end = countMax > 0 ? Math.min(to, from + countMax) : to;
-    return trimAcknowledged(state, stream, groups, { from, to: end }, count);
+    return trimAcknowledged(state, stream, { from, to: end }, count);
   }
   if (countMax > 0) count = Math.min(count, countMax);
-  state.spend(REMOVE_UNITS * count * (1 + groups.length));
+  state.spend(REMOVE_UNITS * count * (1 + groupCount));
   if (count === 0) return 0;
-  if (groups.length > 0) {
+  if (groupCount > 0) {
     const { from } = stream.range(0n);
-    const ids = Array.from(stream.records.entries(from, from + count), idIn);
-    for (const id of ids) for (const group of groups) group.acknowledge(id);
+    for (const id of stream.ids({ from, to: from + count })) acknowledgeInAll(stream, id);
   }
   stream.trim(count);
   return count;
 }
 
 /** Removes entries that no group needs. @returns how many
- *  @param countMax so many at most, the first ones in the range */
-function trimAcknowledged(
-  state: State,
-  stream: Stream,
-  groups: readonly Group[],
-  { from, to }: Range,
-  countMax: number,
-): number {
+ *  @param countMax this many at most, the first ones in the range */
+function trimAcknowledged(state: State, stream: Stream, range: Range, countMax: number): number {
   if (countMax === 0) return 0;
-  const ids: StreamId[] = [];
-  for (const entry of stream.records.entries(from, to)) {
-    const id = idIn(entry);
-    state.spend(READ_UNITS * groups.length);
-    // What comes later wasn't delivered to this group either.
-    if (groups.some((group) => group.lastId < id)) break;
-    if (!isNeeded(groups, id)) ids.push(id);
-    if (ids.length === countMax) break;
+  const { groupCount } = stream;
+  let deliveredToAll = ID_MAX;
+  for (const { lastId } of stream.groups()) if (lastId < deliveredToAll) deliveredToAll = lastId;
+  let removed = 0;
+  for (const id of stream.ids(range)) {
+    state.spend(READ_UNITS * groupCount);
+    if (id > deliveredToAll) break;
+    if (!isNeeded(stream, id) && stream.trimOne(id)) removed++;
+    if (removed === countMax) break;
   }
-  state.spend(WRITE_UNITS * ids.length);
-  for (const id of ids) stream.trimOne(id);
-  return ids.length;
+  state.spend(WRITE_UNITS * removed);
+  return removed;
 }
 
 export const xadd = defineCommand({
@@ -281,7 +273,7 @@ export const xrange = defineCommand({
     const entries = isReversed
       ? stream.records.reversed(to - count, to)
       : stream.records.entries(from, from + count);
-    return array(itemsFor(entries, entryReply));
+    return new ReplyList(state, 'array').addAll(entries, entryReply).finish();
   },
 });
 

@@ -11,7 +11,7 @@ import { elementsError, keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields, onlyKey } from '../encoding.ts';
 import { noSuchKey, notAnInteger, syntaxError } from '../errors.ts';
-import { itemsFor } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import { entryReply, safe, streamCommand, streamOf } from './arguments.ts';
 
@@ -31,6 +31,9 @@ const informing = {
 
 const named = (fields: Readonly<Record<string, Reply>>): Reply =>
   map(Object.entries(fields).map(([name, value]) => [bulk(name), value]));
+
+const listFor = <T>(state: State, elements: Iterable<T>, show: (element: T) => Reply): Reply =>
+  new ReplyList(state, 'array').addAll(elements, show).finish();
 
 const idReply = (id: StreamId): Reply => bulk(formatId(id));
 const countReply = (count: number | null): Reply => (count === null ? NULL : integer(count));
@@ -68,8 +71,8 @@ function wholeGroup(state: State, stream: Stream, group: Group, countMax: number
       if (--left === 0) break;
     }
   }
-  const pendingOf = (consumer?: number) => array(itemsFor(found(consumer), (item) => item));
-  const consumers = itemsFor(group.consumers, ({ name, number, seenMs, activeMs }) =>
+  const pendingOf = (consumer?: number) => listFor(state, found(consumer), (item) => item);
+  const consumers = listFor(state, group.consumers(), ({ name, number, seenMs, activeMs }) =>
     named({
       name: bulk(name),
       'seen-time': integer(seenMs),
@@ -83,7 +86,7 @@ function wholeGroup(state: State, stream: Stream, group: Group, countMax: number
     ...groupFacts(stream, group),
     'pel-count': integer(group.pendingCount()),
     pending: pendingOf(),
-    consumers: array(consumers),
+    consumers,
   });
 }
 
@@ -118,7 +121,7 @@ export const xinfoStream = defineCommand({
       const entryAt = (rank: number) => (from < to ? entryReply(stream.records.at(rank)) : NULL);
       return named({
         ...factsOf(stream),
-        groups: integer(stream.groups.length),
+        groups: integer(stream.groupCount),
         'first-entry': entryAt(from),
         'last-entry': entryAt(to - 1),
       });
@@ -127,8 +130,10 @@ export const xinfoStream = defineCommand({
     state.spend(ITEM_UNITS * (end - from));
     return named({
       ...factsOf(stream),
-      entries: array(itemsFor(stream.records.entries(from, end), entryReply)),
-      groups: array(itemsFor(stream.groups, (group) => wholeGroup(state, stream, group, countMax))),
+      entries: listFor(state, stream.records.entries(from, end), entryReply),
+      groups: listFor(state, stream.groups(), (group) =>
+        wholeGroup(state, stream, group, countMax),
+      ),
     });
   },
 });
@@ -147,7 +152,7 @@ export const xinfoGroups = defineCommand({
   apply(state, { key }) {
     if (!state.keyspace.has(key)) return noSuchKey;
     const stream = streamOf(state, key);
-    const groups = stream.groups.map((group) =>
+    const groups = ReplyList.limitedFromLevel8(state, 'array').addAll(stream.groups(), (group) =>
       named({
         name: bulk(byteString(group.name)),
         consumers: integer(group.consumerCount),
@@ -156,7 +161,7 @@ export const xinfoGroups = defineCommand({
       }),
     );
     state.spend(ITEM_UNITS * groups.length);
-    return array(groups);
+    return groups.finish();
   },
 });
 
@@ -183,7 +188,8 @@ export const xinfoConsumers = defineCommand({
     }
     const { timeMs: now } = state;
     const since = (ms: number) => integer(Math.max(0, now - ms));
-    const consumers = group.consumers.map(({ name, number, seenMs, activeMs }) =>
+    const consumers = ReplyList.limitedFromLevel8(state, 'array');
+    consumers.addAll(group.consumers(), ({ name, number, seenMs, activeMs }) =>
       named({
         name: bulk(name),
         pending: integer(group.pendingCount(number)),
@@ -192,6 +198,6 @@ export const xinfoConsumers = defineCommand({
       }),
     );
     state.spend(ITEM_UNITS * consumers.length);
-    return array(consumers);
+    return consumers.finish();
   },
 });

@@ -1,20 +1,12 @@
 import { byteString } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import {
-  array,
-  bulk,
-  byKey,
-  type ErrorReply,
-  error,
-  NULL_ARRAY,
-  type Reply,
-} from '../../../base/reply.ts';
+import { array, bulk, type ErrorReply, error, NULL_ARRAY } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Consumer, Group } from '../../collections/streams/group.ts';
 import { advance, countsOf } from '../../collections/streams/progress.ts';
-import { idIn, type Stream } from '../../collections/streams/stream.ts';
+import type { Stream } from '../../collections/streams/stream.ts';
 import { formatId, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { State } from '../../state.ts';
@@ -25,7 +17,8 @@ import { defineCommand } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
-import { REPLY_BYTES_MAX, replyBytes } from '../reply-size.ts';
+import { ReplyList } from '../reply-list.ts';
+import { ITEM_BYTES, REPLY_BYTES_MAX, replyBytes } from '../reply-size.ts';
 import { isWord } from '../words.ts';
 import {
   entryReply,
@@ -197,7 +190,7 @@ export const xread = defineCommand({
   },
   apply(state, { countMax, streams }) {
     if (streams.some(({ key }) => state.hasOtherType(key, ValueType.Stream))) return wrongType;
-    const found: [Reply, Reply][] = [];
+    const found = ReplyList.limitedFromLevel8(state, 'by-key');
     let bytes = 0;
     for (const { key, value } of streams) {
       if (bytes > REPLY_BYTES_MAX) break; // the next call returns the others
@@ -205,16 +198,16 @@ export const xread = defineCommand({
       const id = placeOf(stream, value);
       if (id === null) return invalidId;
       if (id >= stream.topId) continue;
-      const entries: Reply[] = [];
+      const entries = new ReplyList(state, 'array');
       for (const entry of entriesAfter(state, stream, id, countMax)) {
-        if (bytes > REPLY_BYTES_MAX) break;
-        const shown = entryReply(entry);
-        bytes += replyBytes(shown);
-        entries.push(shown);
+        if (bytes + entries.bytes > REPLY_BYTES_MAX) break;
+        entries.add(entryReply(entry));
       }
-      found.push([bulk(byteString(key)), array(entries)]);
+      bytes += entries.bytes;
+      found.add(bulk(byteString(key)));
+      found.add(entries.finish());
     }
-    return found.length === 0 ? NULL_ARRAY : byKey(found);
+    return found.length === 0 ? NULL_ARRAY : found.finish();
   },
   finds: (state, { streams }) =>
     streams.some(({ key, value }) => {
@@ -269,7 +262,7 @@ export const xreadgroup = defineCommand({
       if (streamOf(state, key).group(name) === undefined) return noGroup(key, name);
       if (!isSign(id, '>') && parseId(id) === null) return invalidId;
     }
-    const found: [Reply, Reply][] = [];
+    const found = ReplyList.limitedFromLevel8(state, 'by-key');
     let bytes = 0;
     for (const { key, value } of streams) {
       if (bytes > REPLY_BYTES_MAX) break; // the next call returns the others
@@ -282,13 +275,14 @@ export const xreadgroup = defineCommand({
         : heldEntries(state, stream, group, consumer, parseId(value)!, countMax);
       if (isNew && entries.length > 0) consumer.activeMs = state.clockMs;
       group.saveConsumer(consumer);
+      if (!isNew || entries.length > 0) {
+        bytes += ITEM_BYTES + entries.bytes;
+        found.add(bulk(byteString(key)));
+        found.add(entries.finish());
+      }
       storeStream(state, key, stream);
-      if (isNew && entries.length === 0) continue;
-      const reply = array(entries);
-      bytes += replyBytes(reply);
-      found.push([bulk(byteString(key)), reply]);
     }
-    return found.length === 0 ? NULL_ARRAY : byKey(found);
+    return found.length === 0 ? NULL_ARRAY : found.finish();
   },
   // Without its group it finds an error.
   finds: (state, { streams, group: name }) =>
@@ -308,25 +302,21 @@ function newEntries(
   group: Group,
   consumer: Consumer | null,
   countMax: number,
-): readonly Reply[] {
-  const ids: StreamId[] = [];
-  const replies: Reply[] = [];
-  let bytes = 0;
+): ReplyList {
+  const replies = new ReplyList(state, 'array');
+  const { from } = stream.range(group.lastId + 1n);
   for (const entry of entriesAfter(state, stream, group.lastId, countMax)) {
-    if (bytes > REPLY_BYTES_MAX) break;
-    const reply = entryReply(entry);
-    bytes += replyBytes(reply);
-    ids.push(idIn(entry));
-    replies.push(reply);
+    if (replies.bytes > REPLY_BYTES_MAX) break;
+    replies.add(entryReply(entry));
   }
   const counts = countsOf(stream);
-  for (const id of ids) {
+  for (const id of stream.ids({ from, to: from + replies.length })) {
     advance(counts, group, id);
     if (consumer === null) continue;
     state.spend(DELIVER_UNITS);
     group.deliver({ id, consumer: consumer.number, deliveredMs: state.clockMs, deliveries: 1 });
   }
-  if (ids.length > 0) group.save();
+  if (replies.length > 0) group.save();
   return replies;
 }
 
@@ -338,19 +328,19 @@ function heldEntries(
   consumer: Consumer,
   after: StreamId,
   countMax: number,
-): readonly Reply[] {
-  const replies: Reply[] = [];
+): ReplyList {
+  const replies = ReplyList.limitedFromLevel8(state, 'array');
   let bytes = 0;
   if (after === ID_MAX) return replies;
   for (const pending of group.pendingFrom(after + 1n, consumer.number)) {
     state.spend(DELIVER_UNITS);
     const { id, deliveries } = pending;
     const entry = stream.entry(id);
-    if (entry === undefined) replies.push(array([bulk(formatId(id)), NULL_ARRAY]));
+    if (entry === undefined) replies.add(array([bulk(formatId(id)), NULL_ARRAY]));
     else {
       const reply = entryReply(entry);
       bytes += replyBytes(reply);
-      replies.push(reply);
+      replies.add(reply);
       group.deliver({ ...pending, deliveredMs: state.clockMs, deliveries: deliveries + 1 });
     }
     if (replies.length === countMax || bytes > REPLY_BYTES_MAX) break;

@@ -1,0 +1,262 @@
+import { assert, unreachable } from './assert.ts';
+import { ByteReader, ByteWriter, byteString } from './bytes.ts';
+import { doubleBytes, readDouble } from './double.ts';
+import { readInt64, writeInt64 } from './int64.ts';
+import {
+  asResult,
+  bulk,
+  double,
+  error,
+  integer,
+  NULL,
+  NULL_ARRAY,
+  OK,
+  type PackedReply,
+  type Reply,
+  simple,
+  verbatim,
+} from './reply.ts';
+
+/*
+ * A reply as bytes. As objects, a short element takes over 100 bytes of heap, so long replies are built
+ * and kept in this form. It isn't RESP, because the same reply may go to a RESP2 client, a RESP3 client,
+ * a script or a session. Snapshots store the replies of sessions like this, so the format never changes.
+ *
+ * A value is a code u8, and then for `integer` an i64; for `double` its 8 bytes; for text and bytes a u32
+ * length and the bytes; for a list a u32 count and the items. `result-error`, a command's own error,
+ * needs feature level 8.
+ */
+const CODES = [
+  'simple',
+  'error',
+  'integer',
+  'bulk',
+  'null',
+  'array',
+  'set',
+  'map',
+  'verbatim',
+  'null-array',
+  'pairs',
+  'double',
+  'by-key',
+  'result-error',
+] as const;
+const BULK = CODES.indexOf('bulk');
+/** Up to this length, a loop copies faster than a view and a call of native code. */
+const LOOP_BYTES_MAX = 48;
+
+export type ListKind = 'array' | 'set' | 'map' | 'pairs' | 'by-key';
+
+/** How many items a list has for each one that it counts. */
+export const widthOf = (kind: ListKind): number => (kind === 'array' || kind === 'set' ? 1 : 2);
+
+/** @param items for a list of pairs, each name before its value */
+export function listOf(kind: ListKind, items: readonly Reply[]): Reply {
+  if (kind === 'array' || kind === 'set') return { kind, items };
+  const entries: (readonly [Reply, Reply])[] = [];
+  for (let i = 0; i < items.length; i += 2) entries.push([items[i]!, items[i + 1]!]);
+  return { kind, entries };
+}
+
+/** Starts a list. Its items have to follow. @param count of items, or of pairs */
+export function writeHead(writer: ByteWriter, kind: ListKind, count: number): void {
+  writer.u8(CODES.indexOf(kind)).u32(count);
+}
+
+export function writeBulk(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
+  writer.u8(BULK).u32(to - from);
+  writer.reserve(to - from);
+  writer.length = copyBytes(bytes, from, to, writer.bytes, writer.length);
+}
+
+/** Copies source[from, to) to target[at]. @returns where the copy ends */
+export function copyBytes(
+  source: Uint8Array,
+  from: number,
+  to: number,
+  target: Uint8Array,
+  at: number,
+): number {
+  if (to - from > LOOP_BYTES_MAX) target.set(source.subarray(from, to), at);
+  else for (let i = from, j = at; i < to; ) target[j++] = source[i++]!;
+  return at + to - from;
+}
+
+export function writeReply(writer: ByteWriter, reply: Reply): void {
+  assert(reply.kind !== 'push', () => 'no replicated command returns messages');
+  if (reply.kind === 'packed') {
+    writer.raw(reply.bytes);
+    return;
+  }
+  // A blob is a bulk that was too long to convert.
+  const kind = reply.kind === 'blob' ? 'bulk' : reply.kind;
+  writer.u8(CODES.indexOf(reply.kind === 'error' && reply.isResult ? 'result-error' : kind));
+  switch (reply.kind) {
+    case 'simple':
+    case 'error':
+      writer.u32(reply.text.length).rawText(reply.text);
+      return;
+    case 'integer':
+      writer.u64(0);
+      writeInt64(writer.bytes, writer.length - 8, reply.value);
+      return;
+    case 'double':
+      writer.raw(doubleBytes(reply.value));
+      return;
+    case 'bulk':
+    case 'verbatim':
+      writer.u32(reply.bytes.length).rawText(reply.bytes);
+      return;
+    case 'blob':
+      writer.u32(reply.bytes.length).raw(reply.bytes);
+      return;
+    case 'null':
+    case 'null-array':
+      return;
+    case 'array':
+    case 'set':
+      writer.u32(reply.items.length);
+      for (const item of reply.items) writeReply(writer, item);
+      return;
+    case 'map':
+    case 'pairs':
+    case 'by-key':
+      writer.u32(reply.entries.length);
+      for (const entry of reply.entries) for (const item of entry) writeReply(writer, item);
+      return;
+    default:
+      unreachable(reply);
+  }
+}
+
+/** Reads values one after another, without an object for each. The head of a list comes before its
+ *  items. */
+export class ReplyCursor {
+  /** The kind of the current value if it is a list; otherwise null. */
+  list: ListKind | null = null;
+  /** The number of items in that list, or of pairs. */
+  count = 0;
+  /** The text of the current value is bytes[from, to). It is empty for lists, numbers and nulls. */
+  from = 0;
+  to = 0;
+  readonly bytes: Uint8Array;
+  private readonly reader: ByteReader;
+  private code: (typeof CODES)[number] = 'null';
+
+  /** Malformed bytes clear `reader.ok`. */
+  constructor(reader: ByteReader) {
+    this.reader = reader;
+    this.bytes = reader.bytes;
+  }
+
+  static of({ bytes }: PackedReply): ReplyCursor {
+    return new ReplyCursor(new ByteReader(bytes));
+  }
+
+  get isAtEnd(): boolean {
+    return !this.reader.ok || this.reader.remaining === 0;
+  }
+
+  get isBulk(): boolean {
+    return this.code === 'bulk';
+  }
+
+  /** Goes to the next value. */
+  next(): void {
+    const { reader } = this;
+    const code = CODES[reader.u8()];
+    let textBytes = 0;
+    this.list = null;
+    switch (code) {
+      case 'bulk':
+      case 'simple':
+      case 'error':
+      case 'result-error':
+      case 'verbatim':
+        textBytes = reader.u32();
+        reader.skip(textBytes);
+        break;
+      case 'integer':
+      case 'double':
+        reader.skip(8);
+        break;
+      case 'null':
+      case 'null-array':
+        break;
+      case undefined:
+        reader.ok = false;
+        break;
+      default:
+        this.list = code;
+        this.count = reader.u32();
+    }
+    this.code = reader.ok ? code! : 'null';
+    this.to = reader.at;
+    this.from = reader.ok ? reader.at - textBytes : reader.at;
+  }
+
+  /** The current value, which must not be a list. */
+  get leaf(): Reply {
+    const { bytes, code, from, to } = this;
+    if (code === 'integer') return integer(readInt64(bytes, to - 8));
+    if (code === 'double') return double(readDouble(bytes, to - 8));
+    if (code === 'null') return NULL;
+    if (code === 'null-array') return NULL_ARRAY;
+    const text = byteString(bytes, from, to);
+    if (code === 'bulk') return bulk(text);
+    if (code === 'verbatim') return verbatim(text);
+    if (code === 'simple') return text === 'OK' ? OK : simple(text);
+    return code === 'error' ? error(text) : asResult(error(text));
+  }
+
+  /** Reads the next value as an object. @param item reads each item of a list */
+  read(item: () => Reply): Reply {
+    this.next();
+    const { list, reader } = this;
+    if (list === null) return this.leaf;
+    const items: Reply[] = [];
+    for (let left = this.count * widthOf(list); left > 0 && reader.ok; left--) items.push(item());
+    return reader.ok ? listOf(list, items) : NULL;
+  }
+
+  /** Reads the next value. A list stays packed. */
+  readPacked(): Reply {
+    const { reader } = this;
+    const from = reader.at;
+    this.next();
+    if (this.list === null) return this.leaf;
+    for (let left = this.itemCount; left > 0 && reader.ok; left += this.itemCount - 1) this.next();
+    return { kind: 'packed', bytes: this.bytes.subarray(from, reader.at) };
+  }
+
+  /** How many values belong directly to the current one. */
+  get itemCount(): number {
+    return this.list === null ? 0 : this.count * widthOf(this.list);
+  }
+}
+
+/** Reads a whole reply as objects. Malformed bytes clear `reader.ok`. */
+export function readReply(reader: ByteReader): Reply {
+  const cursor = new ReplyCursor(reader);
+  const read = (): Reply => cursor.read(read);
+  return read();
+}
+
+export const isList = (reply: Reply): boolean =>
+  'items' in reply || 'entries' in reply || reply.kind === 'packed';
+
+/** The same reply with less heap, if it is a list. */
+export function pack(reply: Reply): Reply {
+  if (!isList(reply) || reply.kind === 'packed') return reply;
+  const writer = new ByteWriter();
+  writeReply(writer, reply);
+  return { kind: 'packed', bytes: writer.copy() };
+}
+
+/** Opens a packed reply, with an object for each item. Lists within it stay packed. */
+export function unpack(reply: Reply): Reply {
+  if (reply.kind !== 'packed') return reply;
+  const cursor = ReplyCursor.of(reply);
+  return cursor.read(() => cursor.readPacked());
+}

@@ -1,0 +1,140 @@
+import { ByteWriter, byteString } from '../../base/bytes.ts';
+import type { FeatureLevel } from '../../base/feature-level.ts';
+import {
+  type ListKind,
+  listOf,
+  widthOf,
+  writeBulk,
+  writeHead,
+  writeReply,
+} from '../../base/packed-reply.ts';
+import { bulk, NULL, type Reply } from '../../base/reply.ts';
+import type { Entry } from '../collections/entry.ts';
+import type { State } from '../state.ts';
+import { BYTES_PER_UNIT } from '../work.ts';
+import { ReplyTooLong } from './errors.ts';
+import { ITEM_BYTES, replyBytes } from './reply-size.ts';
+
+/** Above this size, a list is packed. Shorter ones are quicker as objects. */
+const OBJECT_BYTES_MAX = 16 * 1024;
+/** What an item costs besides its bytes (kv/work.ts). */
+const ITEM_UNITS = 1 / 32;
+
+const LEVEL_WITH_ALL_LIMITED: FeatureLevel = 8;
+/** Older builds have no limit on some lists, but none could hold more than this. */
+const UNLIMITED_BYTES = 2 ** 31;
+
+/**
+ * Builds the part of a reply whose length depends on the data. It is the one place that limits the size
+ * of replies, counts their work, and keeps long ones off the heap (base/packed-reply.ts).
+ *
+ * Each method that adds throws ReplyTooLong or TooMuchWork at a limit, which `State.allOrNothing` turns
+ * into the reply.
+ */
+export class ReplyList {
+  /** The number of items. Names and values of pairs count separately. */
+  length = 0;
+  /** The size of the items, as `replyBytes` counts it. */
+  bytes = 0;
+  private readonly state: State;
+  private readonly kind: ListKind;
+  private readonly bytesMax: number;
+  private readonly items: Reply[] = [];
+  /** Null while the items are objects. */
+  private writer: ByteWriter | null = null;
+
+  constructor(state: State, kind: ListKind, bytesMax = state.limits.replyBytesMax) {
+    this.state = state;
+    this.kind = kind;
+    this.bytesMax = bytesMax;
+  }
+
+  /** A list that older builds don't limit. So it has its limit only when all nodes have it. */
+  static limitedFromLevel8(state: State, kind: ListKind): ReplyList {
+    const isLimited = state.featureLevel >= LEVEL_WITH_ALL_LIMITED;
+    return new ReplyList(state, kind, isLimited ? undefined : UNLIMITED_BYTES);
+  }
+
+  /** The texts of a list that has no lists in it. */
+  get textBytes(): number {
+    return this.bytes - ITEM_BYTES * this.length;
+  }
+
+  /** The first item; null if there is none. */
+  get first(): Reply {
+    return this.items[0] ?? NULL;
+  }
+
+  add(item: Reply): void {
+    const writer = this.makeRoom(replyBytes(item));
+    if (writer === null) this.items.push(item);
+    else writeReply(writer, item);
+  }
+
+  addName({ bytes, nameFrom, valueFrom }: Entry): void {
+    this.addBulk(bytes, nameFrom, valueFrom);
+  }
+
+  addValue({ bytes, valueFrom, to }: Entry): void {
+    this.addBulk(bytes, valueFrom, to);
+  }
+
+  /** Adds bytes[from, to). */
+  addBulk(bytes: Uint8Array, from: number, to: number): void {
+    const writer = this.makeRoom(ITEM_BYTES + to - from);
+    if (writer === null) this.items.push(bulk(byteString(bytes, from, to)));
+    else writeBulk(writer, bytes, from, to);
+  }
+
+  /** Adds each element as `show` returns it. */
+  addAll<T>(elements: Iterable<T>, show: (element: T) => Reply): this {
+    for (const element of elements) this.add(show(element));
+    return this;
+  }
+
+  addNames(entries: Iterable<Entry>): this {
+    for (const entry of entries) this.addName(entry);
+    return this;
+  }
+
+  /** Fails at once if this many more items can't fit, however short they are. */
+  expect(items: number): void {
+    this.check(this.bytes + items * ITEM_BYTES);
+  }
+
+  /** Counts these bytes against the limit, although no item has them. */
+  charge(bytes: number): void {
+    this.bytes += bytes;
+  }
+
+  finish(): Reply {
+    const { kind, writer } = this;
+    if (writer === null) return listOf(kind, this.items);
+    const bytes = writer.view();
+    writer.clear();
+    writeHead(writer, kind, this.length / widthOf(kind));
+    return { kind: 'packed', bytes };
+  }
+
+  /** Counts an item of this size. @returns where it has to be written; null: it stays an object */
+  private makeRoom(itemBytes: number): ByteWriter | null {
+    if (this.writer === null && this.length > 0 && this.bytes > OBJECT_BYTES_MAX) this.pack();
+    this.length++;
+    this.bytes += itemBytes;
+    this.check(this.bytes);
+    this.state.work.measure(ITEM_UNITS + itemBytes / BYTES_PER_UNIT);
+    return this.writer;
+  }
+
+  private check(bytes: number): void {
+    if (bytes > this.bytesMax && this.state.mayFail) throw new ReplyTooLong(this.bytesMax);
+  }
+
+  private pack(): void {
+    const writer = new ByteWriter(4 * OBJECT_BYTES_MAX);
+    writeHead(writer, this.kind, 0);
+    for (const item of this.items) writeReply(writer, item);
+    this.items.length = 1;
+    this.writer = writer;
+  }
+}
