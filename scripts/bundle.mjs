@@ -16,9 +16,10 @@ const LIBRARY = {
   server: 'src/cli/embedded/start-node.ts',
   testing: 'src/node/testing.ts',
 };
-/** The scripts of threads. Their common code, and that of the library, is in files of its own. */
+/** The scripts of threads and child processes. Their common code, and that of the library, is in files of
+ *  its own. */
 const THREADS = {
-  'node-thread': 'src/cli/embedded/node-thread.ts',
+  'node-main': 'src/cli/embedded/node-main.ts',
   worker: 'src/cli/sim/worker.ts',
   'core-worker': 'src/cli/sim/core-worker.ts',
 };

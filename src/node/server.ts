@@ -23,6 +23,7 @@ import { NodeClock } from './clock.ts';
 import { CutOffNetwork } from './cut-off-network.ts';
 import { type OpenDirectory, openDataDirectory } from './data-directory.ts';
 import { NodeHost } from './host.ts';
+import { clearLeftDirectory, hasLeft } from './left-mark.ts';
 import { listenFailure } from './listen-error.ts';
 import { SharedLookup } from './lookup.ts';
 import { installNodeNative } from './native.ts';
@@ -45,13 +46,14 @@ type Given = Pick<
 >;
 type Optional = Pick<
   NodeOptions,
-  | ('adminPassword' | 'expectsUsers' | 'follower' | 'limits')
+  | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits')
   | ('raftTiming' | 'reads' | 'requestTiming' | 'trace')
 >;
 
 /** The settings of `dkvs serve`. */
 export interface ServerSettings extends Given, Partial<Optional> {
-  /** Adds the node to a running cluster and returns the configuration. Called if the directory is new. */
+  /** Adds the node to a running cluster and returns the configuration. Called if the directory is new,
+   *  or its node has left (left-mark.ts). */
   readonly join?: () => Promise<Uint8Array>;
   readonly dataDirectory: string;
   /** The secret by which members recognize each other; null if they don't authenticate. */
@@ -79,6 +81,8 @@ export interface RunningServer {
   readonly address: Address;
   /** This node, as the cluster knows it. */
   readonly self: Member;
+  /** 32 hexadecimal digits; all 0 until the cluster has had a leader. */
+  clusterId(): string;
   hasLeader(): boolean;
   /** False for a new member that is still getting the data. */
   hasVote(): boolean;
@@ -138,11 +142,10 @@ export async function startServer(settings: ServerSettings): Promise<RunningServ
   const replica = openReplica(settings, configuration, directory, network, established, failed);
   const stop = () =>
     new Promise<void>((resolve) => {
-      replica.stop(() => {
-        directory.release();
-        resolve();
-      });
-    });
+      replica.stop(resolve);
+      // A node that was removed has stopped by itself.
+      void failure.then(({ code }) => code === 'removed' && resolve());
+    }).then(directory.release);
   const unheard = await listen(replica, replica.view.self);
   if (unheard !== null) {
     // `stop` never ends if the replica has failed meanwhile.
@@ -152,6 +155,7 @@ export async function startServer(settings: ServerSettings): Promise<RunningServ
   return {
     address: replica.clientAddress,
     self: replica.view.self,
+    clusterId: () => replica.view.clusterId,
     hasLeader: () => replica.view.leader !== null,
     hasVote: () => replica.view.voters.some(({ id }) => id === replica.view.self.id),
     leaderContact: () => leaderContact(replica.view),
@@ -185,11 +189,17 @@ function listen(replica: Replica, self: Member): Promise<Failure | null> {
 
 /** The configuration with which a new directory joins a running cluster; null: it doesn't. */
 async function joinedBy(
-  { join }: ServerSettings,
+  { dataDirectory, join }: ServerSettings,
   { disk, release }: OpenDirectory,
 ): Promise<Uint8Array | null> {
   if (join === undefined) return null;
   try {
+    if (hasLeft(dataDirectory)) {
+      // The old data stays until the cluster has shown that it still exists.
+      const configuration = await join();
+      clearLeftDirectory(disk);
+      return configuration;
+    }
     Storage.clearUnused(disk);
     return Storage.isEmpty(disk) ? await join() : null;
   } catch (error) {

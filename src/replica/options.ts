@@ -21,6 +21,9 @@ export interface ReplicaOptions {
   /** The members of a new cluster in the order of their ids: the same on every node. Later, the log says
    *  who is a member. */
   readonly members: readonly Member[];
+  /** `members` is a list that the owner edits as the cluster grows. So it may name nodes that have not
+   *  joined yet, and a first start asks every listed node: a silent one may have a cluster already. */
+  readonly isListEditable?: boolean;
   /** The configuration that has added this node to a running cluster; null or absent: none has. Used only
    *  if the directory is new. */
   readonly joined?: Uint8Array | null;

@@ -125,7 +125,9 @@ export class Replica {
     this.context = { options, view, ...parts, fail, distrust };
     this.service = serve(this.context);
     const others = members.filter(({ id }) => id !== self.id);
-    this.joining = this.makeJoining(new Admission(others, storage.state.admitted));
+    this.joining = this.makeJoining(
+      new Admission(others, storage.state.admitted, options.isListEditable),
+    );
     this.upkeep = new DiskUpkeep(storage, operatorLog, room);
     this.peers = this.makePeers(others);
     view.parts = this;

@@ -1,8 +1,5 @@
-import { AssertionError } from '../../base/assert.ts';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
-import type { Log, LogLine } from '../../platform/log.ts';
-import { joining } from '../../replica/reports/operator-log.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { Settings } from '../arguments/settings.ts';
 import type { CliCommand } from '../command.ts';
@@ -11,7 +8,7 @@ import { adviseJoin, explained } from '../joining/join-advice.ts';
 import type { Io, StopSignal } from '../output/io.ts';
 import { lasting, onLostLogLines } from '../output/lasting-command.ts';
 import { LOG_LEVELS, logger } from '../serve/log-output.ts';
-import { WITHOUT_TLS } from '../serve/open-network.ts';
+import { isBug, prepareNode, runNode } from '../serve/run-node.ts';
 import {
   CONNECT,
   CUT_OFF,
@@ -19,25 +16,12 @@ import {
   type ServeSettings,
   type StartServer,
 } from '../serve/serve-contract.ts';
-import {
-  evenSize,
-  JOINED,
-  linesLost,
-  readyEarly,
-  starting,
-  stopped,
-} from '../serve/serve-log-lines.ts';
-import { serveOptions, serveSettings } from '../serve/serve-settings.ts';
+import { linesLost } from '../serve/serve-log-lines.ts';
+import { serveOptions } from '../serve/serve-settings.ts';
 import { startServer } from '../serve/start-server.ts';
 
 /** Time limit for a clean stop after the supervisor has ended, in ms. */
 const ORPHAN_MS = 5000;
-/**
- * Interval of log lines about missing members at a first start, and their number before it prints
- * `ready`.
- */
-const FIRST_START_LOOK_MS = 1000;
-const FIRST_START_LOOKS = 10;
 
 export function serveCommand(startServer: StartServer): CliCommand {
   return {
@@ -66,32 +50,22 @@ export function serveCommand(startServer: StartServer): CliCommand {
     async run({ settings, positionals }, io) {
       checkNoArguments('serve', positionals);
       const name = settings.has('name') ? settings.text('name') : '';
-      let first: LogLine | null = null;
       const print = logger(io, name, settings.word('log-level', LOG_LEVELS));
-      const log: Log = (line) => {
-        // A rejected start logs nothing, so that only the reason is printed.
-        if (first !== null) print(first);
-        first = null;
-        print(line);
-      };
-      onLostLogLines((count, reason) => log(linesLost(count, reason)));
-      const serve = serveSettings(settings, log, io.env);
-      first = starting(serve);
-      const size = serve.members.length;
-      if (size > 0 && size % 2 === 0) log(evenSize(size));
-      if (serve.isExposed && serve.tls === null) log(WITHOUT_TLS);
+      const serve = prepareNode(settings, print, io.env);
+      onLostLogLines((count, reason) => serve.log(linesLost(count, reason)));
       // Must come before the start, so that no signal is lost.
       const stops = new StopRequests(io, settings.flag('supervised'));
       try {
-        // The start can take long, for example if another process holds the lock of the directory.
-        const server = await Promise.race([startServer(serve), stops.first]);
-        if (typeof server !== 'string') {
-          if (serve.isSupervised) obeySupervisor(server, io);
-          void adviseJoin(server, serve, settings, log);
-          return await runServer(server, serve.self.name, io, log, stops);
-        }
-        log(stopped('Stopped before the start was complete'));
-        return ExitCode.Ok;
+        const isClean = await runNode(serve, startServer, {
+          stops,
+          started(server) {
+            if (serve.isSupervised) obeySupervisor(server, io);
+            void adviseJoin(server, serve, settings);
+          },
+          ready: ({ address }) =>
+            io.stdout.write(`ready ${serve.self.name} ${formatAddress(address)}\n`),
+        });
+        return isClean ? ExitCode.Ok : ExitCode.Other;
       } catch (error) {
         throw failureOf(error, serve, settings);
       } finally {
@@ -105,8 +79,7 @@ export const command = lasting(serveCommand(startServer), 'continue');
 
 /** Errors of the environment become a CliError; bugs keep their stack. */
 function failureOf(error: unknown, serve: ServeSettings, settings: Settings): unknown {
-  const isBug = error instanceof AssertionError || error instanceof TypeError;
-  if (isBug || error instanceof CliError || !(error instanceof Error)) return error;
+  if (!(error instanceof Error) || isBug(error) || error instanceof CliError) return error;
   return new CliError(ExitCode.Other, explained(error, serve, settings));
 }
 
@@ -115,54 +88,6 @@ function obeySupervisor(server: RunningServer, io: Io): void {
     if (order === CUT_OFF || order === CONNECT) server.setCutOff(order === CUT_OFF);
   });
 }
-
-async function runServer(
-  server: RunningServer,
-  name: string,
-  io: Io,
-  log: Log,
-  stops: StopRequests,
-): Promise<number> {
-  const end = Promise.race([stops.first, server.failed]);
-  if (await joined(server, log, end)) {
-    io.stdout.write(`ready ${name} ${formatAddress(server.address)}\n`);
-  }
-  const ending = await end;
-  if (ending instanceof Error) throw ending;
-  log({
-    level: 'info',
-    event: 'stopping',
-    message: `Stopping: ${ending}`,
-    fields: { reason: ending },
-  });
-  const ended = await Promise.race([server.stop(), stops.second, server.failed]);
-  if (ended instanceof Error) throw ended;
-  const isClean = ended === undefined;
-  log(stopped(isClean ? 'Stopped' : 'Stopped at once'));
-  return isClean ? ExitCode.Ok : ExitCode.Other;
-}
-
-/**
- * Waits until the node can take part in its cluster, and logs which members are missing. A first
- * start needs the other members, but a script may start them only after this node is ready. So
- * after ten seconds the node counts as ready, with a warning.
- * @param end resolves when the node stops or fails.
- * @returns false if the node stopped or failed first.
- */
-async function joined(server: RunningServer, log: Log, end: Promise<unknown>): Promise<boolean> {
-  const outcome = Promise.race([server.joined.then(() => true), end.then(() => false)]);
-  if (server.waitingFor().length === 0) return await outcome;
-  void server.joined.then(() => log(JOINED));
-  for (let look = 0; look < FIRST_START_LOOKS; look++) {
-    log(joining(server.waitingFor()));
-    const isJoined = await Promise.race([outcome, pause(FIRST_START_LOOK_MS)]);
-    if (isJoined !== undefined) return isJoined;
-  }
-  log(readyEarly(server.waitingFor()));
-  return true;
-}
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The reasons of the first and the second request to stop. */
 class StopRequests {

@@ -1,18 +1,21 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
+import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
-import { Worker } from 'node:worker_threads';
-import { settlable } from '../../base/settlable.ts';
 import type { Database } from '../../client/database/database.ts';
+import { type Duration, msOf } from '../../client/duration.ts';
 import { UsageError } from '../../client/errors.ts';
-import { connect, type DatabaseOptions } from '../../node/database.ts';
-import type { FromThread } from './thread-io.ts';
+import { type ClientTls, connect, type DatabaseOptions } from '../../node/database.ts';
+import type { NodeLogLine, NodeSettings, ReadyNode } from './messages.ts';
+import { NodeProcess } from './node-process.ts';
+
+export type { NodeLogLine } from './messages.ts';
 
 export interface NodeOptions {
   /** The data directory, which is created if it is missing. */
   readonly data: string;
-  /** The address of each member by its name, such as `{ n1: '10.0.0.1:7001', … }`. Default: only this node, at
-   *  127.0.0.1:7001. */
+  /** The address of each member by its name, such as `{ n1: '10.0.0.1:7001', … }`. Edit it as the cluster
+   *  grows: a node without data joins the others. Default: only this node, at 127.0.0.1:7001. */
   readonly cluster?: Readonly<Record<string, string>>;
   /** Which member this node is. Default: the one whose address belongs to this machine. */
   readonly name?: string;
@@ -20,17 +23,12 @@ export interface NodeOptions {
   readonly join?: readonly string[];
   /** With `join`: where the others reach this node. */
   readonly address?: string;
+  /** If the data directory is empty: the lost member whose place this node takes, such as its own name. */
+  readonly replace?: string;
   /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret', 'max-clients': 100 }`. */
-  readonly settings?: Readonly<Record<string, string | number | boolean>>;
+  readonly settings?: Readonly<Record<string, string | number | boolean | undefined>>;
   /** Gets each line of the node's log. Default: warnings and errors go to standard error. */
   readonly log?: (line: NodeLogLine) => void;
-}
-
-export interface NodeLogLine {
-  readonly time: string;
-  readonly level: 'debug' | 'info' | 'warn' | 'error';
-  readonly event: string;
-  readonly message: string;
 }
 
 /** The node has refused to start, or has ended by itself. The message says why, and what to do. */
@@ -40,10 +38,11 @@ export class NodeError extends Error {
 }
 
 const ALONE = { n1: '127.0.0.1:7001' };
+const LEAVE_TIMEOUT = '30s';
 const LOG_LEVELS_SHOWN: readonly string[] = ['warn', 'error'];
 
 /**
- * Starts a node inside this program, in a thread of its own:
+ * Starts a node for this program, in a child process that ends with it:
  *
  *     const node = await startNode({ data: './data' });
  *     const db = node.connect();
@@ -56,10 +55,10 @@ const LOG_LEVELS_SHOWN: readonly string[] = ['warn', 'error'];
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const cluster = options.cluster ?? ALONE;
   const name = options.name ?? (options.join === undefined ? nameIn(cluster) : hostname());
-  const thread = new NodeThread(flagsOf(options, name, cluster), options.log ?? show);
-  const address = await thread.ready;
-  const others = options.join ?? Object.values(cluster);
-  return new EmbeddedNode(thread, name, address, others.map(withoutPeerPort));
+  const child = processWith(settingsIn(options, name, cluster), options.log ?? show);
+  const outcome = await Promise.race([child.ready, child.ended]);
+  if (!('kind' in outcome)) return new EmbeddedNode(child, name, outcome);
+  throw new NodeError(outcome.kind === 'failed' ? outcome.reason : 'the node has stopped');
 }
 
 /** A node that runs inside this program. */
@@ -69,25 +68,47 @@ export class EmbeddedNode {
   readonly address: string;
   /** Resolves with the reason if the node ends by itself, for example because its disk has failed. */
   readonly failed: Promise<NodeError>;
-  private readonly thread: NodeThread;
-  private readonly nodes: readonly string[];
+  private readonly child: NodeProcess;
+  private readonly ready: ReadyNode;
+  private leaving: Promise<string | null> | null = null;
+  private isStopping = false;
 
-  constructor(thread: NodeThread, name: string, address: string, others: readonly string[]) {
-    this.thread = thread;
+  constructor(child: NodeProcess, name: string, ready: ReadyNode) {
+    this.child = child;
+    this.ready = ready;
     this.name = name;
-    this.address = address;
-    this.nodes = [...new Set([address, ...others])];
-    this.failed = thread.failed;
+    this.address = ready.address;
+    this.failed = new Promise((resolve) => {
+      void child.ended.then((ending) => {
+        if (ending.kind === 'failed' && !this.isStopping) resolve(new NodeError(ending.reason));
+      });
+    });
   }
 
-  /** A client of the whole cluster. It goes on if another node leads, or this one has stopped. */
+  /** A client of the whole cluster. It goes on if another node leads, or this one has stopped. It uses TLS
+   *  as the node does, unless the options say otherwise. */
   connect(options: DatabaseOptions = {}): Database {
-    return connect(this.nodes, options);
+    const { nodes, tls } = this.ready;
+    return connect(nodes, { ...options, tls: options.tls ?? clientTls(tls) });
   }
 
-  /** Hands the leadership over, answers what is pending, and ends the thread. */
-  stop(): Promise<void> {
-    return this.thread.stop();
+  /** Hands the leadership over, answers what is pending, and ends the node. It stays a member. */
+  async stop(): Promise<void> {
+    this.isStopping = true;
+    await this.child.stop();
+  }
+
+  /**
+   * Removes this node from the cluster, and then stops it. If it is started again, it joins as a new member.
+   * @param timeout how long to try, for example while there is no leader. Default: 30 s.
+   * @throws NodeError if it is still a member, such as the last one. Then it keeps running.
+   */
+  async leave({ timeout = LEAVE_TIMEOUT }: { readonly timeout?: Duration } = {}): Promise<void> {
+    this.leaving ??= this.child.leave(msOf(timeout, 'timeout')).finally(() => {
+      this.leaving = null;
+    });
+    const reason = await this.leaving;
+    if (reason !== null) throw new NodeError(reason);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -95,66 +116,41 @@ export class EmbeddedNode {
   }
 }
 
-/** The thread that runs `dkvs serve`. */
-class NodeThread {
-  /** The address of the node, once it can take part in its cluster. */
-  readonly ready: Promise<string>;
-  readonly failed: Promise<NodeError>;
-  private readonly worker: Worker;
-  private readonly ended: Promise<void>;
-  private isStopping = false;
-
-  constructor(flags: readonly string[], log: (line: NodeLogLine) => void) {
-    const script = new URL('./node-thread.js', import.meta.url);
-    this.worker = new Worker(script, { workerData: flags, env: {} });
-    let reason = '';
-    const failed = settlable<NodeError>();
-    this.failed = failed.promise;
-    this.ended = new Promise((resolve) => this.worker.once('exit', () => resolve()));
-    this.ready = new Promise((resolve, reject) => {
-      this.worker.on('message', (message: FromThread) => {
-        if (message.kind === 'stdout') resolve(message.text.trim().split(' ').at(-1)!);
-        else if (message.kind === 'stderr') {
-          const line = lineIn(message.text);
-          if (line === null) reason += message.text;
-          else log(line);
-        }
-      });
-      this.worker.once('error', (error) => {
-        reason += error.stack ?? error.message;
-      });
-      this.worker.once('exit', () => {
-        if (this.isStopping) return;
-        const error = new NodeError(reason.replace(/^dkvs: /, '').trim() || 'the node has ended');
-        reject(error);
-        failed.resolve(error);
-      });
-    });
-  }
-
-  stop(): Promise<void> {
-    if (!this.isStopping) this.worker.postMessage('SIGTERM');
-    this.isStopping = true;
-    return this.ended;
+/** @throws NodeError */
+function processWith(settings: NodeSettings, log: (line: NodeLogLine) => void): NodeProcess {
+  try {
+    return new NodeProcess(settings, log);
+  } catch (error) {
+    throw new NodeError((error as Error).message, { cause: error });
   }
 }
 
-/** The arguments of `dkvs serve`. @throws UsageError */
-function flagsOf(
-  { address, data, join, settings = {} }: NodeOptions,
+/** @throws UsageError */
+function settingsIn(
+  { address, data, join, replace, settings = {} }: NodeOptions,
   name: string,
   cluster: Readonly<Record<string, string>>,
-): readonly string[] {
+): NodeSettings {
   if (typeof data !== 'string' || data === '') throw new UsageError('data must name a directory');
   const members = Object.entries(cluster).map(([member, at]) => `${member}=${at}`);
-  const place =
-    join === undefined
-      ? [`--cluster=${members.join(',')}`]
-      : [`--join=${join.join(',')}`, ...(address === undefined ? [] : [`--address=${address}`])];
-  const others = Object.entries(settings).map(([setting, value]) => {
-    return value === true ? `--${setting}` : `--${setting}=${value}`;
-  });
-  return [`--name=${name}`, `--data=${data}`, ...place, ...others];
+  const place = join === undefined ? { cluster: members } : { join, address };
+  const all = [...Object.entries({ name, data, replace, ...place }), ...Object.entries(settings)];
+  const given = all.filter(([, value]) => value !== undefined);
+  return Object.fromEntries(given.map(([setting, value]) => [setting, String(value)]));
+}
+
+/** Reads the files for each client, because certificates are renewed. @throws UsageError */
+function clientTls(tls: ReadyNode['tls']): ClientTls | false {
+  if (tls === null) return false;
+  try {
+    const pems = Object.entries(tls.files).map(([kind, file]) => [
+      kind,
+      readFileSync(file, 'latin1'),
+    ]);
+    return { mode: tls.mode, ...Object.fromEntries(pems) };
+  } catch (error) {
+    throw new UsageError(`can't use TLS: ${(error as Error).message}`);
+  }
 }
 
 /** The only member at an address of this machine. @throws UsageError */
@@ -168,13 +164,6 @@ function nameIn(cluster: Readonly<Record<string, string>>): string {
   if (here.length === 1) return here[0]![0];
   const why = here.length === 0 ? 'no member is' : 'several members are';
   throw new UsageError(`set the name of this node, because ${why} at an address of this machine`);
-}
-
-const withoutPeerPort = (address: string): string => address.replace(/@\d+$/, '');
-
-/** Null if the text is no line of the log. */
-function lineIn(text: string): NodeLogLine | null {
-  return text.startsWith('{') ? JSON.parse(text) : null;
 }
 
 function show({ event, level, message }: NodeLogLine): void {

@@ -24,14 +24,27 @@ export class AdministratorClient {
   }
 
   /** Throws as `Client.command` does. */
-  async command(args: readonly Argument[]): Promise<RespValue> {
+  command(args: readonly Argument[]): Promise<RespValue> {
+    return this.ask((client) => client.command(args));
+  }
+
+  /** Sends a command to one node, only once. Throws as `Client.commandTo` does. */
+  commandTo(node: string, args: readonly string[]): Promise<RespValue> {
+    return this.ask((client) => client.commandTo(node, args));
+  }
+
+  close(): void {
+    this.client.close();
+  }
+
+  private async ask(send: (client: Client) => Promise<RespValue>): Promise<RespValue> {
     try {
-      return await this.client.command(args);
+      return await send(this.client);
     } catch (error) {
       if (!this.hasLogin || !hasCode(error, 'WRONGPASS')) throw error;
       const open = new Client({ ...this.transport, login: null }, this.options);
       try {
-        const reply = await open.command(args);
+        const reply = await send(open);
         this.client.close();
         this.client = open;
         this.hasLogin = false;
@@ -41,14 +54,5 @@ export class AdministratorClient {
         throw hasCode(other, 'NOAUTH') ? error : other;
       }
     }
-  }
-
-  /** Sends a command to one node, only once. Throws as `Client.commandTo` does. */
-  async commandTo(node: string, args: readonly string[]): Promise<RespValue> {
-    return await this.client.commandTo(node, args);
-  }
-
-  close(): void {
-    this.client.close();
   }
 }

@@ -1,13 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { StartError } from '../../node/server.ts';
-import type { Log } from '../../platform/log.ts';
 import type { FailureCode } from '../../replica/failure.ts';
 import type { Settings } from '../arguments/settings.ts';
 import { shellWord } from '../completion/words.ts';
 import { othersThan } from '../serve/members.ts';
 import { newDirectory } from '../serve/new-directory.ts';
 import type { RunningServer, ServeSettings } from '../serve/serve-contract.ts';
-import { joinCommand } from './join-command.ts';
+import { joinCommand, type NewNode } from './join-command.ts';
 
 const LOOK_MS = 1000;
 
@@ -19,19 +18,30 @@ const LOOK_MS = 1000;
  */
 export async function adviseJoin(
   server: Pick<RunningServer, 'members'>,
-  { dataDirectory, join, members, self }: ServeSettings,
+  serve: ServeSettings,
   settings: Settings,
-  log: Log,
 ): Promise<void> {
-  if (join !== null || members.length > 1) return;
-  const others = () => othersThan(self.name, server.members());
-  while (others().length === 0) await pause(LOOK_MS, undefined, { ref: false });
-  const node = { self, join: others(), replaces: null, dataDirectory, others: settings };
+  const { dataDirectory, log, self } = serve;
+  const join = await unlistedMembers(server, serve);
+  if (join === null) return;
+  const node = { self, join, replaces: null, dataDirectory, others: settings };
   const command = joinCommand(node);
   const message =
     `${self.name} is no longer alone, so start it with --join from now on. If it lost its data directory, its ` +
     `present command could begin a second, empty cluster: ${command}`;
   log({ level: 'warn', event: 'use-join', message, fields: { command } });
+}
+
+/** Waits until a node that was started alone has other members. @returns their addresses; null at once
+ *  for any other node */
+export async function unlistedMembers(
+  server: Pick<RunningServer, 'members'>,
+  { join, members, self }: ServeSettings,
+): Promise<readonly string[] | null> {
+  if (join !== null || members.length > 1) return null;
+  const others = () => othersThan(self.name, server.members());
+  while (others().length === 0) await pause(LOOK_MS, undefined, { ref: false });
+  return others();
 }
 
 /** After these failures, the node can continue with a new data directory, which the cluster fills. */
@@ -46,25 +56,31 @@ const REJOINS: Partial<Record<FailureCode, { readonly isMember: boolean }>> = {
   state: { isMember: true },
 };
 
-/** What to print about a failure. It includes the command that gives the node a new place in its
- *  cluster, if that can help. */
-export function explained(error: Error, serve: ServeSettings, settings: Settings): string {
-  if (!(error instanceof StartError)) return error.message;
+/** How the node can get a new place in its cluster after this failure; null: that can't help. */
+export function rejoinAfter(error: Error, serve: ServeSettings): Omit<NewNode, 'others'> | null {
+  if (!(error instanceof StartError)) return null;
   const { code } = error.failure;
   const rejoins = REJOINS[code];
   const { dataDirectory, self } = serve;
   const known = othersThan(self.name, error.members);
   const join =
     known.length > 0 ? known : (serve.join?.nodes ?? othersThan(self.name, serve.members));
-  if (rejoins === undefined || join.length === 0) return error.message;
-  const command = joinCommand({
+  if (rejoins === undefined || join.length === 0) return null;
+  return {
     self,
     join,
     replaces: rejoins.isMember ? self.name : null,
     dataDirectory: code === 'emptied' ? dataDirectory : newDirectory(dataDirectory),
-    others: settings,
-  });
-  const exporting = ['dkvs', 'export', `${self.name}.jsonl`, '--data', dataDirectory];
-  const first = code === 'second' ? `  ${exporting.map(shellWord).join(' ')}\n` : '';
-  return `${error.message}\n${first}  ${command}`;
+  };
+}
+
+/** What to print about a failure. It includes the command that gives the node a new place in its
+ *  cluster, if that can help. */
+export function explained(error: Error, serve: ServeSettings, settings: Settings): string {
+  const node = rejoinAfter(error, serve);
+  if (node === null) return error.message;
+  const exporting = ['dkvs', 'export', `${node.self.name}.jsonl`, '--data', serve.dataDirectory];
+  const isSecond = error instanceof StartError && error.failure.code === 'second';
+  const first = isSecond ? `  ${exporting.map(shellWord).join(' ')}\n` : '';
+  return `${error.message}\n${first}  ${joinCommand({ ...node, others: settings })}`;
 }

@@ -135,7 +135,8 @@ const lost = (self: string): Failure => ({
     'and it gets the data from the other members.',
 });
 
-function isPassing(error: unknown): boolean {
+/** Whether a retry may succeed. */
+export function isPassing(error: unknown): boolean {
   if (error instanceof ReplyError) return error.replyCode === 'TRYAGAIN';
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
 }

@@ -2,7 +2,7 @@ import { type Address, formatAddress } from '../../client/address.ts';
 import type { LogLine } from '../../platform/log.ts';
 import type { Settings } from '../arguments/settings.ts';
 import { shellWord } from '../completion/words.ts';
-import { usageError } from '../exit.ts';
+import { CliError, ExitCode, usageError } from '../exit.ts';
 import { joinCommand } from '../joining/join-command.ts';
 import { listed } from '../output/texts.ts';
 import { certificateFiles, secretFiles } from '../tls/local-certificates.ts';
@@ -36,6 +36,24 @@ export interface NewCluster {
   readonly isRestored: boolean;
 }
 
+/** A new cluster lacks some protection. Its hint has the commands for `dkvs serve`. */
+export class OpenClusterError extends CliError {
+  /** The steps that create the missing files and bring them to every machine. */
+  readonly steps: readonly string[];
+  /** Those files, by the names of their settings. */
+  readonly files: Readonly<Record<string, string>>;
+
+  constructor(
+    message: string,
+    hint: string,
+    { steps, files }: Pick<OpenClusterError, 'files' | 'steps'>,
+  ) {
+    super(ExitCode.Usage, message, hint);
+    this.steps = steps;
+    this.files = files;
+  }
+}
+
 /** Where the printed commands keep the secrets of a new cluster. */
 const DIRECTORY = 'dkvs-secrets';
 
@@ -48,16 +66,16 @@ export function refuseOpenCluster(cluster: NewCluster): void {
   const tls = tlsFilesOf(settings);
   const hasTls = tls?.files.cert !== undefined && tls.files.key !== undefined;
   const missing = [
-    { has: has.secret, what: 'a peer secret', flags: ['--peer-secret-file', secrets.peerSecret] },
+    { has: has.secret, what: 'a peer secret', files: { 'peer-secret-file': secrets.peerSecret } },
     {
       has: hasTls,
       what: 'TLS',
-      flags: ['--tls-ca', authority.cert, '--tls-cert', node.cert, '--tls-key', node.key],
+      files: { 'tls-ca': authority.cert, 'tls-cert': node.cert, 'tls-key': node.key },
     },
     {
       has: has.password || isRestored,
       what: 'a password for its user admin',
-      flags: ['--admin-password-file', secrets.adminPassword],
+      files: { 'admin-password-file': secrets.adminPassword },
     },
   ].filter((need) => !need.has);
   if (missing.length === 0) return;
@@ -65,16 +83,22 @@ export function refuseOpenCluster(cluster: NewCluster): void {
   const replaced = hasTls ? [] : ['tls', 'tls-ca', 'tls-cert', 'tls-key'];
   const kept = settings.flagsWithout(['supervised', ...replaced]);
   const command = (...words: readonly string[]) => `  dkvs ${words.map(shellWord).join(' ')}`;
-  throw usageError(
+  const steps = [
+    'Create them on one machine:',
+    command('certificates', DIRECTORY, '--hosts', hosts),
+    `Copy the directory ${DIRECTORY} to every machine, but without ca-key.pem. Then start each node like this:`,
+  ];
+  const files: Record<string, string> = Object.assign({}, ...missing.map((need) => need.files));
+  const flags = Object.entries(files).flatMap(([name, file]) => [`--${name}`, file]);
+  throw new OpenClusterError(
     `${formatAddress(endpoint)} is not loopback, so a ${isRestored ? 'restored' : 'new'} cluster needs ${listed(missing.map(({ what }) => what))}`,
     [
-      'Create them on one machine:',
-      command('certificates', DIRECTORY, '--hosts', hosts),
-      `Copy the directory ${DIRECTORY} to every machine, but without ca-key.pem. Then start each node like this:`,
-      command('serve', ...kept, ...missing.flatMap(({ flags }) => flags)),
+      ...steps,
+      command('serve', ...kept, ...flags),
       ...(isRestored ? [] : waysBack(cluster)),
       'If anyone on that network may read and change everything, say --insecure.',
     ].join('\n  '),
+    { steps, files },
   );
 }
 

@@ -20,6 +20,8 @@ export interface ServeSettings extends PeerSecrets {
   readonly self: MemberAddress;
   /** The first members of the cluster, with this node; empty for a node that joins a running cluster. */
   readonly members: readonly MemberAddress[];
+  /** See `ReplicaOptions`. Default: false. */
+  readonly isListEditable?: boolean;
   /** Null: the node starts with `members`. */
   readonly join: JoinSettings | null;
   readonly dataDirectory: string;
@@ -57,4 +59,6 @@ export interface RunningServer
 }
 
 /** Resolves when the node listens. Rejects with an error message for the operator. */
-export type StartServer = (settings: ServeSettings) => Promise<RunningServer>;
+export type StartServer<Server extends RunningServer = RunningServer> = (
+  settings: ServeSettings,
+) => Promise<Server>;

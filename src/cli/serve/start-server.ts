@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
-import { isMainThread } from 'node:worker_threads';
 import { formatAddress } from '../../client/address.ts';
+import type { Transport } from '../../client/transport.ts';
 import { transportWith } from '../../node/client-transport.ts';
 import { StartError, startServer as startNode } from '../../node/server.ts';
 import { defaultTiming } from '../../raft/timing.ts';
@@ -11,7 +11,7 @@ import { joinCluster } from '../joining/join-cluster.ts';
 import { loadServerTls } from '../tls/server-tls.ts';
 import { type Endpoint, numberedMembers } from './members.ts';
 import { openHttp } from './node-http.ts';
-import type { StartServer } from './serve-contract.ts';
+import type { RunningServer, StartServer } from './serve-contract.ts';
 
 /**
  * How much V8's heap may grow before the next full garbage collection, in percent of its size after
@@ -24,10 +24,15 @@ const HEAP_GROWING_PERCENT = 500;
 const isSamePlace = (a: Endpoint, b: Endpoint): boolean =>
   a.host === b.host && a.port === b.port && a.peerPort === b.peerPort;
 
-/** Starts a node for `dkvs serve`. */
-export const startServer: StartServer = async (settings) => {
-  // In another program, it would also concern that program's memory.
-  if (isMainThread) setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
+export interface StartedServer extends RunningServer {
+  /** With this node's certificate, and the login of its administrator. */
+  readonly transport: Transport;
+  clusterId(): string;
+}
+
+/** Starts a node in this process, which must have no other job. */
+export const startServer: StartServer<StartedServer> = async (settings) => {
+  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
   const { administrator, join, members, self, timing, tls: tlsFiles, ...others } = settings;
   const { heartbeatMs, electionTimeoutMs } = timing;
   const { log } = others;
@@ -69,6 +74,7 @@ export const startServer: StartServer = async (settings) => {
   const failed = server.failure.then((failure) => new StartError(failure, server.members()));
   return {
     ...server,
+    transport,
     joined: server.joined.then(() =>
       server.hasVote() ? undefined : awaitLeader(server, self, log, transport),
     ),

@@ -29,10 +29,12 @@ export class Admission {
   private readonly others: readonly Member[];
   private readonly neverBound = new Set<NodeId>();
   private readonly bound = new Set<NodeId>();
+  private readonly asksAll: boolean;
   private current: AdmissionStep;
 
   /** @param admitted an earlier start has been admitted. */
-  constructor(others: readonly Member[], admitted: boolean) {
+  constructor(others: readonly Member[], admitted: boolean, asksAll = false) {
+    this.asksAll = asksAll;
     this.others = others;
     this.current = admitted ? 'admitted' : 'asking';
   }
@@ -42,7 +44,7 @@ export class Admission {
   }
 
   get mayBeAdmitted(): boolean {
-    const needed = othersNeeded(this.others.length + 1);
+    const needed = this.asksAll ? this.others.length : othersNeeded(this.others.length + 1);
     return this.current === 'asking' && this.neverBound.size >= needed;
   }
 

@@ -85,7 +85,12 @@ export class StorageIdentityBook implements IdentityBook {
 
   /** Why this data directory can't be used with this command line; null if it can.
    *  @param members empty: the command line doesn't name them */
-  static mismatch(storage: Storage, name: string, members: readonly Member[]): Failure | null {
+  static mismatch(
+    storage: Storage,
+    name: string,
+    members: readonly Member[],
+    isListEditable = false,
+  ): Failure | null {
     const { state } = storage;
     const refuse = (message: string, remedy: string): Failure => ({
       code: 'settings',
@@ -107,7 +112,7 @@ export class StorageIdentityBook implements IdentityBook {
       // Only the log says who is a member. The list says where to look for them.
       const all = [...known, ...startConfiguration(storage).members].map((member) => member.name);
       const stranger = members.find((member) => !all.includes(member.name));
-      if (stranger === undefined) return null;
+      if (stranger === undefined || isListEditable) return null;
       return refuse(
         `${stranger.name} in --cluster is no member of the cluster in this data directory`,
         `To add ${stranger.name}, leave it out here, and start it with --join and an empty directory. If ` +

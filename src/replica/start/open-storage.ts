@@ -26,7 +26,10 @@ export function openStorage(options: ReplicaOptions, sink: SnapshotSink): Storag
   }
   const storage = Storage.open(disk, limits, freshStartId, () => clock.now(), sink);
   if (!(storage instanceof Storage)) return failureOf(storage);
-  return StorageIdentityBook.mismatch(storage, options.name, options.members) ?? storage;
+  return (
+    StorageIdentityBook.mismatch(storage, options.name, options.members, options.isListEditable) ??
+    storage
+  );
 }
 
 function newDirectory(options: ReplicaOptions): NewDirectory {

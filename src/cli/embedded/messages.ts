@@ -1,0 +1,39 @@
+// What a program and the process of its node tell each other.
+
+export interface NodeLogLine {
+  readonly time: string;
+  readonly level: 'debug' | 'info' | 'warn' | 'error';
+  readonly event: string;
+  readonly message: string;
+}
+
+/** The options of `startNode`, by the names of the settings of `dkvs serve`. */
+export type NodeSettings = Readonly<Record<string, string>>;
+
+export type ToNode =
+  | { readonly kind: 'start'; readonly settings: NodeSettings }
+  | { readonly kind: 'leave'; readonly timeoutMs: number }
+  | { readonly kind: 'stop' };
+
+/** How clients reach a node that is ready, and its cluster. */
+export interface ReadyNode {
+  /** Where the node listens for clients. */
+  readonly address: string;
+  /** The node itself, and other members. */
+  readonly nodes: readonly string[];
+  /** Null: without TLS. */
+  readonly tls: {
+    readonly mode: 'optional' | 'required';
+    /** Absolute paths. `cert` and `key` only if clients need a certificate. */
+    readonly files: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+  } | null;
+}
+
+export type FromNode =
+  | { readonly kind: 'log'; readonly line: NodeLogLine }
+  | { readonly kind: 'ready'; readonly node: ReadyNode }
+  /** It was asked to leave, but is still a member and goes on. */
+  | { readonly kind: 'stays'; readonly reason: string }
+  /** One of these two is the last message. `stopped` follows a request to stop or to leave. */
+  | { readonly kind: 'stopped'; readonly hasLeft: boolean }
+  | { readonly kind: 'failed'; readonly reason: string };

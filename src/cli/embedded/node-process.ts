@@ -1,0 +1,99 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { settlable } from '../../base/settlable.ts';
+import type { FromNode, NodeLogLine, NodeSettings, ReadyNode, ToNode } from './messages.ts';
+
+/** Enough for what Node.js prints when it crashes. */
+const CRASH_TEXT_MAX = 8192;
+/** The flags of Node.js that the node shares with the program: the size of the heap, TLS and DNS. */
+const SHARED_FLAG =
+  /^--(max[-_]old[-_]space[-_]size(-percentage)?=|use-\w+-ca$|tls-m(in|ax)-|(tls-cipher-list|openssl-config|dns-result-order)=|(enable|force)-fips$)/;
+/** Variables that would load the program's code or tools into the node, or weaken it. */
+const PROGRAM_VARIABLE =
+  /^(NODE_(?!EXTRA_CA_CERTS$|USE_SYSTEM_CA$)|UV_THREADPOOL_SIZE$|WATCH_REPORT_DEPENDENCIES$)/;
+
+const BUNDLED =
+  "startNode can't find the file that runs the node, because dkvs was bundled into this program. Keep " +
+  'the package "dkvs" external (for esbuild: --external:dkvs), and install it beside the bundle';
+
+/** How the process of a node has ended. */
+export type Ending = Extract<FromNode, { readonly kind: 'stopped' | 'failed' }>;
+
+/**
+ * The child process that runs an embedded node (node-main.ts). A thread would not do: all threads share
+ * one pool for disk syncs, DNS and password hashes, which the program can fill.
+ */
+export class NodeProcess {
+  /** Stays pending if the node ends first. */
+  readonly ready: Promise<ReadyNode>;
+  /** Resolves when the process is gone. */
+  readonly ended: Promise<Ending>;
+  private readonly child: ChildProcess;
+  private stays = settlable<string>();
+
+  /** @throws Error if there is no way to start it */
+  constructor(settings: NodeSettings, log: (line: NodeLogLine) => void) {
+    const { env, execArgv } = process;
+    const flags = [...(env['NODE_OPTIONS']?.split(/\s+/) ?? []), ...execArgv];
+    // Standard input stays open and unused. Its end tells the node that the program is gone.
+    const child = fork(mainScript(), [], {
+      execArgv: flags.filter((flag) => SHARED_FLAG.test(flag)),
+      env: Object.fromEntries(Object.entries(env).filter(([name]) => !PROGRAM_VARIABLE.test(name))),
+      stdio: ['pipe', 'ignore', 'pipe', 'ipc'],
+    });
+    this.child = child;
+    const [ready, ended] = [settlable<ReadyNode>(), settlable<Ending>()];
+    this.ready = ready.promise;
+    this.ended = ended.promise;
+    let ending: Ending | null = null;
+    let printed = '';
+    child.on('message', (message: FromNode) => {
+      if (message.kind === 'log') log(message.line);
+      else if (message.kind === 'ready') ready.resolve(message.node);
+      else if (message.kind === 'stays') this.stays.resolve(message.reason);
+      else ending = message;
+    });
+    child.stderr?.on('data', (chunk: Buffer) => {
+      printed = (printed + chunk.toString()).slice(-CRASH_TEXT_MAX);
+    });
+    child.on('error', ({ message }) => {
+      ended.resolve({ kind: 'failed', reason: `can't start the process of the node: ${message}` });
+    });
+    child.on('close', (code, signal) => {
+      const reason = `the process of the node has ended with ${signal ?? `code ${code}`}\n${printed}`;
+      ended.resolve(ending ?? { kind: 'failed', reason: reason.trim() });
+    });
+    this.send({ kind: 'start', settings });
+  }
+
+  stop(): Promise<Ending> {
+    this.send({ kind: 'stop' });
+    return this.ended;
+  }
+
+  /** One call at a time. @returns why the node has not left; null: it has, and has ended */
+  async leave(timeoutMs: number): Promise<string | null> {
+    this.stays = settlable<string>();
+    this.send({ kind: 'leave', timeoutMs });
+    const outcome = await Promise.race([this.stays.promise, this.ended]);
+    if (typeof outcome === 'string') return outcome;
+    if (outcome.kind === 'failed') return outcome.reason;
+    return outcome.hasLeft ? null : 'the node was stopped before it had left the cluster';
+  }
+
+  /** A process that has ended needs no message, and `ended` says why. */
+  private send(message: ToNode): void {
+    if (this.child.connected) this.child.send(message, () => {});
+  }
+}
+
+/** Not `new URL(name, import.meta.url)`: bundlers would copy that file without those that it imports. */
+function mainScript(): string {
+  // A bundle in CommonJS has no URL.
+  const url: string | undefined = import.meta.url;
+  const script = url?.startsWith('file:') && join(dirname(fileURLToPath(url)), 'node-main.js');
+  if (script && existsSync(script)) return script;
+  throw new Error(BUNDLED);
+}
