@@ -9,7 +9,7 @@ export class NodeHost implements HostFigures {
   readonly processId: number = process.pid;
   readonly system: string = `${type()} ${release()} ${arch()}`;
   readonly runtime: string = `node ${process.version}`;
-  readonly heapBytesMax: number = getHeapStatistics().heap_size_limit;
+  readonly heapBytesMax: number = Math.min(getHeapStatistics().heap_size_limit, oldSpaceBytes());
   private lastMemory: MemoryFigures | null = null;
   private readAtMs = 0;
 
@@ -27,6 +27,13 @@ export class NodeHost implements HostFigures {
     const { user, system } = process.cpuUsage();
     return { userSeconds: user / 1e6, systemSeconds: system / 1e6 };
   }
+}
+
+/** What `--max-old-space-size` says. V8's limit also counts the young generation, where nothing stays. */
+function oldSpaceBytes(): number {
+  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+  const last = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1);
+  return last === undefined ? Number.POSITIVE_INFINITY : Number(last[1]) * 2 ** 20;
 }
 
 function readMemory(): MemoryFigures {

@@ -12,7 +12,9 @@ import { lastLines } from './program.ts';
 
 // The bundle starts several times as fast as its modules.
 const bundle = 'dkvs/server';
-const { startNode }: { startNode(options: NodeOptions): Promise<EmbeddedNode> } = await import(bundle);
+const { startNode }: { startNode(options: NodeOptions): Promise<EmbeddedNode> } = await import(
+  bundle
+);
 
 /** The instances of a service. n1 to nN have the same list. */
 class Instances {
