@@ -16,10 +16,12 @@ import { type StartedServer, startServer } from '../serve/start-server.ts';
 import type { FromNode, NodeSettings, ReadyNode } from './messages.ts';
 import { failureText, inOptionWords, settingsOf } from './options.ts';
 
-/** While the program's event loop is blocked, this many messages wait for it. Further log lines are dropped. */
+/** While the program's event loop is blocked, this many messages wait for it. Further log
+ *  lines are dropped. */
 const UNSENT_MAX = 10_000;
 
-/** An embedded node in its own process. It does what the program asks, and never waits for the program. */
+/** An embedded node in its own process. It does what the program asks, and never waits for
+ *  the program. */
 export class HostedNode {
   private readonly send: (message: FromNode, sent: () => void) => void;
   private readonly stops = settlable<string>();

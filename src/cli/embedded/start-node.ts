@@ -23,9 +23,11 @@ export interface NodeOptions {
   readonly join?: readonly string[];
   /** With `join`: where the others reach this node. */
   readonly address?: string;
-  /** If the data directory is empty: the lost member whose place this node takes, such as its own name. */
+  /** If the data directory is empty: the lost member whose place this node takes, such as
+   *  its own name. */
   readonly replace?: string;
-  /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret', 'max-clients': 100 }`. */
+  /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret', 'max-
+   *  clients': 100 }`. */
   readonly settings?: Readonly<Record<string, string | number | boolean | undefined>>;
   /** Gets each line of the node's log. Default: warnings and errors go to standard error. */
   readonly log?: (line: NodeLogLine) => void;
@@ -85,7 +87,8 @@ export class EmbeddedNode {
     });
   }
 
-  /** A client of the whole cluster. It goes on if another node leads, or this one has stopped. It uses TLS
+  /** A client of the whole cluster. It goes on if another node leads, or this one has
+   *  stopped. It uses TLS
    *  as the node does, unless the options say otherwise. */
   connect(options: DatabaseOptions = {}): Database {
     const { nodes, tls } = this.ready;
@@ -99,7 +102,8 @@ export class EmbeddedNode {
   }
 
   /**
-   * Removes this node from the cluster, and then stops it. If it is started again, it joins as a new member.
+   * Removes this node from the cluster, and then stops it. If it is started again, it joins
+   * as a new member.
    * @param timeout how long to try, for example while there is no leader. Default: 30 s.
    * @throws NodeError if it is still a member, such as the last one. Then it keeps running.
    */

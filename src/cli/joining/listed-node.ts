@@ -124,7 +124,8 @@ async function findCluster(
 }
 
 /**
- * Starts a node that has data, unless a listed node runs another cluster: then the instances of the service
+ * Starts a node that has data, unless a listed node runs another cluster: then the
+ * instances of the service
  * would have different data. It listens first, so that of two such nodes at least one sees the other.
  */
 async function startMember(serve: ServeSettings): Promise<StartedServer> {

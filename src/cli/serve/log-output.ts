@@ -24,7 +24,8 @@ export function filtered(lowest: LogLevel, print: Log): Log {
   }, new NodeClock()).log;
 }
 
-/** Writes log lines to standard error: on a terminal as time, level and message, and otherwise as JSON. */
+/** Writes log lines to standard error: on a terminal as time, level and message, and
+ *  otherwise as JSON. */
 export function logger(io: Io, node: string, lowest: LogLevel): Log {
   return filtered(lowest, (line) => {
     const record = logRecord(line, node);
