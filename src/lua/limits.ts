@@ -18,6 +18,9 @@ export interface ScriptLimits {
   /** Bytes that the script allocates for strings, tables and functions, including those that it no
    *  longer uses. JavaScript has no strings of 512 MiB or more, so this must be less. */
   readonly allocatedBytesMax: number;
+  /** The heap that the script uses at one time (runtime/memory.ts). A node with a heap of 256 MiB must
+   *  have room for it. */
+  readonly memoryBytesMax: number;
   /** Nested calls. Each counts the nesting of the function's source too, so that the JavaScript stack
    *  suffices for all of them. */
   readonly callDepthMax: number;
@@ -25,6 +28,8 @@ export interface ScriptLimits {
   readonly numberBytesMax: number;
   /** Whether looking through a string costs steps in all functions. */
   readonly countsSearches: boolean;
+  /** Whether `Machine.work` costs steps. */
+  readonly countsAllWork: boolean;
 }
 
 const firstLimits: ScriptLimits = {
@@ -32,20 +37,25 @@ const firstLimits: ScriptLimits = {
   nestingMax: 200,
   stepsMax: 1_000_000,
   allocatedBytesMax: 64 * MIB,
+  memoryBytesMax: Number.POSITIVE_INFINITY,
   callDepthMax: 3000,
   numberBytesMax: 128,
   countsSearches: false,
+  countsAllWork: false,
+};
+
+const secondLimits: ScriptLimits = {
+  ...firstLimits,
+  stepsMax: 20_000_000,
+  allocatedBytesMax: 256 * MIB,
+  numberBytesMax: MIB,
+  countsSearches: true,
 };
 
 export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
   1: firstLimits,
-  2: {
-    ...firstLimits,
-    stepsMax: 20_000_000,
-    allocatedBytesMax: 256 * MIB,
-    numberBytesMax: MIB,
-    countsSearches: true,
-  },
+  2: secondLimits,
+  3: { ...secondLimits, memoryBytesMax: 128 * MIB, countsAllWork: true },
 };
 
 /** The host can do something after this many steps, about 1 ms. */
@@ -64,6 +74,14 @@ export const FRACTION_STEPS = 50;
 export const NEXT_STEPS = 4;
 /** The steps of an error that the script catches. */
 export const CAUGHT_ERROR_STEPS = 200;
+/** Lists of values and statements up to this length cost no more steps or memory than short ones. The
+ *  depth of calls limits what they take together. */
+export const SHORT_LIST_LENGTH = 32;
+/** Copying this many values of a longer list costs one step. */
+export const LIST_VALUES_PER_STEP = 8;
+/** V8 hashes only the length of a longer string, so a table compares such a key with all of that length. */
+export const HASHED_KEY_BYTES_MAX = 16_383;
+export const COMPARED_KEY_BYTES_PER_STEP = 512;
 /** Variables of one function that are visible at once, as in Lua. */
 export const LOCALS_MAX = 200;
 /** Variables of outer functions that one function uses, as in Lua. */
@@ -86,8 +104,11 @@ export const STRUCT_INTEGER_BYTES_MAX = 32;
 /** The reply of a script, with its nested tables. */
 export const REPLY_BYTES_MAX = 64 * MIB;
 export const REPLY_NESTING_MAX = 100;
+/** The steps of converting one of its items, and the bytes of an error or status for one step. */
+export const REPLY_ITEM_STEPS = 1;
+export const LINE_BYTES_PER_STEP = 16;
 
-/** What the parts of a value count. */
+/** What the parts of a value count for `allocatedBytesMax`, and so in steps. */
 export const TABLE_BYTES = 64;
 /** A key from 1 up to the length of a list. */
 export const TABLE_ITEM_BYTES = 16;
@@ -95,3 +116,34 @@ export const TABLE_ITEM_BYTES = 16;
 export const TABLE_ENTRY_BYTES = 96;
 export const FUNCTION_BYTES = 64;
 export const STRING_BYTES = 16;
+
+/** Garbage counts for `memoryBytesMax` until the script has created this much more. */
+export const BYTES_BETWEEN_COUNTS = 16 * MIB;
+
+/** What things count for `memoryBytesMax`: their bytes in V8 on a 64-bit machine, with room for numbers
+ *  that are stored as objects. */
+export const HEAP = {
+  /** Besides its characters. */
+  string: 24,
+  table: 128,
+  /** A key from 1 up to the length of a list. */
+  item: 28,
+  /** The room that a longer list keeps for more items. */
+  spareItems: 144,
+  /** Any other key, and its place in the index of a table with many. */
+  entry: 64,
+  indexedEntry: 128,
+  function: 240,
+  upvalue: 56,
+  /** A function that a library has made for the script. */
+  libraryFunction: 560,
+  /** A value in a long list of arguments, or a part of a long statement while it runs. */
+  listValue: 48,
+  /** An argument of a command, besides its bytes. */
+  argument: 256,
+  /** An item of the script's reply, and what a nested list takes besides. */
+  replyItem: 64,
+  replyList: 64,
+  /** A compiled name, constant, operation or statement. */
+  code: 400,
+} as const;

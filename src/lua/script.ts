@@ -10,6 +10,8 @@ import { parse } from './syntax/parser.ts';
 export interface Script {
   readonly kind: 'script';
   readonly main: LuaFunction;
+  /** About how much memory it takes; the same on every node. */
+  readonly heapBytes: number;
 }
 
 export interface InvalidScript {
@@ -32,7 +34,7 @@ export function compile(
   limits: ScriptLimits = scriptLimits[edition],
 ): Script | InvalidScript {
   try {
-    return { kind: 'script', main: compileScript(parse(source, limits, edition)) };
+    return { kind: 'script', ...compileScript(parse(source, limits, edition)) };
   } catch (error) {
     if (error instanceof LuaSyntaxError) return { kind: 'invalid', reason: error.message };
     throw error;
@@ -41,11 +43,14 @@ export function compile(
 
 /** @param machine a new one for each run */
 export function run(script: Script, machine: Machine): Outcome {
+  const { mark } = machine.memory;
   try {
     return { kind: 'returned', values: script.main(machine, []) };
   } catch (error) {
     if (error instanceof LuaError) return { kind: 'failed', error: error.value, line: error.line };
     if (!(error instanceof LimitExceeded)) throw error;
     return { kind: 'stopped', reason: error.reason, line: machine.line };
+  } finally {
+    machine.memory.release(mark);
   }
 }

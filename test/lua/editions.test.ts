@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { defaultLimits } from '../../src/base/limits.ts';
+import { StateMachine } from '../../src/kv/state-machine.ts';
 import { machineOfLevel, raiseLevel } from '../kv/snapshots.ts';
 import { plain, Told } from '../kv/told.ts';
 import { cases } from './cases.ts';
@@ -29,6 +31,31 @@ describe('the first edition of Lua', () => {
 });
 
 describe('a script', () => {
+  it('may have any number of calls in one block, from feature level 8 on', () => {
+    const source = `${'math.abs(1) '.repeat(300)} return 1`;
+    const replyOf = (level: number) =>
+      plain(new Told({}, machineOfLevel(level)).tellWords(['EVAL', source, '0']));
+    assert.match(String(replyOf(7)), /too many syntax levels/);
+    assert.equal(replyOf(8), 1);
+  });
+
+  it('pays for compiling, in a transaction with more scripts than a cache holds', () => {
+    const sources = ['a', 'b', 'c'].map((name) => `local ${name} ${`${name}=1 `.repeat(5000)}`);
+    const limits = { ...defaultLimits, entryWorkMax: 100_000 };
+    const told = new Told({}, new StateMachine(undefined, limits));
+    raiseLevel(told.machine, 8);
+    const calls = sources.map((source) => {
+      const sha = String(plain(told.tellWords(['SCRIPT', 'LOAD', source])));
+      return ['3', 'EVALSHA', sha, '0'];
+    });
+    const errorsOf = (some: string[][]) => {
+      const words = Array.from({ length: 12 }, (_, i) => some[i % some.length]!).flat();
+      return (plain(told.tellWords(['TRANSACTION', ...words])) as unknown[]).filter(Boolean);
+    };
+    assert.deepEqual(errorsOf(calls.slice(1)), []);
+    assert.match(String(errorsOf(calls)[0]), /busy for too long/);
+  });
+
   it('finds the settings of cjson as they are at first', () => {
     const told = new Told({}, machineOfLevel(7));
     const run = (source: string) => plain(told.tellWords(['EVAL', source, '0']));

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import type { Edition } from '../../src/lua/edition.ts';
 import { createEnvironment } from '../../src/lua/environment.ts';
 import { type ScriptLimits, STEPS_PER_SLICE, scriptLimits } from '../../src/lua/limits.ts';
 import { LimitExceeded } from '../../src/lua/runtime/errors.ts';
@@ -29,7 +30,8 @@ const endless: readonly [source: string, limits: Partial<ScriptLimits>, error: R
   ],
   ['local function f() return 1 + f() end return f()', {}, /stack overflow/],
   ['local function f() return pcall(f) end return f()', {}, /stack overflow/],
-  ['local t = {} for i = 1, 7000 do t[i] = pcall end pcall(unpack(t))', {}, /stack overflow/],
+  ['local t = {} for i = 1, 7000 do t[i] = pcall end pcall(unpack(t))', {}, /bytes of memory/],
+  ['local t = {} for i = 1, 700 do t[i] = pcall end pcall(unpack(t))', {}, /stack overflow/],
   ['local m = {__tostring = tostring} return tostring(setmetatable(m, m))', {}, /stack overflow/],
   ['local t = {} t[1] = t return t', {}, /reply of the script is too large/],
   [
@@ -95,6 +97,20 @@ describe('a limit', () => {
     }
   });
 
+  it('counts long lists of values and long keys, from the third edition on', () => {
+    for (const source of [
+      "local function f(...) for i = 1, 300 do type(...) end end f(('x'):rep(7000):byte(1, -1))",
+      `local a for i = 1, 1000 do ${'a, '.repeat(2000)} a = 1 end`,
+      "local s, t = ('x'):rep(17000), {} for i = 100, 300 do t[s .. i] = 1 end",
+      "local s = ('%%'):rep(2e5):format()",
+    ]) {
+      const textIn = (edition: Edition) =>
+        replyText(evaluate(source, { edition, limits: { stepsMax: 100_000 } }));
+      assert.equal(textIn(2), 'nil', source);
+      assert.match(textIn(3), /more than 100000 steps/, source);
+    }
+  });
+
   it('ends recursion long before the JavaScript stack does', () => {
     const limits = { callDepthMax: 1.5 * scriptLimits[2].callDepthMax };
     for (const source of recursions) {
@@ -144,15 +160,16 @@ describe('a limit', () => {
       local n = 0
       for k, v in pairs(t) do n = n + #v end
       return n`;
-    const passes = (stepsMax: number) =>
-      evaluate(source, { limits: { stepsMax } }).kind !== 'error';
-    let [low, high] = [0, 100_000];
-    while (high - low > 1) {
-      const middle = Math.floor((low + high) / 2);
-      if (passes(middle)) high = middle;
-      else low = middle;
-    }
-    // A change of this number would make replicas of different versions disagree.
-    assert.equal(high, 5497);
+    const stepsIn = (edition: Edition): number => {
+      let [low, high] = [0, 100_000];
+      while (high - low > 1) {
+        const stepsMax = Math.floor((low + high) / 2);
+        if (evaluate(source, { edition, limits: { stepsMax } }).kind === 'error') low = stepsMax;
+        else high = stepsMax;
+      }
+      return high;
+    };
+    // A change of these numbers would make replicas of different versions disagree.
+    assert.deepEqual([stepsIn(2), stepsIn(3)], [5497, 5498]);
   });
 });

@@ -1,4 +1,5 @@
 import { bytesOf } from '../../base/bytes.ts';
+import type { FeatureLevel } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { error, type Reply } from '../../base/reply.ts';
@@ -6,9 +7,8 @@ import { sha1Hex } from '../../base/sha1.ts';
 import type { Edition } from '../../lua/edition.ts';
 import { scriptLimits } from '../../lua/limits.ts';
 import { invalidScriptReply, ScriptRunner } from '../../lua/redis/redis-script.ts';
-import { oneLine } from '../../lua/redis/replies.ts';
+import { oneLine } from '../../lua/redis/script-reply.ts';
 import type { Machine } from '../../lua/runtime/machine.ts';
-import type { Script } from '../../lua/script.ts';
 import { refusalOf } from '../access/refusal.ts';
 import { arityFits, hasTooMany } from '../commands/command-info.ts';
 import { run } from '../commands/definition.ts';
@@ -23,14 +23,23 @@ import {
 import type { TransactionFields } from '../commands/transaction.ts';
 import { mix } from '../murmur3.ts';
 import type { State } from '../state.ts';
+import { type Compiled, CompiledScripts } from './compiled-scripts.ts';
 import { isNodeCommand, plainCommand } from './plain-commands.ts';
 import type { ScriptCall, ScriptEngine } from './script-call.ts';
-import { readShebang, type ScriptFlags } from './shebang.ts';
+import { readShebang } from './shebang.ts';
 
-interface Compiled {
-  readonly sha: string;
-  readonly script: Script;
-  readonly flags: ScriptFlags | null;
+/** What the scripts of one entry share. */
+class EntryScripts {
+  readonly index: Index;
+  /** Unlike the cache of the node, this one has the same scripts on all nodes. */
+  readonly compiled = new CompiledScripts();
+  runs = 0;
+  /** The memory of their replies. */
+  replyBytes = 0;
+
+  constructor(index: Index) {
+    this.index = index;
+  }
 }
 
 /** The steps of a script (lua/limits.ts) for one unit of work (`State.work`). */
@@ -38,12 +47,9 @@ const STEPS_PER_UNIT = 8;
 /** What any command costs. */
 const COMMAND_STEPS = 20;
 const COMPILED_BYTES_PER_UNIT = 1;
-/** Compiled scripts take much more memory than their sources. */
-const COMPILED_COUNT_MAX = 1000;
-const COMPILED_BYTES_MAX = 2 ** 20;
 
-/** Nodes of an older build run the first edition of Lua. */
-const LEVEL_WITH_SECOND_EDITION = 7;
+/** Nodes of an older build run an older edition of Lua. */
+const editionAt = (level: FeatureLevel): Edition => (level >= 8 ? 3 : level === 7 ? 2 : 1);
 
 const unknownCommand = error('ERR Unknown Redis command called from script');
 const wrongCount = error('ERR Wrong number of args calling Redis command from script');
@@ -69,9 +75,7 @@ export class ScriptHost implements ScriptEngine {
   private readonly state: State;
   private runner: ScriptRunner;
   private edition: Edition = 1;
-  /** By source. */
-  private readonly compiled = new Map<string, Compiled>();
-  private compiledBytes = 0;
+  private compiled = new CompiledScripts();
   private limits: CommandLimits | null = null;
   private isReadOnly = false;
   /** Whether the limit on data applies. As in Redis, it counts when a script starts, and until it has
@@ -79,13 +83,22 @@ export class ScriptHost implements ScriptEngine {
   private lacksMemory = false;
   /** The size of the data when the script started. */
   private bytesBefore = 0;
-  /** How many scripts the current entry has run. */
-  private runs = 0;
-  private lastRunAt: Index = INDEX_ZERO;
+  private lastEntry = new EntryScripts(INDEX_ZERO);
 
   constructor(state: State) {
     this.state = state;
     this.runner = this.newRunner();
+  }
+
+  private get entry(): EntryScripts {
+    const { lastApplied } = this.state;
+    if (this.lastEntry.index !== lastApplied) this.lastEntry = new EntryScripts(lastApplied);
+    return this.lastEntry;
+  }
+
+  /** What the entry keeps in memory besides the values of the running script. */
+  private get hostBytes(): number {
+    return this.entry.replyBytes + this.state.heldBytes;
   }
 
   private newRunner(): ScriptRunner {
@@ -123,7 +136,8 @@ export class ScriptHost implements ScriptEngine {
     const wasRunning = this.isRunning;
     this.isRunning = true;
     state.attempt(() => {
-      const result = this.runner.run(script, { sha, keys, argv, seed });
+      const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: this.hostBytes });
+      this.entry.replyBytes += result.heapBytes;
       state.spend(result.steps / STEPS_PER_UNIT);
       reply = result.reply;
       return result.hasReturned;
@@ -134,38 +148,37 @@ export class ScriptHost implements ScriptEngine {
 
   /** For `math.random`: another one in each run, and the same on all nodes. */
   private nextSeed(): number {
-    const { lastApplied } = this.state;
-    this.runs = lastApplied === this.lastRunAt ? this.runs + 1 : 0;
-    this.lastRunAt = lastApplied;
-    return mix(lastApplied % 2 ** 32, this.runs);
+    const { entry } = this;
+    return mix(entry.index % 2 ** 32, entry.runs++);
   }
 
   private compile(source: string): Compiled | Reply {
-    if (this.edition === 1 && this.state.featureLevel >= LEVEL_WITH_SECOND_EDITION) {
-      this.edition = 2;
+    const { entry, state } = this;
+    const edition = editionAt(state.featureLevel);
+    if (edition !== this.edition) {
+      this.edition = edition;
       this.runner = this.newRunner();
-      this.forgetCompiled();
+      this.compiled = new CompiledScripts();
     }
-    const known = this.compiled.get(source);
+    const known = entry.compiled.get(source);
     if (known !== undefined) return known;
+    // A transaction with more scripts than a cache holds may have each of them compiled many times.
+    if (edition > 2 && entry.compiled.hasOverflowed)
+      state.spend(source.length / COMPILED_BYTES_PER_UNIT);
+    const compiled = this.compiled.get(source) ?? this.compileAnew(source);
+    if ('sha' in compiled) entry.compiled.add(source, compiled);
+    return compiled;
+  }
+
+  private compileAnew(source: string): Compiled | Reply {
     const shebang = readShebang(source);
     if (typeof shebang === 'string') return error(`ERR ${oneLine(shebang)}`);
     this.state.spendOnThisNode(source.length / COMPILED_BYTES_PER_UNIT);
     const script = this.runner.compile(shebang.source);
     if (script.kind === 'invalid') return invalidScriptReply(script);
-    this.compiledBytes += source.length;
-    if (this.compiled.size >= COMPILED_COUNT_MAX || this.compiledBytes > COMPILED_BYTES_MAX) {
-      this.forgetCompiled();
-      this.compiledBytes = source.length;
-    }
     const compiled = { sha: sha1Hex(bytesOf(source)), script, flags: shebang.flags };
-    this.compiled.set(source, compiled);
+    this.compiled.add(source, compiled);
     return compiled;
-  }
-
-  private forgetCompiled(): void {
-    this.compiled.clear();
-    this.compiledBytes = 0;
   }
 
   private execute(args: Uint8Array[], machine: Machine): Reply {
@@ -175,6 +188,7 @@ export class ScriptHost implements ScriptEngine {
       reply = this.replyTo(args);
     });
     machine.step(COMMAND_STEPS + Math.ceil(units * STEPS_PER_UNIT));
+    machine.memory.setHostBytes(this.hostBytes);
     return reply;
   }
 

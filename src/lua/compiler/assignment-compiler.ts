@@ -16,10 +16,12 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
   protected local({ variables, values }: Statement & { kind: 'local' }): Run {
     const [value] = values;
     const declare = variables.map(declaration);
+    this.addParts(variables.length);
     if (variables.length === 1 && values.length === 1) return this.one(declare[0]!, value!);
     const evaluate = this.values(values);
     return (frame) => {
       const results = evaluate(frame);
+      frame.machine.copyValues(declare.length);
       for (let i = 0; i < declare.length; i++) declare[i]!(frame, results[i]);
       return undefined;
     };
@@ -38,6 +40,7 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
   }
 
   protected assignment({ targets, values }: Statement & { kind: 'assignment' }): Run {
+    this.addParts(targets.length);
     const [target] = targets;
     const [value] = values;
     if (targets.length === 1 && values.length === 1) {
@@ -51,6 +54,8 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
       // Nothing changes until all expressions have their values.
       const assigns = places.map((place) => place(frame));
       const results = evaluate(frame);
+      frame.machine.holdList(results);
+      frame.machine.copyValues(assigns.length);
       for (let i = assigns.length - 1; i >= 0; i--) assigns[i]!(frame, results[i]);
       return undefined;
     };

@@ -1,7 +1,14 @@
 import { unreachable } from '../../base/assert.ts';
-import { FUNCTION_BYTES, TABLE_BYTES, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
+import {
+  FUNCTION_BYTES,
+  HEAP,
+  SHORT_LIST_LENGTH,
+  TABLE_BYTES,
+  TABLE_ENTRY_BYTES,
+  TABLE_ITEM_BYTES,
+} from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
-import { LuaTable } from '../runtime/table.ts';
+import type { LuaTable } from '../runtime/table.ts';
 import {
   isTrue,
   type LuaFunction,
@@ -15,9 +22,11 @@ import { BREAK, type Evaluate, Frame, type Run } from './frame.ts';
 import { genericFor, numericFor, repeatLoop, whileLoop } from './loops.ts';
 import { siteOf } from './sites.ts';
 
-/** Turns a parsed script into a function. */
-export function compileScript(body: FunctionBody): LuaFunction {
-  return new Compiler().script(body);
+/** Turns a parsed script into a function. @returns also about how much memory that takes */
+export function compileScript(body: FunctionBody): { main: LuaFunction; heapBytes: number } {
+  const compiler = new Compiler();
+  const main = compiler.script(body);
+  return { main, heapBytes: compiler.parts * HEAP.code };
 }
 
 type Create = (upvalues: Frame['upvalues']) => LuaFunction;
@@ -25,8 +34,8 @@ type Create = (upvalues: Frame['upvalues']) => LuaFunction;
 /** The variable `arg`: a list of the arguments, and `n`, their number. */
 function argTable(machine: Machine, varargs: LuaValues): LuaTable {
   machine.allocate(TABLE_BYTES + TABLE_ENTRY_BYTES + TABLE_ITEM_BYTES * varargs.length);
-  const table = new LuaTable([...varargs]);
-  table.set('n', varargs.length);
+  const table = machine.newTable([...varargs]);
+  machine.put(table, 'n', varargs.length);
   return table;
 }
 
@@ -41,27 +50,35 @@ class Compiler extends AssignmentCompiler {
     const sources = body.upvalues.map(({ source }) => source);
     return ({ machine, upvalues, boxes }) => {
       machine.allocate(FUNCTION_BYTES * (1 + sources.length));
-      return create(
-        sources.map((from) => (typeof from === 'number' ? upvalues[from]! : boxes[from.slot]!)),
+      const own = sources.map((from) =>
+        typeof from === 'number' ? upvalues[from]! : boxes[from.slot]!,
       );
+      return machine.memory.hold(machine.newFunction(create(own), HEAP.function, own));
     };
   }
 
   /** What makes the function from its upvalues. */
-  private creator({ parameters, hasVarargs, arg, nesting, body }: FunctionBody): Create {
+  private creator({ parameters, hasVarargs, arg, nesting, upvalues, body }: FunctionBody): Create {
     const count = parameters.length;
     const variables = arg === null ? parameters : [...parameters, arg.variable];
     const boxed = variables.filter(({ isCaptured }) => isCaptured).map(({ slot }) => slot);
+    this.parts += 2 + count + upvalues.length;
     const run = this.block(body);
-    return (upvalues) => (machine, args) => {
+    return (own) => (machine, args) => {
       machine.enter(nesting);
+      const { memory } = machine;
+      const { mark } = memory;
+      machine.holdList(args);
+      machine.copyValues(count);
       const locals: LuaValue[] = [];
       for (let i = 0; i < count; i++) locals.push(args[i]);
       const varargs = hasVarargs ? args.slice(count) : NOTHING;
       if (arg !== null) locals.push(arg.isTable ? argTable(machine, varargs) : undefined);
-      const frame = new Frame(machine, locals, upvalues, varargs);
+      const frame = new Frame(machine, locals, own, varargs);
       for (const slot of boxed) frame.boxes[slot] = { value: locals[slot] };
+      memory.holdAll(frame);
       const results = run(frame);
+      memory.release(mark);
       machine.leave(nesting);
       return results ?? NOTHING;
     };
@@ -69,14 +86,36 @@ class Compiler extends AssignmentCompiler {
 
   /** A block pays for all of its statements when it starts. */
   private block(block: Block): Run {
-    const [statements, cost] = this.priced(() => block.map((each) => this.statement(each)));
+    const { statementParts } = this;
+    const [statements, cost] = this.priced(() => block.map((each) => this.wholeStatement(each)));
+    this.statementParts = statementParts;
+    this.parts++;
     return (frame) => {
-      frame.machine.step(cost);
+      const { machine } = frame;
+      const { memory } = machine;
+      const { mark } = memory;
+      machine.step(cost);
+      memory.countIfDue();
       for (let i = 0; i < statements.length; i++) {
         const completion = statements[i]!(frame);
         if (completion !== undefined) return completion;
+        memory.release(mark);
+        memory.countIfDue();
       }
       return undefined;
+    };
+  }
+
+  /** A long statement needs memory for the values of its parts, at each level of a recursion. */
+  private wholeStatement(statement: Statement): Run {
+    this.statementParts = 0;
+    this.addParts(1);
+    const run = this.statement(statement);
+    if (this.statementParts <= SHORT_LIST_LENGTH) return run;
+    const bytes = this.statementParts * HEAP.listValue;
+    return (frame) => {
+      frame.machine.memory.reserve(bytes);
+      return run(frame);
     };
   }
 

@@ -1,22 +1,35 @@
 import { unreachable } from '../../base/assert.ts';
 import { TABLE_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
 import { callHandlerOf, index, type Site } from '../runtime/operations.ts';
-import { LuaTable } from '../runtime/table.ts';
 import { type LuaValue, type LuaValues, NOTHING } from '../runtime/values.ts';
 import type { Call, Expression, Field, FunctionBody } from '../syntax/ast.ts';
 import type { Evaluate, EvaluateAll, Frame } from './frame.ts';
 import { binary, unary } from './operators.ts';
 import { siteOf } from './sites.ts';
 
-/** Turns expressions into JavaScript functions. */
+/**
+ * Turns expressions into JavaScript functions. Each one holds its value (runtime/memory.ts), because a
+ * later part of the statement may call a function that removes all other ways to it. Constants and
+ * variables that only this function can change needn't.
+ */
 export abstract class ExpressionCompiler {
   /** The steps of the current block: what has been compiled of it. */
   protected cost = 0;
+  /** The names, constants, operations and statements that were compiled: all of them, and those of the
+   *  current statement without its blocks. */
+  parts = 0;
+  protected statementParts = 0;
 
   protected abstract closure(body: FunctionBody): Evaluate;
 
+  protected addParts(count: number): void {
+    this.parts += count;
+    this.statementParts += count;
+  }
+
   protected expression(expression: Expression): Evaluate {
     this.cost++;
+    this.addParts(1);
     switch (expression.kind) {
       case 'constant': {
         const { value } = expression;
@@ -24,11 +37,12 @@ export abstract class ExpressionCompiler {
       }
       case 'local': {
         const { slot, isCaptured } = expression.variable;
-        return isCaptured ? (frame) => frame.boxes[slot]!.value : (frame) => frame.locals[slot];
+        if (!isCaptured) return (frame) => frame.locals[slot];
+        return ({ machine, boxes }) => machine.memory.hold(boxes[slot]!.value);
       }
       case 'upvalue': {
         const { index: at } = expression;
-        return (frame) => frame.upvalues[at]!.value;
+        return ({ machine, upvalues }) => machine.memory.hold(upvalues[at]!.value);
       }
       case 'global': {
         const { name, line } = expression;
@@ -39,13 +53,16 @@ export abstract class ExpressionCompiler {
         const object = this.expression(expression.object);
         const key = this.expression(expression.key);
         const site = siteOf(expression.line, expression.object);
-        return (frame) => index(frame.machine, object(frame), key(frame), site);
+        return (frame) => {
+          const { machine } = frame;
+          return machine.memory.hold(index(machine, object(frame), key(frame), site));
+        };
       }
       case 'varargs':
         return (frame) => frame.varargs[0];
       case 'call': {
         const call = this.call(expression);
-        return (frame) => call(frame)[0];
+        return (frame) => frame.machine.memory.hold(call(frame)[0]);
       }
       case 'function':
         return this.closure(expression.body);
@@ -85,6 +102,7 @@ export abstract class ExpressionCompiler {
   }
 
   protected call({ callee, method, args, line }: Call): EvaluateAll {
+    this.addParts(1);
     const object = this.expression(callee);
     const values = this.values(args);
     if (method !== undefined) return methodCall(object, method, values, siteOf(line, callee));
@@ -117,7 +135,7 @@ export abstract class ExpressionCompiler {
     return (frame) => {
       const { machine } = frame;
       machine.allocate(TABLE_BYTES);
-      const table = new LuaTable();
+      const table = machine.memory.hold(machine.newTable());
       const items: LuaValue[] = [];
       for (const { key, value } of compiled) {
         if (key === undefined) items.push(value(frame));
@@ -129,6 +147,7 @@ export abstract class ExpressionCompiler {
       }
       // There may be too many for `push(...)`.
       if (rest !== undefined) for (const item of rest(frame)) items.push(item);
+      machine.copyValues(items.length);
       // As in Lua, items without a key replace those with a number.
       for (const [i, item] of items.entries()) machine.set(table, i + 1, item);
       return table;
@@ -139,8 +158,9 @@ export abstract class ExpressionCompiler {
     const values = this.values(items);
     return (frame) => {
       const list = [...values(frame)];
-      frame.machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * list.length);
-      return new LuaTable(list);
+      const { machine } = frame;
+      machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * list.length);
+      return machine.memory.hold(machine.newTable(list));
     };
   }
 }
@@ -150,7 +170,7 @@ function methodCall(object: Evaluate, name: string, values: EvaluateAll, site: S
   return (frame) => {
     const { machine } = frame;
     const self = object(frame);
-    const target = index(machine, self, name, site);
+    const target = machine.memory.hold(index(machine, self, name, site));
     const given = [self, ...values(frame)];
     const run = typeof target === 'function' ? target : callHandlerOf(machine, target, methodSite);
     machine.goTo(site.line, 'method');

@@ -1,10 +1,5 @@
 import type { Machine } from '../runtime/machine.ts';
-import type { LuaValue, LuaValues } from '../runtime/values.ts';
-
-/** A variable that outlives its block, because an inner function uses it. */
-export interface Box {
-  value: LuaValue;
-}
+import type { Box, LuaValue, LuaValues } from '../runtime/values.ts';
 
 /** The variables of one call of a function. */
 export class Frame {

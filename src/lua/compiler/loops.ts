@@ -6,7 +6,8 @@ import { BREAK, type Evaluate, type EvaluateAll, type Frame, type Run } from './
 /** @param cost the steps of the condition */
 export function whileLoop(condition: Evaluate, cost: number, body: Run): Run {
   return (frame) => {
-    for (;;) {
+    const { memory } = frame.machine;
+    for (const { mark } = memory; ; memory.release(mark)) {
       frame.machine.step(cost);
       if (!isTrue(condition(frame))) return undefined;
       const completion = body(frame);
@@ -18,7 +19,8 @@ export function whileLoop(condition: Evaluate, cost: number, body: Run): Run {
 /** @param cost the steps of the condition */
 export function repeatLoop(body: Run, condition: Evaluate, cost: number): Run {
   return (frame) => {
-    for (;;) {
+    const { memory } = frame.machine;
+    for (const { mark } = memory; ; memory.release(mark)) {
       const completion = body(frame);
       if (completion !== undefined) return completion === BREAK ? undefined : completion;
       frame.machine.step(cost);
@@ -63,14 +65,19 @@ export function genericFor(
 ): Run {
   return (frame) => {
     const { machine } = frame;
-    const [iterator, state, first] = values(frame);
+    const { memory } = machine;
+    const given = values(frame);
+    machine.holdList(given);
+    const [iterator, state, first] = given;
     const next = typeof iterator === 'function' ? iterator : callHandlerOf(machine, iterator, site);
     let control = first;
-    for (;;) {
+    for (const { mark } = memory; ; memory.release(mark)) {
       machine.goTo(site.line);
       const results = next(machine, [state, control]);
       control = results[0];
       if (control === undefined) return undefined;
+      machine.holdList(results);
+      machine.copyValues(declare.length);
       for (let i = 0; i < declare.length; i++) declare[i]!(frame, results[i]);
       const completion = body(frame);
       if (completion !== undefined) return completion === BREAK ? undefined : completion;

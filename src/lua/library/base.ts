@@ -11,12 +11,13 @@ import { type Native, type NativeCall, nativeFunction } from './native-call.ts';
 export function toStringValue(machine: Machine, value: LuaValue): LuaValue {
   const handler = metamethod(machine, value, '__tostring');
   if (typeof handler === 'function') return machine.call(handler, [value])[0];
-  const text = toText(machine, value);
-  if (text !== undefined) return text;
+  if (typeof value === 'string') return value;
+  if (typeof value === 'number') return machine.memory.own(toText(machine, value)!);
   if (value instanceof LightUserdata) return value.text;
   if (typeof value !== 'function' && !(value instanceof LuaTable)) return String(value ?? 'nil');
   // Lua shows an address here.
-  return `${typeOf(value)}: 0x${machine.identityOf(value).toString(16).padStart(12, '0')}`;
+  const address = machine.identityOf(value).toString(16).padStart(12, '0');
+  return machine.memory.own(`${typeOf(value)}: 0x${address}`);
 }
 
 /** Redis has scripts see the text of an error that a command returned. */
@@ -75,6 +76,7 @@ const functions: Readonly<Record<string, Native>> = {
   rawget: (call) => {
     const [table, key] = [call.table(1), call.value(2)];
     if (typeof key === 'string') call.machine.search(key);
+    call.machine.compareKeys(table, key);
     return [table.get(key)];
   },
   rawset: (call) => {

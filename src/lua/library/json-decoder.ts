@@ -1,8 +1,9 @@
 import { JSON_NESTING_MAX, TABLE_BYTES } from '../limits.ts';
 import type { LuaError } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
-import { LuaTable } from '../runtime/table.ts';
+import type { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
+import { TextBuilder } from '../text/text-builder.ts';
 import type { JsonSettings } from './json-settings.ts';
 
 const SPACES = /[ \t\r\n]*/y;
@@ -109,7 +110,7 @@ export class JsonDecoder {
       throw this.machine.error(found + place);
     }
     this.machine.allocate(TABLE_BYTES);
-    const table = new LuaTable();
+    const table = this.machine.newTable();
     const isObject = opening === '{';
     const closing = isObject ? '}' : ']';
     this.at++;
@@ -136,17 +137,17 @@ export class JsonDecoder {
 
   private string(): string {
     this.at++;
-    let value = '';
+    const value = new TextBuilder(this.machine.memory);
     for (;;) {
-      value += this.take(PLAIN);
+      value.add(this.take(PLAIN));
       const char = this.text[this.at];
       if (char !== '"' && char !== '\\') throw this.expected('string end');
       this.at++;
       if (char === '"') break;
-      value += this.escape();
+      value.add(this.escape());
     }
     this.machine.allocateString(value.length);
-    return value;
+    return value.finish();
   }
 
   private escape(): string {

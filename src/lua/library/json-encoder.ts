@@ -4,6 +4,7 @@ import type { LuaError } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
 import { entriesOf, LuaTable } from '../runtime/table.ts';
 import { type LuaValue, typeOf } from '../runtime/values.ts';
+import { TextBuilder } from '../text/text-builder.ts';
 import { type JsonSettings, PRECISION_MAX } from './json-settings.ts';
 
 const ESCAPES: Readonly<Record<string, string>> = {
@@ -17,32 +18,43 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\t': '\\t',
 };
 
+const escaped = (text: string): string =>
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them.
+  text.replace(/["\\/\x00-\x1f\x7f]/g, (char) => {
+    const code = char.charCodeAt(0).toString(16).padStart(4, '0');
+    return ESCAPES[char] ?? `\\u${code}`;
+  });
+
 /** `cjson.encode` of Redis. Objects keep the order of their table. */
 export class JsonEncoder {
   private readonly machine: Machine;
   private readonly jsonNull: LuaValue;
   private readonly settings: JsonSettings;
+  private readonly text: TextBuilder;
   private nesting = 0;
 
   constructor(machine: Machine, jsonNull: LuaValue, settings: JsonSettings) {
     this.machine = machine;
     this.jsonNull = jsonNull;
     this.settings = settings;
+    this.text = new TextBuilder(machine.memory);
   }
 
   encode(value: LuaValue): string {
-    const text = this.textOf(value);
-    this.machine.allocateString(text.length);
-    return text;
+    this.value(value);
+    return this.text.finish();
   }
 
-  private textOf(value: LuaValue): string {
-    if (value === undefined || value === this.jsonNull) return 'null';
-    if (typeof value === 'boolean') return String(value);
-    if (typeof value === 'number') return this.number(value);
-    if (typeof value === 'string') return this.string(value);
-    if (value instanceof LuaTable) return this.table(value);
-    throw this.error(typeOf(value), 'type not supported');
+  private value(value: LuaValue): void {
+    const { text } = this;
+    const start = text.length;
+    if (value === undefined || value === this.jsonNull) text.add('null');
+    else if (typeof value === 'boolean') text.add(String(value));
+    else if (typeof value === 'number') text.add(this.number(value));
+    else if (typeof value === 'string') this.string(value);
+    else if (value instanceof LuaTable) this.table(value);
+    else throw this.error(typeOf(value), 'type not supported');
+    this.machine.allocateString(text.length - start);
   }
 
   private number(value: number): string {
@@ -56,34 +68,40 @@ export class JsonEncoder {
     return precision === PRECISION_MAX ? numberToString(value) : general(value, precision);
   }
 
-  private string(text: string): string {
-    this.machine.allocateString(text.length);
-    this.machine.step(text.length);
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them.
-    const escaped = text.replace(/["\\/\x00-\x1f\x7f]/g, (char) => {
-      const code = char.charCodeAt(0).toString(16).padStart(4, '0');
-      return ESCAPES[char] ?? `\\u${code}`;
-    });
-    return `"${escaped}"`;
+  private string(value: string): void {
+    const { machine, text } = this;
+    machine.allocateString(value.length);
+    machine.step(value.length);
+    text.add('"');
+    text.addConverted(value, escaped);
+    text.add('"');
   }
 
-  private table(table: LuaTable): string {
+  private table(table: LuaTable): void {
     if (++this.nesting > Math.min(this.settings.encodeDepthMax, JSON_NESTING_MAX)) {
       const what = this.settings.edition === 1 ? 'depth' : 'nesting';
       throw this.machine.error(`Cannot serialise, excessive ${what} (${this.nesting})`);
     }
     const length = this.listLength(table);
-    const parts: string[] = [];
+    const { text } = this;
+    text.add(length > 0 ? '[' : '{');
     if (length > 0) {
       this.machine.step(length);
-      for (let i = 1; i <= length; i++) parts.push(this.encode(table.get(i)));
+      for (let i = 1; i <= length; i++) {
+        if (i > 1) text.add(',');
+        this.value(table.get(i));
+      }
     } else {
+      const start = text.length;
       for (const [key, value] of entriesOf(table, this.machine)) {
-        parts.push(`${this.key(key)}:${this.encode(value)}`);
+        if (text.length > start) text.add(',');
+        this.key(key);
+        text.add(':');
+        this.value(value);
       }
     }
+    text.add(length > 0 ? ']' : '}');
     this.nesting--;
-    return length > 0 ? `[${parts.join(',')}]` : `{${parts.join(',')}}`;
   }
 
   /** The largest key if all keys are positive whole numbers, else 0. */
@@ -101,10 +119,10 @@ export class JsonEncoder {
     throw this.error('table', 'excessively sparse array');
   }
 
-  private key(key: LuaValue): string {
-    if (typeof key === 'number') return `"${this.number(key)}"`;
-    if (typeof key === 'string') return this.string(key);
-    throw this.error(typeOf(key), 'table key must be a number or string');
+  private key(key: LuaValue): void {
+    if (typeof key === 'number') this.text.add(`"${this.number(key)}"`);
+    else if (typeof key === 'string') this.string(key);
+    else throw this.error(typeOf(key), 'table key must be a number or string');
   }
 
   private error(type: string, reason: string): LuaError {

@@ -1,7 +1,7 @@
 import type { Edition } from '../edition.ts';
-import { FUNCTION_BYTES, TABLE_BYTES, TABLE_ENTRY_BYTES } from '../limits.ts';
+import { FUNCTION_BYTES, HEAP, TABLE_BYTES, TABLE_ENTRY_BYTES } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
-import { LuaTable } from '../runtime/table.ts';
+import type { LuaTable } from '../runtime/table.ts';
 import { LightUserdata } from '../runtime/values.ts';
 import { JsonDecoder } from './json-decoder.ts';
 import { JsonEncoder } from './json-encoder.ts';
@@ -51,13 +51,22 @@ const functionsFor = (settingsOf: SettingsOf): Readonly<Record<string, Native>> 
     const settings = newJsonSettings();
     const functions = Object.entries(functionsFor(() => settings));
     machine.allocate(TABLE_BYTES + functions.length * (TABLE_ENTRY_BYTES + FUNCTION_BYTES));
-    const table = LuaTable.of(constants);
-    for (const [name, run] of functions) table.set(name, nativeFunction(name, run));
+    const table = machine.newTable();
+    for (const [name, value] of Object.entries(constants)) machine.put(table, name, value);
+    for (const [name, run] of functions) {
+      machine.put(
+        table,
+        name,
+        machine.newFunction(nativeFunction(name, run), HEAP.libraryFunction),
+      );
+    }
     return [table];
   },
 });
 
 const constants = { _NAME: 'cjson', _VERSION: '2.1.0', null: jsonNull };
+
+const laterLibrary = library(functionsFor(settingsOfRun), constants);
 
 export const jsonLibraries: Readonly<Record<Edition, LuaTable>> = {
   1: library(
@@ -68,5 +77,6 @@ export const jsonLibraries: Readonly<Record<Edition, LuaTable>> = {
     },
     { null: jsonNull },
   ),
-  2: library(functionsFor(settingsOfRun), constants),
+  2: laterLibrary,
+  3: laterLibrary,
 };

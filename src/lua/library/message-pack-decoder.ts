@@ -2,7 +2,7 @@ import { MESSAGE_PACK_NESTING_MAX, TABLE_BYTES } from '../limits.ts';
 import { floatFrom, integerOf } from '../numbers/number-bytes.ts';
 import type { LuaError } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
-import { LuaTable } from '../runtime/table.ts';
+import type { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 
 /** `cmsgpack.unpack` of Redis: reads one value after another. */
@@ -83,7 +83,7 @@ export class MessagePackDecoder {
   private string(length: number): string {
     const text = this.take(length);
     this.machine.allocateString(length);
-    return text;
+    return this.machine.memory.own(text);
   }
 
   private table(length: number, isMap: boolean): LuaTable {
@@ -91,7 +91,7 @@ export class MessagePackDecoder {
       throw this.machine.error(`Found more than ${MESSAGE_PACK_NESTING_MAX} nested tables.`);
     }
     this.machine.allocate(TABLE_BYTES);
-    const table = new LuaTable();
+    const table = this.machine.newTable();
     for (let i = 1; i <= length; i++) {
       const key = isMap ? this.decode() : i;
       const value = this.decode();

@@ -2,6 +2,7 @@ import { floatBytes, integerBytes } from '../numbers/number-bytes.ts';
 import type { Machine } from '../runtime/machine.ts';
 import { entriesOf, LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
+import { TextBuilder } from '../text/text-builder.ts';
 
 /** Tables within more tables than this become nil, as in Redis. */
 const NESTING_MAX = 16;
@@ -32,34 +33,39 @@ function lengthBytes({ short, shortMax, long }: LengthForm, length: number): str
 
 /** `cmsgpack.pack` of Redis. Maps keep the order of their table. */
 export class MessagePackEncoder {
+  /** All that was encoded. */
+  readonly text: TextBuilder;
   private readonly machine: Machine;
 
   constructor(machine: Machine) {
     this.machine = machine;
+    this.text = new TextBuilder(machine.memory);
   }
 
-  encode(value: LuaValue, nesting = 0): string {
-    this.machine.step(1);
+  encode(value: LuaValue, nesting = 0): void {
+    const { machine, text } = this;
+    machine.step(1);
     if (typeof value === 'string') {
-      this.machine.allocateString(value.length);
-      return lengthBytes(STRING, value.length) + value;
-    }
-    if (typeof value === 'number') return numberBytes(value);
-    if (typeof value === 'boolean') return value ? '\xc3' : '\xc2';
-    if (!(value instanceof LuaTable) || nesting === NESTING_MAX) return '\xc0';
-    return this.table(value, nesting + 1);
+      machine.allocateString(value.length);
+      text.add(lengthBytes(STRING, value.length));
+      text.add(value);
+    } else if (typeof value === 'number') text.add(numberBytes(value));
+    else if (typeof value === 'boolean') text.add(value ? '\xc3' : '\xc2');
+    else if (!(value instanceof LuaTable) || nesting === NESTING_MAX) text.add('\xc0');
+    else this.table(value, nesting + 1);
   }
 
   /** An array if the keys are 1, 2, 3 and so on, else a map. */
-  private table(table: LuaTable, nesting: number): string {
-    const entries = [...entriesOf(table, this.machine)];
-    const isArray = entries.every(([key], i) => key === i + 1);
-    let text = lengthBytes(isArray ? ARRAY : MAP, entries.length);
-    for (const [key, value] of entries) {
-      if (!isArray) text += this.encode(key, nesting);
-      text += this.encode(value, nesting);
-    }
-    return text;
+  private table(table: LuaTable, nesting: number): void {
+    let count = 0;
+    let isArray = true;
+    for (const [key] of entriesOf(table, this.machine)) if (key !== ++count) isArray = false;
+    this.text.add(lengthBytes(isArray ? ARRAY : MAP, count));
+    // The first pass has paid for the keys.
+    table.forEach((key, value) => {
+      if (!isArray) this.encode(key, nesting);
+      this.encode(value, nesting);
+    });
   }
 }
 

@@ -43,9 +43,9 @@ export const messagePackLibrary = library(
       const { args, machine } = call;
       if (args.length === 0) throw call.badArgument(0, 'MessagePack pack needs input.');
       const encoder = new MessagePackEncoder(machine);
-      const text = args.map((value) => encoder.encode(value)).join('');
-      machine.allocateString(text.length);
-      return [text];
+      for (const value of args) encoder.encode(value);
+      machine.allocateString(encoder.text.length);
+      return [encoder.text.finish()];
     },
     unpack: unpackAll,
     unpack_limit: (call) => unpackSome(call, call.int32(2), call.has(3) ? call.int32(3) : 0),

@@ -84,7 +84,10 @@ export type Native = (call: NativeCall) => LuaValues;
 
 /** @param name for error messages */
 export function nativeFunction(name: string, run: Native): LuaFunction {
-  return (machine, args) => run(new NativeCall(machine, args, name));
+  return (machine, args) => {
+    machine.holdList(args);
+    return run(new NativeCall(machine, args, name));
+  };
 }
 
 /** A library in all editions.
@@ -94,7 +97,8 @@ export function libraries(
   constants: Readonly<Record<string, LuaValue>>,
   later: Readonly<Record<string, Native>>,
 ): Readonly<Record<Edition, LuaTable>> {
-  return { 1: library(functions, constants), 2: library({ ...functions, ...later }, constants) };
+  const second = library({ ...functions, ...later }, constants);
+  return { 1: library(functions, constants), 2: second, 3: second };
 }
 
 /** A table of functions that scripts can't change. */

@@ -26,14 +26,15 @@ class Sorter {
   sort(from: number, to: number): void {
     const { table } = this;
     let [low, high] = [from, to];
-    while (low < high) {
+    const { memory } = this.machine;
+    for (const { mark } = memory; low < high; memory.release(mark)) {
       this.orderPair(low, high);
       if (high - low === 1) return;
       const middle = Math.floor((low + high) / 2);
       if (this.isLess(table.get(middle), table.get(low))) this.swap(middle, low);
       else this.orderPair(middle, high);
       if (high - low === 2) return;
-      const pivot = table.get(middle);
+      const pivot = memory.hold(table.get(middle));
       this.swap(middle, high - 1);
       const border = this.partition(low, high, pivot);
       // The smaller part first, so that the recursion stays shallow.

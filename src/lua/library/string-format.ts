@@ -1,5 +1,6 @@
 import { FRACTION_STEPS } from '../limits.ts';
 import { exponential, fixed, general } from '../numbers/number-format.ts';
+import { convertedText, TextBuilder } from '../text/text-builder.ts';
 import type { NativeCall } from './native-call.ts';
 
 const DIRECTIVE = /^([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/s;
@@ -20,15 +21,16 @@ export function format(call: NativeCall): string {
   const template = call.string(1);
   const { machine } = call;
   machine.search(template);
-  let text = '';
+  const text = new TextBuilder(machine.memory);
   let argument = 1;
   for (let at = 0; at < template.length; ) {
     const percent = template.indexOf('%', at);
     const end = percent < 0 ? template.length : percent;
-    text += template.slice(at, end);
+    text.add(template.slice(at, end));
     if (percent < 0) break;
     if (template[end + 1] === '%') {
-      text += '%';
+      machine.work(1);
+      text.add('%');
       at = end + 2;
       continue;
     }
@@ -36,11 +38,11 @@ export function format(call: NativeCall): string {
     const parts = DIRECTIVE.exec(template.slice(end + 1, end + 100))!;
     const part = formatted(call, ++argument, parse(call, parts));
     machine.allocateString(part.length);
-    text += part;
+    text.add(part);
     at = end + 1 + parts[0].length;
   }
   machine.allocateString(text.length);
-  return text;
+  return text.finish();
 }
 
 function parse({ machine }: NativeCall, parts: RegExpExecArray): Directive {
@@ -80,7 +82,7 @@ function formatted(call: NativeCall, position: number, directive: Directive): st
       return fraction(call.number(position), directive);
     case 'q':
       call.machine.step(call.string(position).length);
-      return quoted(call.string(position));
+      return `"${convertedText(call.machine.memory, call.string(position), escaped)}"`;
     case 's': {
       const text = call.string(position);
       return padded(precision === undefined ? text : text.slice(0, precision), directive);
@@ -140,11 +142,9 @@ function padded(text: string, { flags, width }: Directive, mayHaveZeros = false)
   return prefix + text.slice(prefix.length).padStart(width - prefix.length, '0');
 }
 
-/** A string literal that Lua can read. */
-function quoted(text: string): string {
-  const escaped = text
+/** The inside of a string literal that Lua can read. */
+const escaped = (text: string): string =>
+  text
     .replace(/["\\\n]/g, '\\$&')
     .replaceAll('\r', '\\r')
     .replaceAll('\0', '\\000');
-  return `"${escaped}"`;
-}

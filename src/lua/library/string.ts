@@ -1,15 +1,18 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
-import { VALUES_MAX } from '../limits.ts';
+import { HEAP, VALUES_MAX } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
+import type { Memory } from '../runtime/memory.ts';
 import { index, NO_SITE, toText } from '../runtime/operations.ts';
 import { isTrue, type LuaValue, type LuaValues, typeOf } from '../runtime/values.ts';
 import { isDigit } from '../text/characters.ts';
 import { Pattern } from '../text/pattern.ts';
+import { convertedText, TextBuilder } from '../text/text-builder.ts';
 import { libraries, type NativeCall } from './native-call.ts';
 import { format } from './string-format.ts';
 
 const SEARCH_BYTES_PER_ROUND = 4;
 const SEARCHED_BYTES_PER_STEP = 12;
+const LARGE_TEXT_BYTES = 64 * 1024;
 const PATTERN_CHARACTERS = /[\^$*+?.([%-]/;
 
 /** Converts a position from the end, which is negative, to one from the start. */
@@ -17,16 +20,20 @@ const absolute = (position: number, length: number): number =>
   position >= 0 ? position : Math.max(length + position + 1, 0);
 
 /** A result of the same length as a string that was read. */
-function converted(call: NativeCall, convert: (text: string) => string): LuaValues {
+function converted(call: NativeCall, convert: (memory: Memory, text: string) => string): LuaValues {
   const text = call.string(1);
   call.machine.allocateString(text.length);
   call.machine.step(text.length);
-  return [convert(text)];
+  return [convert(call.machine.memory, text)];
 }
 
 /** Only ASCII letters, as in the C locale. */
-const upper = (text: string): string => text.replace(/[a-z]+/g, (part) => part.toUpperCase());
-const lower = (text: string): string => text.replace(/[A-Z]+/g, (part) => part.toLowerCase());
+const upper = (memory: Memory, text: string): string =>
+  convertedText(memory, text, (slice) => slice.replace(/[a-z]+/g, (part) => part.toUpperCase()));
+const lower = (memory: Memory, text: string): string =>
+  convertedText(memory, text, (slice) => slice.replace(/[A-Z]+/g, (part) => part.toLowerCase()));
+const reversed = (memory: Memory, text: string): string =>
+  memory.own(byteString(bytesOf(text).reverse()));
 
 function substring(call: NativeCall): LuaValues {
   const text = call.string(1);
@@ -34,7 +41,7 @@ function substring(call: NativeCall): LuaValues {
   const to = absolute(call.optionalInteger(3, -1), text.length);
   const part = text.slice(from - 1, Math.max(to, from - 1));
   call.machine.allocateString(part.length);
-  return [part];
+  return [call.machine.memory.own(part)];
 }
 
 function bytes(call: NativeCall): LuaValues {
@@ -51,7 +58,12 @@ function repeated(call: NativeCall): LuaValues {
   const text = call.string(1);
   const count = Math.max(call.integer(2), 0);
   call.machine.allocateString(text.length * count);
-  return [text.repeat(text === '' ? 0 : count)];
+  const { memory } = call.machine;
+  const result = text.repeat(text === '' ? 0 : count);
+  // `repeat` returns a small tree of pieces, which becomes one string when it is first read.
+  if (result.length < LARGE_TEXT_BYTES) return [memory.own(result)];
+  memory.addString(result.length);
+  return [result];
 }
 
 /** `find` returns the place of the match before its captures, and `match` only these. */
@@ -77,16 +89,17 @@ function search(call: NativeCall, isFind: boolean): LuaValues {
 
 /** Returns an iterator over all matches. */
 function matches(call: NativeCall): LuaValues {
-  const text = call.string(1);
-  const pattern = new Pattern(call.machine, text, call.string(2));
+  const [text, source] = [call.string(1), call.string(2)];
   let from = 0;
-  const next = (): LuaValues => {
+  const next = (machine: Machine): LuaValues => {
+    const pattern = new Pattern(machine, text, source);
     const match = pattern.find(from);
     if (match === undefined) return [undefined];
     from = match.end === match.start ? match.end + 1 : match.end;
     return pattern.values(match.start, match.end);
   };
-  return [next];
+  const kept = [{ value: text }, { value: source }];
+  return [call.machine.newFunction(next, HEAP.libraryFunction, kept)];
 }
 
 function substitute(call: NativeCall): LuaValues {
@@ -98,22 +111,23 @@ function substitute(call: NativeCall): LuaValues {
   }
   const most = call.optionalInteger(4, text.length + 1);
   const pattern = new Pattern(machine, text, source);
-  const parts: string[] = [];
+  const result = new TextBuilder(machine.memory);
   let [at, count] = [0, 0];
   while (count < most) {
     const end = pattern.matchAt(at);
     if (end >= 0) {
       count++;
-      parts.push(replaced(machine, pattern, replacement, at, end));
+      if (typeof replacement === 'string') expand(machine, pattern, replacement, at, end, result);
+      else result.add(replaced(machine, pattern, replacement, at, end));
     }
     if (end > at) at = end;
-    else if (at < text.length) parts.push(text[at++]!);
+    else if (at < text.length) result.add(text[at++]!);
     else break;
     if (source.startsWith('^')) break;
   }
-  const result = parts.join('') + text.slice(at);
+  result.add(text.slice(at));
   machine.allocateString(result.length);
-  return [result, count];
+  return [result.finish(), count];
 }
 
 function replaced(
@@ -123,12 +137,11 @@ function replaced(
   start: number,
   end: number,
 ): string {
-  if (typeof replacement === 'string') return expanded(machine, pattern, replacement, start, end);
   const value =
     typeof replacement === 'function'
       ? machine.call(replacement, pattern.values(start, end))[0]
       : index(machine, replacement, pattern.first(start, end), NO_SITE);
-  if (!isTrue(value)) return pattern.whole(start, end);
+  if (!isTrue(value)) return pattern.part(start, end);
   const text = toText(machine, value);
   if (text === undefined) {
     throw machine.error(`invalid replacement value (a ${typeOf(value)})`);
@@ -137,21 +150,29 @@ function replaced(
   return text;
 }
 
-/** Replaces `%1` and so on with captures. `%0` is the whole match. */
-function expanded(
+/** Adds the template, with captures for `%1` and so on. `%0` is the whole match. */
+function expand(
   machine: Machine,
   pattern: Pattern,
   template: string,
   start: number,
   end: number,
-): string {
+  result: TextBuilder,
+): void {
   machine.allocateString(template.length);
-  return template.replace(/%(.?)/gs, (_, char: string) => {
-    if (!isDigit(char.charCodeAt(0))) return char;
-    if (char === '0') return pattern.whole(start, end);
-    if (char === '1' && pattern.captureCount === 0) return pattern.whole(start, end);
-    return toText(machine, pattern.capture(Number(char) - 1))!;
-  });
+  let at = 0;
+  for (let percent = template.indexOf('%'); percent >= 0; percent = template.indexOf('%', at)) {
+    result.add(template.slice(at, percent));
+    const char = template[percent + 1] ?? '';
+    if (!isDigit(char.charCodeAt(0))) {
+      machine.work(1);
+      result.add(char);
+    } else if (char === '0' || (char === '1' && pattern.captureCount === 0)) {
+      result.add(pattern.part(start, end));
+    } else result.add(toText(machine, pattern.capture(Number(char) - 1))!);
+    at = percent + 2;
+  }
+  result.add(template.slice(at));
 }
 
 export const stringLibraries = libraries(
@@ -162,7 +183,7 @@ export const stringLibraries = libraries(
       const wrong = codes.findIndex((code) => code < 0 || code > 255);
       if (wrong >= 0) throw call.badArgument(wrong + 1, 'invalid value');
       call.machine.allocateString(codes.length);
-      return [codes.map((code) => String.fromCharCode(code)).join('')];
+      return [call.machine.memory.join(codes.map((code) => String.fromCharCode(code)))];
     },
     find: (call) => search(call, true),
     format: (call) => [format(call)],
@@ -172,7 +193,7 @@ export const stringLibraries = libraries(
     lower: (call) => converted(call, lower),
     match: (call) => search(call, false),
     rep: repeated,
-    reverse: (call) => converted(call, (text) => byteString(bytesOf(text).reverse())),
+    reverse: (call) => converted(call, reversed),
     sub: substring,
     upper: (call) => converted(call, upper),
   },

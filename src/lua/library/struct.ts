@@ -2,6 +2,7 @@ import { STRUCT_INTEGER_BYTES_MAX, VALUES_MAX } from '../limits.ts';
 import { floatBytes, floatFrom, integerBytes, integerOf } from '../numbers/number-bytes.ts';
 import { toNumber } from '../runtime/operations.ts';
 import type { LuaValue, LuaValues } from '../runtime/values.ts';
+import { TextBuilder } from '../text/text-builder.ts';
 import { library, type NativeCall } from './native-call.ts';
 
 const INT32_MAX = 2 ** 31 - 1;
@@ -118,20 +119,21 @@ function packed(call: NativeCall, field: Field, position: number): string {
 
 function pack(call: NativeCall): LuaValues {
   const format = new Format(call);
-  let text = '';
+  const text = new TextBuilder(call.machine.memory);
   let position = 2;
   for (let field = format.next(0); field !== undefined; field = format.next(text.length)) {
-    text += '\0'.repeat(field.padding);
-    text += field.letter === 'x' ? '\0' : packed(call, field, position++);
+    text.add('\0'.repeat(field.padding));
+    text.add(field.letter === 'x' ? '\0' : packed(call, field, position++));
   }
   call.machine.allocateString(text.length);
-  return [text];
+  return [text.finish()];
 }
 
 /** The values, then where the next one would start. */
 function unpack(call: NativeCall): LuaValues {
   const format = new Format(call);
   const data = call.string(2);
+  const { memory } = call.machine;
   let at = call.optionalInteger(3, 1) - 1;
   if (at < 0) throw call.badArgument(3, 'offset must be 1 or greater');
   const values: LuaValue[] = [];
@@ -147,14 +149,15 @@ function unpack(call: NativeCall): LuaValues {
       throw call.machine.error('stack overflow (too many results)');
     }
     take(field.padding);
-    if (letter === 'c') values.push(take(size === 0 ? previousSize(call, values) : size));
+    if (letter === 'c')
+      values.push(memory.own(take(size === 0 ? previousSize(call, values) : size)));
     else if (letter === 's') {
       const end = data.indexOf('\0', at);
       if (end < 0) {
         call.machine.read(data);
         throw call.machine.error('unfinished string in data');
       }
-      values.push(take(end - at));
+      values.push(memory.own(take(end - at)));
       at++;
     } else {
       const text = ordered(take(size), field);

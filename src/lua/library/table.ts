@@ -22,9 +22,10 @@ const functions: Readonly<Record<string, Native>> = {
       }
       call.machine.step(1);
       call.machine.allocateString(text.length + separator.length);
+      if (typeof value === 'number') call.machine.memory.addString(text.length);
       parts.push(text);
     }
-    return [parts.join(separator)];
+    return [call.machine.memory.join(parts, separator)];
   },
   getn: (call) => [call.table(1).length],
   insert: (call) => {

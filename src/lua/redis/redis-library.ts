@@ -2,6 +2,7 @@ import { bytesOf } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import { library, type NativeCall } from '../library/native-call.ts';
+import { HEAP } from '../limits.ts';
 import { general } from '../numbers/number-format.ts';
 import { LuaError } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
@@ -24,10 +25,13 @@ const ARGUMENT_DIGITS = 17;
 /** The table `redis` of scripts. */
 export function redisLibrary(callCommand: CallCommand): LuaTable {
   const run = (call: NativeCall): LuaValue => {
+    const { machine } = call;
+    const { mark } = machine.memory;
     const args = commandArguments(call);
-    return typeof args === 'string'
-      ? errorTable(args)
-      : luaValueOf(call.machine, callCommand(args, call.machine));
+    if (typeof args === 'string') return errorTable(machine, args);
+    const reply = callCommand(args, machine);
+    machine.memory.release(mark);
+    return luaValueOf(machine, reply);
   };
   return library(
     {
@@ -37,15 +41,15 @@ export function redisLibrary(callCommand: CallCommand): LuaTable {
         return [value];
       },
       pcall: (call) => [run(call)],
-      error_reply: (call) => single(call, (text) => errorTable(withCode(text))),
-      status_reply: (call) => single(call, (text) => LuaTable.of({ ok: text })),
+      error_reply: (call) => single(call, (text) => errorTable(call.machine, withCode(text))),
+      status_reply: (call) => single(call, (text) => call.machine.newRecord('ok', text)),
       sha1hex: (call) => {
         if (call.args.length !== 1)
-          throw failure(call, errorTable('ERR wrong number of arguments'));
+          throw failure(call, errorTable(call.machine, 'ERR wrong number of arguments'));
         const text = call.string(1);
         // Hashing takes much longer than reading.
         call.machine.step(text.length);
-        return [sha1Hex(bytesOf(text))];
+        return [call.machine.memory.own(sha1Hex(bytesOf(text)))];
       },
       log: checkLog,
       // Only the effects of scripts are replicated in Redis 7, and DKVS replicates the scripts.
@@ -70,11 +74,17 @@ function commandArguments({ args, machine }: NativeCall): Uint8Array[] | string 
     else if (typeof value === 'number') texts.push(general(value, ARGUMENT_DIGITS));
     else return 'ERR Lua redis lib command arguments must be strings or integers';
   }
-  for (const text of texts) machine.allocateString(text.length);
+  let bytes = 0;
+  for (const text of texts) {
+    machine.allocateString(text.length);
+    bytes += HEAP.argument + text.length;
+  }
+  machine.memory.reserve(bytes);
   return texts.map(bytesOf);
 }
 
-const errorTable = (text: string): LuaTable => LuaTable.of({ err: text });
+const errorTable = (machine: Machine, text: string): LuaTable =>
+  machine.newRecord('err', machine.memory.own(text));
 
 const failure = ({ machine }: NativeCall, error: LuaTable): LuaError =>
   new LuaError(error, machine.line);
@@ -90,13 +100,13 @@ function single({ args, machine }: NativeCall, create: (text: string) => LuaTabl
   const [text] = args;
   if (typeof text === 'string') machine.search(text);
   const isValid = args.length === 1 && typeof text === 'string';
-  return [isValid ? create(text) : errorTable('ERR wrong number or type of arguments')];
+  return [isValid ? create(text) : errorTable(machine, 'ERR wrong number or type of arguments')];
 }
 
 /** Nothing is logged: every replica runs the script. */
 function checkLog(call: NativeCall): LuaValues {
   const [level] = call.args;
-  const refuse = (reason: string) => failure(call, errorTable(`ERR ${reason}`));
+  const refuse = (reason: string) => failure(call, errorTable(call.machine, `ERR ${reason}`));
   if (call.args.length < 2) throw refuse('redis.log() requires two arguments or more.');
   if (typeof level !== 'number') throw refuse('First argument must be a number (log level).');
   if (level < LOG_LEVELS.LOG_DEBUG || level > LOG_LEVELS.LOG_WARNING) {
@@ -106,7 +116,7 @@ function checkLog(call: NativeCall): LuaValues {
 }
 
 function checkReplication(call: NativeCall): LuaValues {
-  const refuse = (reason: string) => failure(call, errorTable(`ERR ${reason}`));
+  const refuse = (reason: string) => failure(call, errorTable(call.machine, `ERR ${reason}`));
   if (call.args.length !== 1) throw refuse('redis.set_repl() requires two arguments.');
   const flags = call.integer(1);
   if (flags < REPLICATION.REPL_NONE || flags > REPLICATION.REPL_ALL) {

@@ -3,13 +3,14 @@ import { type Edition, NEWEST_EDITION } from '../edition.ts';
 import { createEnvironment } from '../environment.ts';
 import { toStringValue } from '../library/base.ts';
 import { type ScriptLimits, scriptLimits } from '../limits.ts';
-import { CHUNK_NAME } from '../runtime/errors.ts';
+import { CHUNK_NAME, LimitExceeded } from '../runtime/errors.ts';
 import { type Environment, Machine } from '../runtime/machine.ts';
+import { forgetLastMatch } from '../runtime/memory.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
-import { compile, type InvalidScript, run, type Script } from '../script.ts';
+import { compile, type InvalidScript, type Outcome, run, type Script } from '../script.ts';
 import { type CallCommand, redisLibrary } from './redis-library.ts';
-import { oneLine, replyOf } from './replies.ts';
+import { oneLine, ScriptReply } from './script-reply.ts';
 
 /** What an EVAL adds to a script. */
 export interface ScriptArguments {
@@ -19,6 +20,8 @@ export interface ScriptArguments {
   readonly argv: readonly string[];
   /** Where `math.random` starts: a signed 32-bit integer. */
   readonly seed: number;
+  /** What the host keeps for earlier scripts of the same entry. It counts as the script's memory. */
+  readonly hostBytes?: number;
 }
 
 export interface ScriptResult {
@@ -27,6 +30,8 @@ export interface ScriptResult {
   readonly hasReturned: boolean;
   /** What it has cost. */
   readonly steps: number;
+  /** What the reply keeps in memory. */
+  readonly heapBytes: number;
 }
 
 /**
@@ -79,24 +84,49 @@ export class ScriptRunner {
     return compile(source, this.edition, this.limits);
   }
 
-  run(script: Script, { sha, keys, argv, seed }: ScriptArguments): ScriptResult {
+  run(script: Script, { sha, keys, argv, seed, hostBytes = 0 }: ScriptArguments): ScriptResult {
     const { globals } = this.environment;
-    globals.set('KEYS', new LuaTable([...keys]));
-    globals.set('ARGV', new LuaTable([...argv]));
     const machine = new Machine(this.environment, this.limits, this.whileBusy);
+    const { memory } = machine;
     machine.random.seed(seed);
-    const outcome = run(script, machine);
-    const { steps } = machine;
-    if (outcome.kind === 'returned') {
-      return { reply: replyOf(outcome.values[0]), hasReturned: true, steps };
+    let result: ScriptResult;
+    try {
+      memory.setHostBytes(hostBytes);
+      globals.set('KEYS', memory.hold(machine.newTable([...keys])));
+      globals.set('ARGV', memory.hold(machine.newTable([...argv])));
+      result = this.resultOf(run(script, machine), machine, sha);
+    } catch (error) {
+      if (!(error instanceof LimitExceeded)) throw error;
+      result = stopped(error.reason, machine, sha);
     }
-    const error =
-      outcome.kind === 'failed'
-        ? errorText(machine, outcome.error, this.edition)
-        : `ERR ${outcome.reason}`;
-    const text = `${error} script: ${sha}, on @${CHUNK_NAME}:${outcome.line}.`;
-    return { reply: { kind: 'error', text: oneLine(text) }, hasReturned: false, steps };
+    // The script may have put all of its data there. In older editions, a script that has run this one
+    // goes on with these tables.
+    if (memory.isLimited) for (const name of ['KEYS', 'ARGV']) globals.set(name, new LuaTable());
+    forgetLastMatch();
+    return result;
   }
+
+  /** @throws LimitExceeded */
+  private resultOf(outcome: Outcome, machine: Machine, sha: string): ScriptResult {
+    if (outcome.kind === 'stopped') return stopped(outcome.reason, machine, sha);
+    const { memory, steps: stepsOfRun } = machine;
+    const hasReturned = outcome.kind === 'returned';
+    const value = hasReturned ? outcome.values[0] : outcome.error;
+    memory.endWith(value);
+    const converter = new ScriptReply(machine);
+    const reply = hasReturned
+      ? converter.of(value)
+      : converter.line('error', errorText(machine, value, this.edition) + place(sha, outcome.line));
+    const steps = memory.isLimited ? machine.steps : stepsOfRun;
+    return { reply, hasReturned, steps, heapBytes: converter.heapBytes };
+  }
+}
+
+const place = (sha: string, line: number): string => ` script: ${sha}, on @${CHUNK_NAME}:${line}.`;
+
+function stopped(reason: string, { line, steps }: Machine, sha: string): ScriptResult {
+  const reply: Reply = { kind: 'error', text: `ERR ${reason}${place(sha, line)}` };
+  return { reply, hasReturned: false, steps, heapBytes: 0 };
 }
 
 /** The reply to a script that doesn't compile. */

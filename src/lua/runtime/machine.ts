@@ -1,8 +1,13 @@
 import {
   ALLOCATED_BYTES_PER_STEP,
   CAUGHT_ERROR_STEPS,
+  COMPARED_KEY_BYTES_PER_STEP,
+  HASHED_KEY_BYTES_MAX,
+  HEAP,
+  LIST_VALUES_PER_STEP,
   NUMBER_BYTES_WITHOUT_STEPS,
   type ScriptLimits,
+  SHORT_LIST_LENGTH,
   STEPS_PER_SLICE,
   STRING_BYTES,
   STRING_BYTES_PER_STEP,
@@ -11,8 +16,9 @@ import {
 import { parseNumber } from '../numbers/parse-number.ts';
 import { Random } from '../numbers/random.ts';
 import { CHUNK_NAME, LimitExceeded, LuaError } from './errors.ts';
-import type { LuaTable } from './table.ts';
-import type { LuaFunction, LuaValue, LuaValues } from './values.ts';
+import { Memory } from './memory.ts';
+import { LuaTable } from './table.ts';
+import type { Box, LuaFunction, LuaValue, LuaValues } from './values.ts';
 
 /** The stack that a callback takes besides the function itself, in levels of nested source. */
 const CALLBACK_NESTING = 5;
@@ -34,6 +40,7 @@ export class Machine {
   /** What the latest call looks like. */
   callKind: CallKind = 'function';
   readonly random = new Random();
+  readonly memory: Memory;
   readonly environment: Environment;
   private readonly limits: ScriptLimits;
   private readonly whileBusy: () => void;
@@ -45,7 +52,9 @@ export class Machine {
   /** For each running function of the script, the line that called it. */
   private readonly callers: number[] = [];
   /** Numbers for `tostring` of tables and functions, which have no address here. */
-  private identities: Map<LuaValue, number> | undefined = undefined;
+  private readonly identities = new LuaTable();
+  /** How many keys that V8 doesn't hash were added to tables, by their length. */
+  private longKeys: Map<number, number> | undefined = undefined;
 
   constructor(environment: Environment, limits: ScriptLimits, whileBusy: () => void = () => {}) {
     this.environment = environment;
@@ -54,6 +63,8 @@ export class Machine {
     this.laterSteps = limits.stepsMax;
     this.beginSlice();
     this.bytesLeft = limits.allocatedBytesMax;
+    this.memory = new Memory(limits.memoryBytesMax, whileBusy);
+    this.memory.hold(this.identities);
   }
 
   /** The steps that the script has taken. */
@@ -93,6 +104,54 @@ export class Machine {
     if (this.limits.countsSearches) this.step(Math.floor(length / bytesPerStep));
   }
 
+  /** Steps that the first two editions don't count. */
+  work(steps: number): void {
+    if (this.limits.countsAllWork) this.step(Math.floor(steps));
+  }
+
+  /** Copying or assigning this many values. */
+  copyValues(count: number): void {
+    if (count > SHORT_LIST_LENGTH) this.work(count / LIST_VALUES_PER_STEP);
+  }
+
+  /** A list of values that may be long stays in use until the current statement ends. */
+  holdList(values: LuaValues): void {
+    this.memory.holdAll(values);
+    if (values.length <= SHORT_LIST_LENGTH) return;
+    this.copyValues(values.length);
+    this.memory.reserve(values.length * HEAP.listValue);
+  }
+
+  /** Call this before looking for a key in a table. */
+  compareKeys(table: LuaTable, key: LuaValue): void {
+    if (this.longKeys === undefined || typeof key !== 'string') return;
+    const compared = Math.min(this.longKeys.get(key.length) ?? 0, table.entryCount);
+    this.work((compared * key.length) / COMPARED_KEY_BYTES_PER_STEP);
+  }
+
+  /** A table for the script. `allocate` has to precede it.
+   *  @param items the table owns the array from now on, which must have no spare room */
+  newTable(items?: LuaValue[]): LuaTable {
+    const table = new LuaTable(items);
+    this.memory.addObject(table.heapBytes);
+    return table;
+  }
+
+  /** The same with one key. */
+  newRecord(key: string, value: LuaValue): LuaTable {
+    const table = this.newTable();
+    this.put(table, key, value);
+    return table;
+  }
+
+  /** Makes `run` a function of the script. @param upvalues all values that it keeps in memory */
+  newFunction(run: LuaFunction, ownBytes: number, upvalues: readonly Box[] = []): LuaFunction {
+    const heapBytes = ownBytes + upvalues.length * HEAP.upvalue;
+    this.memory.addObject(heapBytes);
+    run.closure = { upvalues, heapBytes, lastCount: 0 };
+    return run;
+  }
+
   /** @returns undefined if the text is no number */
   numberOf(text: string): number | undefined {
     const { length } = text;
@@ -103,17 +162,17 @@ export class Machine {
 
   /** Call this before creating tables and functions, or making them larger. */
   allocate(bytes: number): void {
-    this.reserve(bytes);
+    this.countAllocated(bytes);
     this.step(Math.floor(bytes / ALLOCATED_BYTES_PER_STEP));
   }
 
   /** Call this before creating a string of this length. */
   allocateString(length: number): void {
-    this.reserve(STRING_BYTES + length);
+    this.countAllocated(STRING_BYTES + length);
     this.step(1 + Math.floor(length / STRING_BYTES_PER_STEP));
   }
 
-  private reserve(bytes: number): void {
+  private countAllocated(bytes: number): void {
     this.bytesLeft -= bytes;
     if (this.bytesLeft < 0) {
       const { allocatedBytesMax } = this.limits;
@@ -127,8 +186,22 @@ export class Machine {
     if (key === undefined) throw this.error('table index is nil');
     if (typeof key === 'string') this.read(key);
     else if (Number.isNaN(key)) throw this.error('table index is NaN');
+    this.compareKeys(table, key);
+    const bytes = this.put(table, key, value);
+    if (bytes === 0) return;
+    this.allocate(bytes);
+    if (typeof key === 'string' && key.length > HASHED_KEY_BYTES_MAX) {
+      this.longKeys ??= new Map();
+      this.longKeys.set(key.length, (this.longKeys.get(key.length) ?? 0) + 1);
+    }
+  }
+
+  /** `LuaTable.set` for a table of the script, without checks or steps. */
+  put(table: LuaTable, key: LuaValue, value: LuaValue): number {
+    const before = table.heapBytes;
     const bytes = table.set(key, value);
-    if (bytes > 0) this.allocate(bytes);
+    if (bytes > 0) this.memory.addObject(table.heapBytes - before);
+    return bytes;
   }
 
   /** A function of the script starts. After an error, `protect` does what `leave` would have done. */
@@ -150,10 +223,13 @@ export class Machine {
 
   /** Calls a function from a library, or a metamethod for an operator of the script. */
   call(callee: LuaFunction, args: LuaValues, callKind: CallKind = 'callback'): LuaValues {
-    const { line } = this;
+    const { line, memory } = this;
+    const { mark } = memory;
     this.deepen(CALLBACK_NESTING);
     this.callKind = callKind;
     const results = callee(this, args);
+    memory.release(mark);
+    this.copyValues(results.length);
     this.depth -= CALLBACK_NESTING;
     this.goTo(line);
     return results;
@@ -161,7 +237,8 @@ export class Machine {
 
   /** Runs `action`, and `recover` if it fails with an error that scripts can catch. */
   protect<T>(action: () => T, recover: (error: LuaError) => T): T {
-    const { depth, callers } = this;
+    const { depth, callers, memory } = this;
+    const { mark } = memory;
     const calls = callers.length;
     try {
       return action();
@@ -169,7 +246,13 @@ export class Machine {
       if (!(error instanceof LuaError)) throw error;
       this.depth = depth;
       callers.length = calls;
+      memory.release(mark);
       this.step(CAUGHT_ERROR_STEPS);
+      // The text of an error becomes a value of the script here.
+      if (typeof error.value === 'string') {
+        this.work(error.value.length / STRING_BYTES_PER_STEP);
+        memory.addString(error.value.length);
+      }
       return recover(error);
     }
   }
@@ -189,12 +272,11 @@ export class Machine {
   }
 
   identityOf(value: LuaValue): number {
-    this.identities ??= new Map();
     const known = this.identities.get(value);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known as number;
     this.allocate(TABLE_ENTRY_BYTES);
-    const identity = this.identities.size + 1;
-    this.identities.set(value, identity);
+    const identity = this.identities.entryCount + 1;
+    this.put(this.identities, value, identity);
     return identity;
   }
 

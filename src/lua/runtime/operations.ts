@@ -50,6 +50,7 @@ export function index(machine: Machine, object: LuaValue, key: LuaValue, site: S
   for (let i = 0; i < METATABLE_CHAIN_MAX; i++) {
     let handler: LuaValue;
     if (from instanceof LuaTable) {
+      machine.compareKeys(from, key);
       const value = from.get(key);
       if (value !== undefined || from.metatable === undefined) return value;
       handler = from.metatable.get('__index');
@@ -80,6 +81,7 @@ export function setIndex(
     let handler: LuaValue;
     if (into instanceof LuaTable) {
       handler = into.metatable?.get('__newindex');
+      if (handler !== undefined) machine.compareKeys(into, key);
       if (handler === undefined || into.get(key) !== undefined) {
         goTo(machine, site);
         machine.set(into, key, value);
@@ -125,7 +127,9 @@ export function concatenate(machine: Machine, a: LuaValue, b: LuaValue, site: Si
   const [left, right] = [toText(machine, a), toText(machine, b)];
   if (left !== undefined && right !== undefined) {
     machine.allocateString(left.length + right.length);
-    return left + right;
+    const { memory } = machine;
+    // `+` copies nothing, but keeps both operands in memory.
+    return memory.isLimited ? memory.hold(memory.join([left, right])) : left + right;
   }
   const handler = binaryHandler(machine, a, b, '__concat');
   if (handler !== undefined) return callHandler(machine, handler, a, b, site);
@@ -209,7 +213,7 @@ function callHandler(
 ): LuaValue {
   goTo(machine, site);
   const callee = typeof handler === 'function' ? handler : callHandlerOf(machine, handler, site);
-  return machine.call(callee, [a, b], callKindAt(site))[0];
+  return machine.memory.hold(machine.call(callee, [a, b], callKindAt(site))[0]);
 }
 
 /** Errors of operations in libraries have no position. */

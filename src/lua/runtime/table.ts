@@ -1,4 +1,4 @@
-import { TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
+import { HEAP, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
 import type { Machine } from './machine.ts';
 import type { LuaValue } from './values.ts';
 
@@ -17,6 +17,10 @@ class Entry {
 
 /** Removed keys that are always allowed. Beyond that, at most half of the entries are removed ones. */
 const REMOVED_MIN = 8;
+/** Most tables are small. Up to these sizes they have no index of their entries and no room for more
+ *  items, each of which would double their memory. */
+const UNINDEXED_ENTRIES_MAX = 8;
+const EXACT_ITEMS_MAX = 4;
 
 /**
  * A table without its metamethods. Keys are in a defined order: 1, 2, 3 and so on, then the others as
@@ -26,9 +30,13 @@ export class LuaTable {
   metatable: LuaTable | undefined = undefined;
   /** Scripts can't change the global variables or the libraries, which outlive them. */
   isReadonly = false;
+  /** See memory.ts. */
+  lastCount = 0;
+  /** The keys outside of the array part, including removed ones. Only the table writes it. */
+  entryCount = 0;
   /** The values of the keys from 1. Some may be nil. */
-  private readonly items: LuaValue[];
-  private entries: Map<LuaValue, Entry> | undefined = undefined;
+  private items: LuaValue[];
+  private index: Map<LuaValue, Entry> | undefined = undefined;
   private first: Entry | undefined = undefined;
   private last: Entry | undefined = undefined;
   private removed = 0;
@@ -48,7 +56,7 @@ export class LuaTable {
     if (typeof key === 'number' && key >= 1 && key <= this.items.length && Number.isInteger(key)) {
       return this.items[key - 1];
     }
-    return this.entries?.get(key)?.value;
+    return this.find(key)?.value;
   }
 
   /**
@@ -64,8 +72,8 @@ export class LuaTable {
       }
       if (key === items.length + 1) {
         if (value === undefined) return 0;
-        items.push(value);
-        if (this.entries !== undefined) this.moveToItems(this.entries);
+        this.addItem(value);
+        this.moveToItems();
         return TABLE_ITEM_BYTES;
       }
     }
@@ -102,7 +110,8 @@ export class LuaTable {
       }
       machine.step(items.length - from);
     } else {
-      const previous = this.entries?.get(key);
+      machine.compareKeys(this, key);
+      const previous = this.find(key);
       if (previous === undefined) return undefined;
       entry = previous.next;
     }
@@ -113,12 +122,51 @@ export class LuaTable {
     return null;
   }
 
+  /** Visits all keys in the order of `next`, without steps. The table must not change meanwhile. */
+  forEach(visit: (key: LuaValue, value: LuaValue) => void): void {
+    for (const [i, item] of this.items.entries()) if (item !== undefined) visit(i + 1, item);
+    for (let entry = this.first; entry !== undefined; entry = entry.next) {
+      if (entry.value !== undefined) visit(entry.key, entry.value);
+    }
+  }
+
+  /** What the table itself counts for the limit on memory. */
+  get heapBytes(): number {
+    const { entryCount, index, items } = this;
+    const spare = items.length > EXACT_ITEMS_MAX ? HEAP.spareItems : 0;
+    const entryBytes = index === undefined ? HEAP.entry : HEAP.indexedEntry;
+    return HEAP.table + items.length * HEAP.item + spare + entryCount * entryBytes;
+  }
+
+  /** Visits all that the table keeps in memory, including removed keys. */
+  visitReferences(visit: (value: LuaValue) => void): void {
+    visit(this.metatable);
+    for (const item of this.items) visit(item);
+    for (let entry = this.first; entry !== undefined; entry = entry.next) {
+      visit(entry.key);
+      visit(entry.value);
+    }
+  }
+
+  private find(key: LuaValue): Entry | undefined {
+    if (this.index !== undefined) return this.index.get(key);
+    let entry = this.first;
+    while (entry !== undefined && entry.key !== key) entry = entry.next;
+    return entry;
+  }
+
+  private addItem(value: LuaValue): void {
+    const { items } = this;
+    if (items.length < EXACT_ITEMS_MAX) this.items = items.toSpliced(items.length, 0, value);
+    else items.push(value);
+  }
+
   private isItem(key: LuaValue): boolean {
     return typeof key === 'number' && key >= 1 && key <= this.items.length && Number.isInteger(key);
   }
 
   private setEntry(key: LuaValue, value: LuaValue): number {
-    const entry = this.entries?.get(key);
+    const entry = this.find(key);
     if (entry !== undefined) {
       if (entry.value === undefined) this.removed--;
       if (value === undefined) this.removed++;
@@ -126,22 +174,29 @@ export class LuaTable {
       return 0;
     }
     if (value === undefined) return 0;
-    this.entries ??= new Map();
-    if (this.removed > Math.max(REMOVED_MIN, this.entries.size / 2)) this.dropRemoved();
+    if (this.removed > Math.max(REMOVED_MIN, this.entryCount / 2)) this.dropRemoved();
     this.append(new Entry(key, value));
     return TABLE_ENTRY_BYTES;
   }
 
   private append(entry: Entry): void {
-    this.entries!.set(entry.key, entry);
     if (this.last === undefined) this.first = entry;
     else this.last.next = entry;
     this.last = entry;
+    this.entryCount++;
+    if (this.index !== undefined) this.index.set(entry.key, entry);
+    else if (this.entryCount > UNINDEXED_ENTRIES_MAX) {
+      this.index = new Map();
+      for (let each = this.first; each !== undefined; each = each.next) {
+        this.index.set(each.key, each);
+      }
+    }
   }
 
   private dropRemoved(): void {
     let entry = this.first;
-    this.entries = new Map();
+    this.index = undefined;
+    this.entryCount = 0;
     this.first = undefined;
     this.last = undefined;
     this.removed = 0;
@@ -151,11 +206,11 @@ export class LuaTable {
   }
 
   /** Entries whose keys follow the array part become part of it. */
-  private moveToItems(entries: Map<LuaValue, Entry>): void {
+  private moveToItems(): void {
     for (;;) {
-      const entry = entries.get(this.items.length + 1);
+      const entry = this.find(this.items.length + 1);
       if (entry === undefined || entry.value === undefined) return;
-      this.items.push(entry.value);
+      this.addItem(entry.value);
       entry.value = undefined;
       this.removed++;
     }

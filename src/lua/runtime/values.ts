@@ -15,7 +15,23 @@ export type LuaValue =
 export type LuaValues = readonly LuaValue[];
 
 /** Functions of scripts and of libraries look the same to a caller. */
-export type LuaFunction = (machine: Machine, args: LuaValues) => LuaValues;
+export interface LuaFunction {
+  (machine: Machine, args: LuaValues): LuaValues;
+  /** Absent: the function existed before the script ran. */
+  closure?: Closure;
+}
+
+/** A variable that outlives its block, because an inner function uses it. */
+export interface Box {
+  value: LuaValue;
+}
+
+/** What a function keeps in memory (memory.ts). */
+export interface Closure {
+  readonly upvalues: readonly Box[];
+  readonly heapBytes: number;
+  lastCount: number;
+}
 
 /** A value that scripts can only compare, such as `cjson.null`. */
 export class LightUserdata {

@@ -40,7 +40,7 @@ export abstract class ExpressionParser {
   /** The function that is being parsed. */
   protected scope: FunctionScope;
   private readonly nestingMax: number;
-  private readonly edition: Edition;
+  protected readonly edition: Edition;
   private nesting = 0;
 
   constructor(source: string, limits: ScriptLimits, edition: Edition) {

@@ -33,7 +33,9 @@ class Parser extends ExpressionParser {
     const { tokens } = this;
     const statements: Statement[] = [];
     while (!BLOCK_ENDS.has(tokens.current.kind)) {
-      const statement = this.statement();
+      // In older editions, each call or field leaves the rest of its block one level deeper.
+      const statement =
+        this.edition > 2 ? this.nested(() => this.statement(), 0) : this.statement();
       statements.push(statement);
       tokens.accept(';');
       if (statement.kind === 'return' || statement.kind === 'break') break;

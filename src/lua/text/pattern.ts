@@ -69,28 +69,33 @@ export class Pattern {
   /** The captures of the last match, or all of it if the pattern has none. */
   values(start: number, end: number): LuaValue[] {
     if (this.captures.length === 0) return [this.first(start, end)];
-    return this.captures.map((_, index) => this.capture(index));
+    return this.captures.map((_, index) => this.owned(this.capture(index)));
   }
 
   /** The first of them. */
   first(start: number, end: number): LuaValue {
-    return this.captures.length === 0 ? this.whole(start, end) : this.capture(0);
+    return this.owned(this.captures.length === 0 ? this.part(start, end) : this.capture(0));
+  }
+
+  private owned(value: LuaValue): LuaValue {
+    return typeof value === 'string' ? this.machine.memory.own(value) : value;
   }
 
   get captureCount(): number {
     return this.captures.length;
   }
 
+  /** A position, or a `part`. */
   capture(index: number): LuaValue {
     const capture = this.captures[index];
     if (capture === undefined) throw this.machine.error('invalid capture index');
     if (capture.length === undefined) throw this.machine.error('unfinished capture');
     if (capture.length === null) return capture.start + 1;
-    return this.whole(capture.start, capture.start + capture.length);
+    return this.part(capture.start, capture.start + capture.length);
   }
 
-  /** A part of the subject. */
-  whole(start: number, end: number): string {
+  /** A part of the subject, which keeps all of it in memory. */
+  part(start: number, end: number): string {
     this.machine.allocateString(end - start);
     return this.subject.slice(start, end);
   }

@@ -1,0 +1,36 @@
+import type { Script } from '../../lua/script.ts';
+import type { ScriptFlags } from './shebang.ts';
+
+export interface Compiled {
+  readonly sha: string;
+  readonly script: Script;
+  readonly flags: ScriptFlags | null;
+}
+
+const COUNT_MAX = 1000;
+const HEAP_BYTES_MAX = 16 * 2 ** 20;
+/** A byte of a source counts this much. Constants and names keep copies of its parts. */
+const SOURCE_BYTE_BYTES = 16;
+
+/** Compiled scripts by their sources. When it is full, it forgets all of them. */
+export class CompiledScripts {
+  /** Whether it was ever full. */
+  hasOverflowed = false;
+  private readonly bySource = new Map<string, Compiled>();
+  private heapBytes = 0;
+
+  get(source: string): Compiled | undefined {
+    return this.bySource.get(source);
+  }
+
+  add(source: string, compiled: Compiled): void {
+    const bytes = compiled.script.heapBytes + source.length * SOURCE_BYTE_BYTES;
+    this.heapBytes += bytes;
+    if (this.bySource.size >= COUNT_MAX || this.heapBytes > HEAP_BYTES_MAX) {
+      this.hasOverflowed = true;
+      this.bySource.clear();
+      this.heapBytes = bytes;
+    }
+    this.bySource.set(source, compiled);
+  }
+}

@@ -1,0 +1,224 @@
+import { BYTES_BETWEEN_COUNTS, HEAP } from '../limits.ts';
+import { LimitExceeded } from './errors.ts';
+import { LuaTable } from './table.ts';
+import type { Box, Closure, LuaValue, LuaValues } from './values.ts';
+
+/*
+ * Limits the heap that a script uses at one time, with the same result on every node.
+ *
+ * Every new string, table and function adds its size (`HEAP`) to a sum, and the script is stopped when
+ * the sum exceeds the limit. Most of what scripts create is soon garbage, and when JavaScript collects
+ * it differs between nodes. So after every `BYTES_BETWEEN_COUNTS`, this class counts what the script can
+ * still reach, and lowers the sum to that. It frees nothing itself.
+ *
+ * The count starts from a stack, `held`: the variables of running functions, and the values that
+ * unfinished statements have computed. It runs only between two statements, so a library function
+ * needn't hold what it is building.
+ *
+ * A new library function has to get its strings from `own` or `join`, and its tables from
+ * `Machine.newTable`. test/lua/memory.test.ts compares the sum with the real heap.
+ */
+
+/** The variables of a running function. */
+export interface Variables {
+  readonly locals: LuaValues;
+  /** Has gaps. */
+  readonly boxes: readonly (Box | undefined)[];
+  readonly upvalues: readonly Box[];
+}
+
+/** A number stands for this many reserved bytes. */
+type Held = Exclude<LuaValue, boolean | undefined> | LuaValues | Variables;
+
+/** V8 copies shorter strings. A longer one may point into the string that it was taken from. */
+const SHARED_LENGTH_MIN = 13;
+const EMPTY_PATTERN = /(?:)/;
+
+/** Strings of one byte exist only once. */
+const stringBytes = (length: number): number => (length <= 1 ? 0 : HEAP.string + length);
+
+/** A string that keeps no other string alive, and isn't a tree of pieces. */
+const copyOf = (text: string): string =>
+  text.length < SHARED_LENGTH_MIN ? text : [text.slice(0, 1), text.slice(1)].join('');
+
+export class Memory {
+  /** False in the editions without a limit, which copy no strings. */
+  readonly isLimited: boolean;
+  private readonly bytesMax: number;
+  private readonly whileBusy: () => void;
+  private readonly held: Held[] = [];
+  /** Of tables and functions. */
+  private objectBytes = 0;
+  private stringBytes = 0;
+  private reservedBytes = 0;
+  private hostBytes = 0;
+  private bytesUntilCount: number;
+  private counts = 0;
+
+  constructor(bytesMax: number, whileBusy: () => void) {
+    this.bytesMax = bytesMax;
+    this.isLimited = Number.isFinite(bytesMax);
+    this.whileBusy = whileBusy;
+    this.bytesUntilCount = this.isLimited ? BYTES_BETWEEN_COUNTS : Number.POSITIVE_INFINITY;
+  }
+
+  /** What the script uses, with the garbage since the last count. */
+  get bytes(): number {
+    return this.objectBytes + this.stringBytes + this.reservedBytes + this.hostBytes;
+  }
+
+  /** A table or a function is created, or grows. */
+  addObject(bytes: number): void {
+    this.objectBytes += bytes;
+    this.bytesUntilCount -= bytes;
+    this.check();
+  }
+
+  /** A string is created. It must not keep longer ones alive. */
+  addString(length: number): void {
+    const bytes = stringBytes(length);
+    this.stringBytes += bytes;
+    this.bytesUntilCount -= bytes;
+    this.check();
+  }
+
+  /** A new string for the script, equal to `text`, which may be a part of a longer one. */
+  own(text: string): string {
+    this.addString(text.length);
+    return this.isLimited ? copyOf(text) : text;
+  }
+
+  /** A new string for the script. It is counted before it is created. */
+  join(parts: readonly string[], separator = ''): string {
+    let length = separator.length * Math.max(parts.length - 1, 0);
+    let longest = 0;
+    for (const part of parts) {
+      length += part.length;
+      longest = Math.max(longest, part.length);
+    }
+    this.addString(length);
+    const text = parts.join(separator);
+    return this.isLimited && longest === length ? copyOf(text) : text;
+  }
+
+  /** What the host keeps because of the script, for example to undo it. */
+  setHostBytes(bytes: number): void {
+    this.hostBytes = bytes;
+    this.check();
+  }
+
+  /** The height of the stack, for `release`. */
+  get mark(): number {
+    return this.held.length;
+  }
+
+  /** The value stays in use until the current statement ends. */
+  hold<T extends LuaValue>(value: T): T {
+    if (typeof value !== 'number' && typeof value !== 'boolean' && value !== undefined) {
+      this.held.push(value);
+    }
+    return value;
+  }
+
+  /** The same for all that is in a list or in variables, now or later. */
+  holdAll(values: LuaValues | Variables): void {
+    this.held.push(values);
+  }
+
+  /** Working memory that stays in use until the current statement ends. */
+  reserve(bytes: number): void {
+    this.held.push(bytes);
+    this.reservedBytes += bytes;
+    this.check();
+  }
+
+  /** Ends the use of all that was held or reserved since `mark`. */
+  release(mark: number): void {
+    const { held } = this;
+    while (held.length > mark) {
+      const top = held.pop();
+      if (typeof top === 'number') this.reservedBytes -= top;
+    }
+  }
+
+  /** Call this only where every value that the script can still use is held. */
+  countIfDue(): void {
+    if (this.bytesUntilCount <= 0) this.count();
+  }
+
+  /** The script has ended with this value. What else it has used is garbage. */
+  endWith(value: LuaValue): void {
+    this.hold(value);
+    if (this.isLimited && this.bytes > BYTES_BETWEEN_COUNTS) this.count();
+  }
+
+  /** As `countIfDue`, at once. */
+  count(): void {
+    this.bytesUntilCount = BYTES_BETWEEN_COUNTS;
+    const reached = new Reached(++this.counts);
+    for (const held of this.held) reached.addHeld(held);
+    reached.follow();
+    // Strings have no identity, so one that is in many places is counted many times. The sum of those
+    // that were created is then closer to the truth.
+    this.stringBytes = Math.min(this.stringBytes, reached.stringBytes);
+    this.objectBytes = Math.min(this.objectBytes, reached.objectBytes);
+    forgetLastMatch();
+    this.whileBusy();
+  }
+
+  private check(): void {
+    if (this.bytes > this.bytesMax) {
+      throw new LimitExceeded(`the script uses more than ${this.bytesMax} bytes of memory`);
+    }
+  }
+}
+
+/** JavaScript keeps the last string that a regular expression has matched. */
+export function forgetLastMatch(): void {
+  EMPTY_PATTERN.test('');
+}
+
+/** Adds up the sizes of values, and of all that they lead to. */
+class Reached {
+  objectBytes = 0;
+  stringBytes = 0;
+  /** Tables and closures that were reached have it in `lastCount`. */
+  private readonly count: number;
+  private readonly pending: (LuaTable | Closure)[] = [];
+
+  constructor(count: number) {
+    this.count = count;
+  }
+
+  addHeld(held: Held): void {
+    if (Array.isArray(held)) for (const value of held) this.add(value);
+    else if (typeof held === 'object' && 'locals' in held) {
+      this.addHeld(held.locals);
+      for (const box of [...held.boxes, ...held.upvalues]) this.add(box?.value);
+    } else this.add(held as LuaValue);
+  }
+
+  follow(): void {
+    const { pending, add } = this;
+    for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+      this.objectBytes += next.heapBytes;
+      if (next instanceof LuaTable) next.visitReferences(add);
+      else for (const { value } of next.upvalues) add(value);
+    }
+  }
+
+  private readonly add = (value: LuaValue): void => {
+    if (typeof value === 'string') this.stringBytes += stringBytes(value.length);
+    else if (value instanceof LuaTable) {
+      // The libraries belong to no script.
+      if (!value.isReadonly) this.reach(value);
+    } else if (typeof value === 'function' && value.closure !== undefined)
+      this.reach(value.closure);
+  };
+
+  private reach(object: LuaTable | Closure): void {
+    if (object.lastCount === this.count) return;
+    object.lastCount = this.count;
+    this.pending.push(object);
+  }
+}

@@ -1,0 +1,60 @@
+import { HEAP } from '../limits.ts';
+import type { Memory } from '../runtime/memory.ts';
+
+const PARTS_PER_CHUNK = 1024;
+const SLICE_LENGTH = 16 * 1024;
+
+/** Makes a string of many short parts. With `+=` or one list of all parts, each of them would take many
+ *  times its length. */
+export class TextBuilder {
+  /** Of all parts so far. */
+  length = 0;
+  private readonly memory: Memory;
+  private readonly mark: number;
+  private readonly chunks: string[] = [];
+  private parts: string[] = [];
+  /** The length that is reserved. */
+  private reserved = 0;
+
+  constructor(memory: Memory) {
+    this.memory = memory;
+    this.mark = memory.mark;
+  }
+
+  add(part: string): void {
+    if (part === '') return;
+    this.parts.push(part);
+    this.length += part.length;
+    if (this.parts.length < PARTS_PER_CHUNK && this.length - this.reserved < SLICE_LENGTH) return;
+    this.memory.reserve(HEAP.string + this.length - this.reserved);
+    this.reserved = this.length;
+    this.chunks.push(this.parts.join(''));
+    this.parts = [];
+  }
+
+  /** Adds what `convert` makes of each slice of a text. `String.replace` takes memory for each match. */
+  addConverted(text: string, convert: (slice: string) => string): void {
+    for (let at = 0; at < text.length; at += SLICE_LENGTH) {
+      this.add(convert(text.slice(at, at + SLICE_LENGTH)));
+    }
+  }
+
+  /** @returns a new string for the script */
+  finish(): string {
+    const { chunks, memory, parts } = this;
+    const text = memory.join(chunks.length === 0 ? parts : [...chunks, ...parts]);
+    memory.release(this.mark);
+    return text;
+  }
+}
+
+/** A new string for the script: `text`, with each character converted independently of the others. */
+export function convertedText(
+  memory: Memory,
+  text: string,
+  convert: (slice: string) => string,
+): string {
+  const builder = new TextBuilder(memory);
+  builder.addConverted(text, convert);
+  return builder.finish();
+}

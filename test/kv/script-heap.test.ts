@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { describe, it } from 'node:test';
+import { Worker } from 'node:worker_threads';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { runsAll } from '../amount.ts';
+import type { Result, Task } from './script-heap-program.ts';
+
+/** Of a node's 256 MiB, this leaves 64 for everything besides scripts. */
+const HEAP_MIB = 192;
+
+async function apply(requests: Task['requests'], level = FEATURE_LEVEL): Promise<Result[]> {
+  const worker = new Worker(new URL('./script-heap-program.js', import.meta.url), {
+    workerData: { level, requests } satisfies Task,
+    resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB },
+  });
+  try {
+    return (await once(worker, 'message'))[0];
+  } finally {
+    await worker.terminate();
+  }
+}
+
+const evalOf = (source: string): string[] => ['EVAL', source, '0'];
+const fill = (value: string): string => `local t = {} for i = 1, 1e9 do t[i] = ${value} end`;
+
+const MANY_ERRORS =
+  "local e,t={err=string.rep('x',1e6)..'\\n'},{} for i=1,5000 do t[i]=e end return t";
+
+/** Each of these takes more than the heap without a limit on memory. */
+const GREEDY: readonly string[] = [
+  MANY_ERRORS,
+  'local t={} while true do t[#t+1]={id=#t} end',
+  ...(runsAll
+    ? [
+        ...['{}', 'function() return i end', "('y'):rep(3e7) .. i"].map(fill),
+        ...["('a'):gmatch('a')", 'cjson.new()', "redis.status_reply('')"].map(fill),
+        'local t = {} for i = 1, 1e9 do t[i + 0.5] = i + 0.5 end',
+        `local s = ('x'):rep(1e6) ${fill('select(2, pcall(function() error(s) end)) t[i]:byte()')}`,
+        'local t = {1} for i = 1, 60 do t = {t, t} end return t',
+        "return cjson.decode('[' .. ('[[]],'):rep(2e6) .. '1]')",
+        "return cmsgpack.unpack('\\221\\0\\255\\0\\0' .. ('\\145\\144'):rep(3e6))",
+        "error(('\\n'):rep(1e8))",
+        `local function f(n, ...) if n < 25 then return f(n + 1, ${'1,'.repeat(30_000)} ...) end
+         return f(n, ...) end return f(0)`,
+        `local function f(n) return {${'-n,'.repeat(20_000)} f(n + 0.5)} end return f(0.5)`,
+        "local s = ('x'):rep(8000) for i = 1, 1e9 do redis.call('SET', s .. i, '') end",
+      ]
+    : []),
+];
+
+/** These fit, though they create much garbage or many short pieces. */
+const LARGE: readonly string[] = [
+  "local s = '' for i = 1, 20000 do s = s .. 'x' end return #s",
+  'for i = 1, 900000 do local t = {id = i} end return 1',
+  'local t = {} for i = 1, 500000 do t[i] = {id = i} end return #t',
+  'local t = {} for i = 1, 1000000 do t[i] = i end return t',
+  "local t = {} for i = 1, 250 do t[i] = ('x'):rep(1e6):sub(-20) end return #t",
+  "return #(('x'):rep(5e6):gsub('y', ''))",
+  "return #('%%'):rep(6e6):format()",
+  "return #cjson.decode('\"' .. ('\\\\n'):rep(6e6) .. '\"')",
+  "return #struct.pack(('x'):rep(6e6))",
+  'local t = {} for i = 1, 2e6 do t[i] = true end return #cmsgpack.pack(t)',
+  "for i = 1, 200000 do redis.call('SET', 'key:' .. i, i) end return 1",
+];
+
+describe(`with a heap of ${HEAP_MIB} MiB`, () => {
+  for (const source of GREEDY) {
+    it(`a script is stopped and undone: ${source.slice(0, 100)}`, async () => {
+      const [result] = await apply([evalOf(`redis.call('SET', 'k', 'v') ${source}`)]);
+      assert.match(result!.outcome, /bytes of memory|reply of the script is too large/);
+      assert.equal(result!.hasChanged, false);
+    });
+  }
+
+  it('a reply with gigabytes of errors is harmless at level 7, and the changes stay', async () => {
+    const results = await apply([evalOf(`redis.call('SET', 'k', 'v') ${MANY_ERRORS}`)], 7);
+    const outcome = 'ERR the reply of the script is too large';
+    assert.deepEqual(results, [{ outcome, hasChanged: true }]);
+  });
+
+  it('the replies of the scripts in one transaction count together', async () => {
+    const script = evalOf("local s = ('x'):rep(3e7) s:byte() return s");
+    const [result] = await apply([
+      [
+        'TRANSACTION',
+        ...Array(10)
+          .fill(['3', ...script])
+          .flat(),
+      ],
+    ]);
+    assert.match(result!.outcome, /bytes of memory/);
+  });
+
+  for (const source of runsAll ? LARGE : []) {
+    it(`a script works: ${source}`, async () => {
+      const [result] = await apply([evalOf(source)]);
+      assert.match(result!.outcome, /^(integer|array)$/);
+    });
+  }
+
+  it('compiled scripts are forgotten', { skip: !runsAll }, async () => {
+    const sources = Array.from({ length: 40 }, (_, i) => `local a = ${i} ${'a=a '.repeat(16_000)}`);
+    for (const { outcome } of await apply(sources.map(evalOf))) assert.equal(outcome, 'null');
+  });
+});
