@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { defaultLimits } from '../../src/base/limits.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError } from '../../src/client/errors.ts';
 import { amount } from '../amount.ts';
-import { smallLimits, World } from '../replica/world.ts';
+import { World } from '../replica/world.ts';
 import { FakeCluster, leads, reset, type Script, silence } from './fake-cluster.ts';
 import { type Called, WorldClient } from './world-client.ts';
 
 const LIBRARY = { exactlyOnce: true, hasPatience: true, reads: 'index' } as const;
 
 /** The client knows all nodes, and reads from each. */
-function start(seed: number, options: Partial<ClientOptions> = LIBRARY, limits = smallLimits) {
-  const world = new World(seed, 3, limits);
+function start(seed: number, options: Partial<ClientOptions> = LIBRARY) {
+  const world = new World(seed, 3);
   world.startAll();
   world.elect();
   world.upgraded();
@@ -84,18 +83,17 @@ describe('commands of one client on one key', () => {
   }
 
   test('all succeed in their session, although their replies together are too long for it', () => {
-    const { world, client } = start(5, LIBRARY, defaultLimits);
+    const { world, client } = start(5);
     client.client.warn = assert.fail;
-    for (let i = 0; i < 160; i++) client.call('RPUSH', 'jobs', `${i}`.padEnd(100_000));
-    client.finish();
-    const pops = Array.from({ length: 160 }, (_, i) => {
-      if (i >= 80) world.run(0.2);
-      return client.call('LPOP', 'jobs');
+    const script = "return redis.call('INCR', KEYS[1]) .. string.rep(' ', 500000)";
+    const calls = Array.from({ length: 30 }, (_, i) => {
+      if (i >= 12) world.run(0.5);
+      return client.call('EVAL', script, '1', 'n');
     });
     client.finish();
     assert.deepEqual(
-      pops.map(({ text }) => text!.trimEnd()),
-      pops.map((_, i) => `$${i}`),
+      calls.map(({ text }) => text!.trimEnd()),
+      calls.map((_, i) => `$${i + 1}`),
     );
   });
 

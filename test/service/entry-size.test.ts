@@ -72,6 +72,16 @@ describe('a command that is longer than an entry', () => {
     assertAllRun(world);
   });
 
+  test('never comes from the address of a member', () => {
+    const world = start();
+    const address = `${'h'.repeat(entryBytesMax - 10)}:7001`;
+    assert.match(
+      world.client(world.leader!).ask('MEMBER', 'ADD', 'n4', address),
+      /^-ERR an address/,
+    );
+    assertAllRun(world);
+  });
+
   test('is refused even if a node makes it itself', () => {
     const world = start();
     const { log } = world.leader!.replica!.view;

@@ -1,5 +1,6 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { Queue } from '../../base/queue.ts';
+import type { Reply } from '../../base/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type {
   Address,
@@ -9,7 +10,13 @@ import type {
   StreamHandlers,
   TlsTrouble,
 } from '../../platform/network.ts';
-import { CERTIFICATE_NEEDED, MEMBERS_ONLY, TLS_NEEDED, TOO_MANY_CLIENTS } from '../errors.ts';
+import {
+  CERTIFICATE_NEEDED,
+  MEMBERS_ONLY,
+  type ProtocolError,
+  TLS_NEEDED,
+  TOO_MANY_CLIENTS,
+} from '../errors.ts';
 import { RespReader, type RespValue } from './reply-reader.ts';
 
 /** A command on its way to a node. */
@@ -18,6 +25,13 @@ export interface PipelinedCommand {
   readonly command: Uint8Array | null;
   /** Written by the connection: the bytes were handed to the network, so the node may get them. */
   isSent: boolean;
+}
+
+/** Makes replies from the bytes of a connection, as `RespReader` does. */
+export interface ReplySource<Value> {
+  feed(chunk: Uint8Array): void;
+  keep(): void;
+  next(): Value | 'more' | ProtocolError;
 }
 
 /** About so much is written at once. */
@@ -65,14 +79,16 @@ const REJECTIONS: ReadonlyMap<string, ConnectionTrouble> = new Map([
  * still accepts connections and bytes, and once it has accepted a command, the client can't know
  * whether the node will run it.
  */
-export abstract class CommandConnection<Command extends PipelinedCommand>
-  implements StreamHandlers
+export abstract class CommandConnection<
+  Command extends PipelinedCommand,
+  Value extends RespValue | Reply = RespValue,
+> implements StreamHandlers
 {
   protected readonly clock: Clock;
   private readonly stream: Stream;
   private readonly greeting: () => readonly Uint8Array[];
   private greetingsLeft = 0;
-  private readonly replies = new RespReader();
+  private readonly replies: ReplySource<Value>;
   private state: 'connecting' | 'greeting' | 'open' | 'closed' = 'connecting';
   /** Above it, commands wait here instead of in the network. Default: the sender limits them. */
   protected readonly bufferedBytesMax: number = Number.POSITIVE_INFINITY;
@@ -93,21 +109,24 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
 
   /** @param greeting returns the commands that set up the connection. They may contain a password, so
    *  they aren't kept.
-   *  @param connectMs as for `Network.connect` */
+   *  @param connectMs as for `Network.connect`
+   *  @param replies needed unless `Value` is `RespValue` */
   constructor(
     network: Network,
     clock: Clock,
     address: Address,
     greeting: () => readonly Uint8Array[],
     connectMs?: number,
+    replies = new RespReader() as ReplySource<Value>,
   ) {
     this.clock = clock;
+    this.replies = replies;
     this.greeting = greeting;
     this.stream = network.connect(address, this, connectMs);
   }
 
   /** Handles a reply to the greeting. @returns false if the node can't be used. */
-  protected abstract greeted(reply: RespValue, isLast: boolean): boolean;
+  protected abstract greeted(reply: Value, isLast: boolean): boolean;
 
   /** Adds commands to the greeting, while a reply to it is handled. */
   protected greetAlso(commands: readonly Uint8Array[]): void {
@@ -118,7 +137,7 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
   /** Called when the node accepts commands. */
   protected opened(): void {}
 
-  protected abstract replied(command: Command, reply: RespValue): void;
+  protected abstract replied(command: Command, reply: Value): void;
 
   /**
    * Called once, when the connection has been closed.
@@ -240,7 +259,7 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
     this.end(text, trouble === 'lost' && this.state === 'greeting' ? 'closed' : trouble);
   }
 
-  private take(reply: RespValue): void {
+  private take(reply: Value): void {
     if (this.state === 'greeting') {
       this.takeGreeting(reply);
       return;
@@ -253,7 +272,7 @@ export abstract class CommandConnection<Command extends PipelinedCommand>
     }
   }
 
-  private takeGreeting(reply: RespValue): void {
+  private takeGreeting(reply: Value): void {
     this.greetingsLeft--;
     const rejection = reply.kind === 'error' ? REJECTIONS.get(reply.text) : undefined;
     if (reply.kind === 'error' && rejection !== undefined) {

@@ -54,7 +54,7 @@ export const defaultReplyLimits: ReplyLimits = {
 };
 
 /** The first byte of each type. */
-const Type = {
+export const Type = {
   Simple: 0x2b, // +
   Error: 0x2d, // -
   Integer: 0x3a, // :
@@ -301,7 +301,7 @@ function lineValue(type: number, line: Uint8Array): RespValue | null {
   }
 }
 
-function parseDouble(text: string): number | null {
+export function parseDouble(text: string): number | null {
   if (text === 'inf') return Number.POSITIVE_INFINITY;
   if (text === '-inf') return Number.NEGATIVE_INFINITY;
   if (text === 'nan') return Number.NaN;

@@ -27,7 +27,8 @@ const COMMIT_MS = 5000;
 const TRANSFER_MS = 1500;
 const PEER_PORT_OFFSET = 10_000;
 const NAME = /^[\w.-]{1,64}$/;
-const ADDRESS = /^(\[[\da-fA-F:.%]+\]|[^\s:@,/[\]]+):(\d{1,5})(?:@(\d{1,5}))?$/;
+/** No host name is longer, and so a configuration always fits into an entry. */
+const ADDRESS = /^(\[[\da-fA-F:.%]{1,255}\]|[^\s:@,/[\]]{1,255}):(\d{1,5})(?:@(\d{1,5}))?$/;
 
 const badName = error(
   'ERR a name has 1 to 64 characters: letters, digits, dots, underscores and hyphens',

@@ -1,25 +1,11 @@
-import { byteString, concatBytes } from '../../base/bytes.ts';
-import {
-  asResult,
-  bulk,
-  byKey,
-  double,
-  error,
-  integer,
-  map,
-  NULL,
-  pairs,
-  type Reply,
-  simple,
-  verbatim,
-} from '../../base/reply.ts';
-import { unknownOutcome } from '../../protocol/errors.ts';
+import { bytesOf, concatBytes } from '../../base/bytes.ts';
+import type { Reply } from '../../base/reply.ts';
 import { forwardProofs } from '../../protocol/forwarding.ts';
 import {
   CommandConnection,
   type ConnectionTrouble,
 } from '../../protocol/resp/command-connection.ts';
-import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { ForwardedReplyReader } from '../../protocol/resp/forwarded-reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Member } from '../../raft/configuration.ts';
 import { connectMsOf } from '../../replica/peers/connect-time.ts';
@@ -32,9 +18,10 @@ import type { Request } from './request.ts';
  * clients of this node.
  *
  * `CLIENT CAPA redirect` makes the other node answer REDIRECT if it doesn't lead, so a command is
- * never forwarded twice. `nowait` lets no blocking command of one client delay the others.
+ * never forwarded twice. `nowait` lets no blocking command of one client delay the others, and no long
+ * reply end the connection. `pairs` and `results` keep what RESP would lose of a reply.
  */
-export class LeaderConnection extends CommandConnection<Request> {
+export class LeaderConnection extends CommandConnection<Request, Reply> {
   readonly member: Member;
   readonly dialedAtMs: number;
   /** The size of the unanswered commands. */
@@ -51,7 +38,8 @@ export class LeaderConnection extends CommandConnection<Request> {
     const { clock, name, network } = options;
     const greeting = nonce === null ? greetingOf(name) : [encodeRequest(['FORWARD', nonce])];
     const address = { host: member.host, port: member.port };
-    super(network, clock, address, () => greeting, connectMsOf(options.raftTiming));
+    const replies = new ForwardedReplyReader();
+    super(network, clock, address, () => greeting, connectMsOf(options.raftTiming), replies);
     this.nonce = nonce;
     this.options = options;
     this.member = member;
@@ -71,12 +59,12 @@ export class LeaderConnection extends CommandConnection<Request> {
   }
 
   /** Only the last command matters: without it, the node wouldn't redirect. */
-  protected override greeted(reply: RespValue, isLast: boolean): boolean {
+  protected override greeted(reply: Reply, isLast: boolean): boolean {
     const { nonce, options } = this;
     if (nonce === null) return !isLast || reply.kind === 'simple';
     this.nonce = null;
     if (reply.kind !== 'bulk') return false;
-    const proofs = forwardProofs(options.peerAuth!, nonce, reply.bytes, this.member.name);
+    const proofs = forwardProofs(options.peerAuth!, nonce, bytesOf(reply.bytes), this.member.name);
     this.greetAlso([encodeRequest(['FORWARD', nonce, ...proofs]), ...greetingOf(options.name)]);
     return true;
   }
@@ -89,16 +77,9 @@ export class LeaderConnection extends CommandConnection<Request> {
     return concatBytes(requests.map(({ command, place }) => place?.addTo(command!) ?? command!));
   }
 
-  protected override replied(request: Request, value: RespValue): void {
+  protected override replied(request: Request, reply: Reply): void {
     this.unansweredBytes -= request.command!.length;
-    const reply = replyOf(value);
-    if (reply !== null) {
-      this.forwarder.replied(request, reply);
-      return;
-    }
-    const reason = `${this.member.name} sent an unexpected reply`;
-    this.forwarder.replied(request, unknownOutcome(reason));
-    this.destroy(reason);
+    this.forwarder.replied(request, reply);
   }
 
   protected override ended(
@@ -119,41 +100,3 @@ const greetingOf = (name: string): readonly Uint8Array[] => [
   encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', `dkvs-follower-${name}`]),
   encodeRequest(['CLIENT', 'CAPA', 'redirect', 'pairs', 'nowait', 'results']),
 ];
-
-type ArrayReply = Extract<Reply, { readonly kind: 'array' }>;
-
-/** Null if no command of DKVS has such a reply. */
-function replyOf(value: RespValue): Reply | null {
-  switch (value.kind) {
-    case 'simple':
-      return simple(value.text);
-    case 'error':
-      return value.isResult ? asResult(error(value.text)) : error(value.text);
-    case 'integer':
-      return integer(value.value);
-    case 'double':
-      return double(value.value);
-    case 'bulk':
-      return bulk(byteString(value.bytes));
-    case 'null':
-      return NULL;
-    case 'verbatim':
-      return verbatim(byteString(value.bytes));
-    case 'array':
-    case 'set': {
-      const items = value.items.map(replyOf);
-      if (items.includes(null)) return null;
-      const [first] = items;
-      if (value.kind === 'set' && first?.kind === 'map') return byKey(first.entries);
-      const arePairs = value.kind === 'set' && first?.kind === 'array';
-      if (!arePairs) return { kind: value.kind, items: items as Reply[] };
-      return pairs(items.map((item) => (item as ArrayReply).items as [Reply, Reply]));
-    }
-    case 'map': {
-      const entries = value.entries.map((entry) => entry.map(replyOf));
-      return entries.flat().includes(null) ? null : map(entries as [Reply, Reply][]);
-    }
-    default:
-      return null;
-  }
-}

@@ -1,5 +1,6 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
 import type { Index } from '../../base/ids.ts';
+import { unpack } from '../../base/packed-reply.ts';
 import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
 import type { ValueType } from '../../kv/collections/value-type.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
@@ -51,13 +52,18 @@ function lastEntries(
   return asking;
 }
 
+function firstOf(reply: Reply | undefined): Reply | undefined {
+  const list = reply && unpack(reply);
+  return list?.kind === 'array' ? list.items[0] : undefined;
+}
+
 /** The ID of the last entry of a stream, in the reply to XREAD; undefined if it isn't there. */
 function lastIdIn(reply: Reply, key: Uint8Array): string | undefined {
-  const found = reply.kind === 'by-key' ? reply.entries : [];
+  const streams = unpack(reply);
+  const found = streams.kind === 'by-key' ? streams.entries : [];
   const name = byteString(key);
   const [, entries] = found.find(([own]) => own.kind === 'bulk' && own.bytes === name) ?? [];
-  const entry = entries?.kind === 'array' ? entries.items[0] : undefined;
-  const id = entry?.kind === 'array' ? entry.items[0] : undefined;
+  const id = firstOf(firstOf(entries));
   return id?.kind === 'bulk' ? id.bytes : undefined;
 }
 

@@ -1,0 +1,199 @@
+import { ByteReader, ByteWriter, byteString } from '../../base/bytes.ts';
+import { parseInt64 } from '../../base/int64.ts';
+import {
+  ReplyCursor,
+  readReply,
+  unpack,
+  writeBulk,
+  writeHead,
+  writeReply,
+} from '../../base/packed-reply.ts';
+import {
+  asResult,
+  double,
+  error,
+  integer,
+  NULL,
+  NULL_ARRAY,
+  type Reply,
+  simple,
+  verbatim,
+} from '../../base/reply.ts';
+import type { ProtocolError } from '../errors.ts';
+import { RESULT_MARK } from '../verdict.ts';
+import { InputBuffer, LENGTH_MORE, LENGTH_NEGATIVE } from './input-buffer.ts';
+import { parseDouble, Type } from './reply-reader.ts';
+
+const CR = 0x0d;
+const LF = 0x0a;
+/** The lists in a longer reply stay packed, … */
+const OBJECT_BYTES_MAX = 64 * 1024;
+/** … and so does the reply itself if it has more items than a transaction can have commands. */
+const OBJECT_ITEMS_MAX = 65_536;
+/** `txt:` */
+const FORMAT_BYTES = 4;
+
+/** A list whose elements are still arriving. */
+interface Frame {
+  /** `pairs`: each element is an array of two. `by-key`: the only element is a map. */
+  readonly kind: 'plain' | 'pairs' | 'by-key';
+  left: number;
+}
+
+/** What became of one element: it is read, its bytes are incomplete, or no node would send it. */
+type Step = 'read' | 'more' | 'malformed';
+
+/**
+ * Reads what a leader sends to a forwarding follower (`RespWriter.keepsPairs`), and returns the very reply that
+ * the leader has written. Unlike `RespReader`, it decodes no text, has no limits, and makes no object for each
+ * element of a long reply, so a follower can pass on whatever its leader can answer.
+ */
+export class ForwardedReplyReader {
+  private readonly input = new InputBuffer();
+  /** The reply so far, in the form of base/packed-reply.ts. */
+  private packed = new ByteWriter();
+  /** Outermost first. */
+  private readonly frames: Frame[] = [];
+  /** The mark came before this reply. */
+  private isResult = false;
+
+  /** The chunk must not change until `keep` is called. */
+  feed(chunk: Uint8Array): void {
+    this.input.feed(chunk);
+  }
+
+  keep(): void {
+    this.input.keep();
+  }
+
+  /** The next reply, or 'more' if bytes are missing. No call may follow a protocol error. */
+  next(): Reply | 'more' | ProtocolError {
+    do {
+      const step = this.readElement();
+      if (step === 'malformed') return { protocolError: 'ERR Protocol error: an unexpected reply' };
+      if (step === 'more') {
+        this.input.release();
+        return 'more';
+      }
+    } while (this.frames.length > 0 || this.packed.length === 0);
+    return this.take();
+  }
+
+  private take(): Reply {
+    const { isResult, packed } = this;
+    const bytes = packed.view();
+    const isLong = bytes.length > OBJECT_BYTES_MAX;
+    if (isLong) this.packed = new ByteWriter();
+    else packed.clear();
+    this.isResult = false;
+    const reply = isLong ? longReply(bytes) : readReply(new ByteReader(bytes));
+    return isResult ? asResult(reply) : reply;
+  }
+
+  private readElement(): Step {
+    const { input } = this;
+    if (input.unread === 0) return 'more';
+    const type = input.bytes[input.at]!;
+    const outer = this.frames.at(-1)?.kind ?? 'plain';
+    if (outer !== 'plain' && type !== (outer === 'pairs' ? Type.Array : Type.Map))
+      return 'malformed';
+    if (type === Type.Bulk || type === Type.Verbatim) return this.readBulk(type);
+    if (type === Type.Array || type === Type.Set || type === Type.Map)
+      return this.readHead(type, outer);
+    return type === Type.Attribute ? this.readMark() : this.readLine(type);
+  }
+
+  private readMark(): Step {
+    const { input } = this;
+    if (input.unread < RESULT_MARK.length) return 'more';
+    this.isResult = RESULT_MARK.every((byte, i) => input.bytes[input.at + i] === byte);
+    input.at += RESULT_MARK.length;
+    return this.isResult ? 'read' : 'malformed';
+  }
+
+  private readLine(type: number): Step {
+    const { input } = this;
+    const lineFeed = input.findLineFeed();
+    if (lineFeed < 0) return 'more';
+    const isLine = lineFeed > input.at + 1 && input.bytes[lineFeed - 1] === CR;
+    const reply = isLine
+      ? lineReply(type, byteString(input.bytes, input.at + 1, lineFeed - 1))
+      : null;
+    if (reply === null) return 'malformed';
+    writeReply(this.packed, reply);
+    return this.completed(lineFeed + 1);
+  }
+
+  private readBulk(type: number): Step {
+    const { input, packed } = this;
+    const length = input.readLength(input.at + 1);
+    if (length === LENGTH_MORE) return 'more';
+    const { bytes, lineEnd: from } = input;
+    if (length === LENGTH_NEGATIVE) {
+      writeReply(packed, NULL);
+      return this.completed(from);
+    }
+    if (length < 0) return 'malformed';
+    const to = from + length;
+    if (to + 2 > input.end) return 'more';
+    if (bytes[to] !== CR || bytes[to + 1] !== LF) return 'malformed';
+    if (type === Type.Bulk) writeBulk(packed, bytes, from, to);
+    else if (length < FORMAT_BYTES) return 'malformed';
+    else writeReply(packed, verbatim(byteString(bytes, from + FORMAT_BYTES, to)));
+    return this.completed(to + 2);
+  }
+
+  private readHead(type: number, outer: Frame['kind']): Step {
+    const { input, packed } = this;
+    const count = input.readLength(input.at + 1);
+    if (count === LENGTH_MORE) return 'more';
+    const end = input.lineEnd;
+    if (outer === 'pairs' && count !== 2) return 'malformed';
+    if (count === LENGTH_NEGATIVE && type === Type.Array) {
+      writeReply(packed, NULL_ARRAY);
+      return this.completed(end);
+    }
+    if (count < 0) return 'malformed';
+    let kind: Frame['kind'] = 'plain';
+    if (type === Type.Set && count > 0) {
+      // No real set contains a list, so its first element tells what it stands for.
+      if (end === input.end) return 'more';
+      if (input.bytes[end] === Type.Array) kind = 'pairs';
+      if (input.bytes[end] === Type.Map && count === 1) kind = 'by-key';
+    }
+    if (type === Type.Map) writeHead(packed, outer === 'by-key' ? 'by-key' : 'map', count);
+    else if (type === Type.Array && outer !== 'pairs') writeHead(packed, 'array', count);
+    else if (type === Type.Set && kind !== 'by-key')
+      writeHead(packed, kind === 'pairs' ? kind : 'set', count);
+    if (count === 0) return this.completed(end);
+    this.frames.push({ kind, left: type === Type.Map ? 2 * count : count });
+    input.at = end;
+    return 'read';
+  }
+
+  /** An element ends before `end`, and with it each list whose last one it is. */
+  private completed(end: number): Step {
+    const { frames } = this;
+    this.input.at = end;
+    while (frames.length > 0 && --frames.at(-1)!.left === 0) frames.pop();
+    return 'read';
+  }
+}
+
+function longReply(bytes: Uint8Array): Reply {
+  const head = new ReplyCursor(new ByteReader(bytes));
+  head.next();
+  const packed: Reply = { kind: 'packed', bytes };
+  return head.itemCount > OBJECT_ITEMS_MAX ? packed : unpack(packed);
+}
+
+/** Null if the text doesn't fit its type. */
+function lineReply(type: number, text: string): Reply | null {
+  if (type === Type.Simple) return simple(text);
+  if (type === Type.Error) return error(text);
+  if (type === Type.Null) return NULL;
+  const value =
+    type === Type.Integer ? parseInt64(text) : type === Type.Double ? parseDouble(text) : null;
+  if (value === null) return null;
+  return type === Type.Integer ? integer(value) : double(Number(value));
+}
