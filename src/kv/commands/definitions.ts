@@ -262,6 +262,7 @@ const internalOperations = [
   tick,
   stateCheck,
   once.outcome,
+  transaction.atomic,
   values.delrev,
   settings,
   newerSettings,

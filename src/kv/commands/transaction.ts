@@ -2,14 +2,15 @@ import { assert } from '../../base/assert.ts';
 import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import { array, type ErrorReply, error, integer, NULL, type Reply } from '../../base/reply.ts';
+import { pack } from '../../base/packed-reply.ts';
+import { array, type ErrorReply, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';
 import type { State } from '../state.ts';
 import { keyError } from './checks.ts';
 import { ALL_KEYS, arityFits, NO_KEYS } from './command-info.ts';
-import { type Definition, defineCommand, run } from './definition.ts';
-import { type Encoding, slice } from './encoding.ts';
+import { type Definition, defineCommand, defineOperation, run } from './definition.ts';
+import { type Encoding, fields as fieldsOf, slice } from './encoding.ts';
 import {
   notAnInteger,
   outOfMemory,
@@ -109,9 +110,26 @@ export function encodeOperation<C extends AnyCommand>(command: C): Uint8Array {
 
 const MALFORMED = error('ERR malformed command in the log: nothing was changed');
 
+/**
+ * The last operation of a transaction that is undone if one of its commands fails. As an operation, it
+ * gives the entry its feature level, and everything that looks into transactions works unchanged.
+ */
+export const atomic = defineOperation({
+  name: 'atomic',
+  opcode: 255,
+  encoding: fieldsOf({}),
+  stored: '',
+  examples: [],
+  featureLevel: 8,
+  apply: () => OK,
+});
+
+const isAtomic = ({ operations }: TransactionFields): boolean =>
+  operations.at(-1)?.[0] === atomic.opcode;
+
 export const transaction: Definition<'transaction', TransactionFields> = defineCommand({
   name: 'transaction',
-  syntax: 'TRANSACTION [IFREV key revision ...] [count command [argument ...] ...]',
+  syntax: 'TRANSACTION [IFREV key revision ...] [count command [argument ...] ...] [ATOMIC]',
   summary: 'Runs several commands at once if keys have these revisions. Returns all replies.',
   examples: [
     'transaction 2 DECR stock 2 INCR sold',
@@ -127,7 +145,8 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   complexity: 'O(N) where N is the number of commands, and what they take.',
   remark:
     'MULTI … EXEC in one command. `count` is the number of words of the command after it. The reply ' +
-    'is null if a key has another revision.',
+    'is null if a key has another revision. With ATOMIC, a command that fails undoes the others, and ' +
+    'the reply is EXECABORT.',
   featureLevel: 2,
   needsMemory: false,
   opcode: 70,
@@ -147,6 +166,17 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     }
     const operations: Uint8Array[] = [];
     while (at < args.length) {
+      const isLast = at === args.length - 1;
+      if (
+        isLast &&
+        isWord(args[at]!, 'atomic') &&
+        (limits.level ?? FEATURE_LEVEL) >= atomic.featureLevel
+      ) {
+        if (operations.some(([opcode]) => operationsByCode[opcode!]!.changesSettings))
+          return CANT_UNDO;
+        operations.push(encodeOperation({ kind: atomic.name }));
+        break;
+      }
       const count = parseRevision(args[at]!);
       if (count === null) return notAnInteger;
       if (count === 0 || at + count >= args.length) return syntaxError;
@@ -160,14 +190,20 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     const fields = { guards, operations };
     return transactionError(fields, limits) ?? { kind: 'transaction', ...fields };
   },
-  apply(state, { guards, operations }) {
+  apply(state, fields) {
+    const { guards, operations } = fields;
     for (const { key, revision } of guards) {
       if (state.revisionOf(key) !== revision) return NULL;
     }
     const commands = operations.map(commandIn).filter((command) => command !== null);
     if (commands.length < operations.length) return MALFORMED;
     const needsMemory = commands.some((command) => operationOf(command).needsMemory);
-    if (!needsMemory || !state.isOutOfMemory) return array([...repliesTo(commands, state)]);
+    const isLimited = needsMemory && state.isOutOfMemory;
+    if (isAtomic(fields)) {
+      const runAll = () => runAtomically(commands.slice(0, -1), state);
+      return isLimited ? state.withinLimit(runAll) : runAll();
+    }
+    if (!isLimited) return array([...repliesTo(commands, state)]);
     if (commands.some((command) => operationOf(command).changesSettings)) return outOfMemory;
     return state.withinLimit(() => {
       const replies: Reply[] = [];
@@ -180,16 +216,47 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   },
 });
 
+const CANT_UNDO = error(
+  "ERR an ATOMIC transaction can't change users, settings or stored scripts: that can't be undone",
+);
+
+/** Stops at the first command that answers with an error, and undoes the earlier ones. */
+function runAtomically(commands: readonly AnyCommand[], state: State): Reply {
+  const replies: Reply[] = [];
+  let failure: ErrorReply | null = null;
+  state.attempt(() => {
+    for (const reply of repliesTo(commands, state)) {
+      if (state.keepsTooMuch) failure = outOfMemory;
+      else if (reply.kind === 'error') failure = undone(replies.length + 1, reply);
+      if (failure !== null) return false;
+      replies.push(reply);
+    }
+    return true;
+  });
+  return failure ?? array(replies);
+}
+
+/** The code is always EXECABORT, because the error of a script may look like one of the cluster. */
+const undone = (place: number, { text }: ErrorReply): ErrorReply =>
+  error(`EXECABORT command ${place} of the transaction failed, so nothing was applied: ${text}`);
+
+/** Later replies are kept as bytes, so that thousands of lists don't become millions of objects. */
+const UNPACKED_BYTES_MAX = 256 * 1024;
+
 function* repliesTo(commands: readonly AnyCommand[], state: State): Generator<Reply> {
   state.spend(commands.length);
   const sizeOf = state.featureLevel < LEVEL_WITH_SIZES ? textBytes : replyBytes;
+  const isBounded = state.featureLevel >= LEVEL_WITH_BOUNDED_REPLIES;
+  const bytesMax = isBounded ? state.limits.replyBytesMax : Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const command of commands) {
-    // Above the limit, commands that return values aren't run any more.
-    const isRefused = bytes > REPLY_BYTES_MAX && returnsValues(command);
+    // Above the first limit, commands that return values aren't run any more. Above the second, none is.
+    const isRefused = bytes > bytesMax || (bytes > REPLY_BYTES_MAX && returnsValues(command));
     const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command);
     bytes += sizeOf(reply);
-    yield reply;
+    yield bytes > UNPACKED_BYTES_MAX && state.featureLevel >= LEVEL_WITH_SIZES
+      ? pack(reply)
+      : reply;
   }
 }
 
@@ -198,6 +265,9 @@ const TOO_LONG = error(
 );
 const returnsValues = (command: AnyCommand): boolean =>
   operationOf(command).returnsValues || ('get' in command && command.get === true);
+
+/** Nodes of an older build run scripts however long the earlier replies are. */
+const LEVEL_WITH_BOUNDED_REPLIES: FeatureLevel = 8;
 
 /** Nodes of an older build count only texts, and those only in arrays. */
 const LEVEL_WITH_SIZES: FeatureLevel = 7;
@@ -211,7 +281,8 @@ export function transactionError(
   const { commandKeysMax, entryBytesMax } = limits;
   if (guards.length > commandKeysMax) return tooManyKeys(guards.length, commandKeysMax);
   const commandsMax = commandsMaxOf(limits);
-  if (operations.length > commandsMax) return tooManyCommands(commandsMax);
+  if (operations.length - Number(isAtomic(fields)) > commandsMax)
+    return tooManyCommands(commandsMax);
   const bytes = transactionBytes(fields) + ENTRY_OVERHEAD;
   return bytes > entryBytesMax ? tooLong('transaction', bytes, entryBytesMax) : null;
 }

@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { defaultLimits } from '../../src/base/limits.ts';
+import { encodeCommand, levelOf } from '../../src/kv/commands/command.ts';
+import { transaction } from '../../src/kv/commands/transaction.ts';
+import { argumentsOf } from './commands.ts';
+import { machineOfLevel } from './snapshots.ts';
+import { plain, Told } from './told.ts';
+
+const atLevel = (level: number): Told => new Told({}, machineOfLevel(level));
+
+const wordsOf = (commands: readonly (readonly string[])[]): string[] => [
+  'TRANSACTION',
+  ...commands.flatMap((command) => [String(command.length), ...command]),
+];
+
+const WRITES = [
+  ['SET', 'text', 'new'],
+  ['DEL', 'gone'],
+  ['HSET', 'hash', 'field', 'new'],
+  ['LPOP', 'list'],
+  ['EVAL', "return redis.call('ZADD', KEYS[1], 1, 'member')", '1', 'board'],
+  ['PUBLISH', 'news', 'hello'],
+];
+
+function filled(): Told {
+  const told = atLevel(8);
+  for (const line of ['SET text old', 'SET gone 1', 'HSET hash field old', 'RPUSH list a'])
+    told.tell(line);
+  // EVAL stores its source, also if it fails.
+  for (const [name, source] of [...WRITES, ...FAILURES]) {
+    if (name === 'EVAL') told.tellWords(['SCRIPT', 'LOAD', source!]);
+  }
+  return told;
+}
+
+const FAILURES = [
+  ['INCR', 'text'],
+  ['SADD', 'hash', 'member'],
+  ['EVAL', "redis.call('SET', 'other', 1) error('no')", '0'],
+  ['EVAL', "redis.call('SET', 'other', 1) return redis.error_reply('TRYAGAIN no')", '0'],
+];
+
+const contentOf = (told: Told): unknown => [
+  told.machine.revision,
+  ...['MGET text gone other', 'HGETALL hash', 'LRANGE list 0 -1', 'ZCARD board'].map((line) =>
+    told.plain(line),
+  ),
+];
+
+describe('TRANSACTION … ATOMIC', () => {
+  it('does and answers the same as the plain form if no command fails', () => {
+    const [atomic, other] = [filled(), filled()];
+    assert.deepEqual(
+      atomic.tellWords([...wordsOf(WRITES), 'atomic']),
+      other.tellWords(wordsOf(WRITES)),
+    );
+    assert.equal(atomic.machine.hash(), other.machine.hash());
+    assert.equal(atomic.plain('TRANSACTION IFREV text 1 2 DEL text ATOMIC'), null);
+  });
+
+  it('undoes strings, collections and scripts if a command fails', () => {
+    for (const failure of FAILURES) {
+      const told = filled();
+      const before = contentOf(told);
+      const { revision } = told.machine;
+      const reply = told.tellWords([
+        ...wordsOf([...WRITES, failure, ['SET', 'other', '2']]),
+        'ATOMIC',
+      ]);
+      assert.match(
+        String(plain(reply)),
+        /^EXECABORT command 7 of the transaction failed, so nothing was applied: \S/,
+      );
+      assert.deepEqual([contentOf(told), told.changesSince(revision)], [before, []]);
+    }
+  });
+
+  it('may replace data above maxmemory, but not add any', () => {
+    const told = filled();
+    told.tell('CONFIG SET maxmemory 1');
+    assert.match(String(told.plain('TRANSACTION 3 SET more 1 3 SET text new ATOMIC')), /^OOM /);
+    assert.deepEqual(told.plain('TRANSACTION 3 SET more 1 2 DEL gone ATOMIC'), ['OK', 1]);
+  });
+
+  it("refuses what can't be undone", () => {
+    assert.match(String(filled().plain('TRANSACTION 2 SCRIPT FLUSH ATOMIC')), /can't be undone/);
+  });
+
+  it('runs no further script once the replies are too long, as the plain form', () => {
+    const script = ['EVAL', "return string.rep('x', 1e6)", '0'];
+    const words = wordsOf(Array.from({ length: 70 }, () => script));
+    const reply = atLevel(8).tellWords(words);
+    assert.ok(reply.kind === 'array' && reply.items.at(-1)!.kind === 'error');
+    assert.match(
+      String(plain(atLevel(8).tellWords([...words, 'ATOMIC']))),
+      /^EXECABORT .* not run/,
+    );
+  });
+
+  it('needs feature level 8, also in a script', () => {
+    const command = transaction.parse(argumentsOf('TRANSACTION 2 DEL a ATOMIC'), defaultLimits);
+    assert.ok(command.kind === 'transaction');
+    assert.equal(levelOf(encodeCommand(command)), 8);
+    const script = ['EVAL', "return redis.pcall('TRANSACTION', 2, 'DEL', 'a', 'ATOMIC')", '0'];
+    assert.equal(
+      plain(atLevel(7).tellWords(script)),
+      'ERR value is not an integer or out of range',
+    );
+    assert.deepEqual(plain(atLevel(8).tellWords(script)), [0]);
+  });
+});
