@@ -25,7 +25,7 @@ export interface ClusterOptions {
 }
 
 /** What the cluster needs from the platform. */
-export interface ClusterHost extends Pick<DatabaseHost, 'newAbort' | 'warn'> {
+export interface ClusterHost extends Pick<DatabaseHost, 'newAbort' | 'realTimer' | 'warn'> {
   readonly reports: Reports;
   /** Calls back after the program has reacted to everything that has happened. */
   soon(callback: () => void): void;
@@ -67,6 +67,8 @@ export class SimulatedCluster {
   /** Nodes that are still behind then can't catch up. */
   private caughtUpAtMs = 0;
   private isRunning = false;
+  /** Whether an event may have resolved a promise. The program must see that before more time passes. */
+  private hasClientRun = false;
   private afterEvent: () => void = () => {};
   private isClosed = false;
 
@@ -100,7 +102,14 @@ export class SimulatedCluster {
   /** A client of the cluster, as `connect` of the package returns it. */
   connect({ timeout = DEADLINE }: { readonly timeout?: Duration } = {}): Database {
     const name = `client${this.databases.length + 1}`;
-    const process = new SimProcess(this.scheduler);
+    const process = new SimProcess(this.scheduler, {
+      ran: () => {
+        this.hasClientRun = true;
+      },
+      threw: (thrown) => {
+        throw thrown;
+      },
+    });
     const clock = new SimClock(this.scheduler, process);
     const random = this.scheduler.random.fork();
     const transport: Transport = {
@@ -117,12 +126,19 @@ export class SimulatedCluster {
       reads: 'index',
       deadlineMs,
     });
-    const { newAbort, warn } = this.host;
+    const { newAbort, realTimer, warn } = this.host;
     // Nothing real happens in the background, so there is nothing to wait for.
     const keepRunning = () => () => {};
     let owners = 0;
     const newOwner = () => `${name}:${++owners}`;
-    const host: DatabaseHost = { newOwner, leaseClock: clock, newAbort, warn, keepRunning };
+    const host: DatabaseHost = {
+      newOwner,
+      leaseClock: clock,
+      newAbort,
+      realTimer,
+      warn,
+      keepRunning,
+    };
     const database = new Database(client, host, deadlineMs);
     this.databases.push(database);
     return database;
@@ -288,11 +304,15 @@ export class SimulatedCluster {
   }
 
   private async runUntil(isDone: () => boolean, untilMs: number): Promise<void> {
+    // The caller may be in the middle of a call, and the program may have work to do first.
+    await new Promise<void>((resolve) => this.host.soon(resolve));
     while (!isDone() && !this.isClosed) {
       const { count } = this.pending;
       let events = 0;
+      this.hasClientRun = false;
       const mustWait = () => {
         this.afterEvent();
+        if (this.hasClientRun) return true;
         return ++events > EVENTS_PER_STEP || this.pending.count < count || isDone();
       };
       if (!this.scheduler.runUntil(mustWait, untilMs)) this.scheduler.run(untilMs);
