@@ -5,6 +5,7 @@ import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../protocol/resp/request-writer.ts';
 import { type Address, formatAddress } from './address.ts';
 import { ReplyError } from './errors.ts';
+import { knowsLeader, LEADER_QUESTION } from './leader-question.ts';
 import { type AttemptOutcome, Connection } from './nodes/connection.ts';
 import { stateIn, stateRequest } from './nodes/node-state.ts';
 import type { CancelSignal, Transport } from './transport.ts';
@@ -33,7 +34,7 @@ export interface ChangesOptions {
   readonly from?: number;
   /** Ends the iteration, with its reason as the error. */
   readonly signal?: CancelSignal;
-  /** Called when no node has answered for some seconds, and again when one does: null. */
+  /** Called when no node with a leader has answered for some seconds, and again when one does: null. */
   readonly onTrouble?: (reason: string | null) => void;
 }
 
@@ -92,7 +93,7 @@ export class ChangeFollower {
 
   constructor(host: ChangesHost, prefix: string | Uint8Array, options: ChangesOptions) {
     this.host = host;
-    this.prefix = prefix;
+    this.prefix = typeof prefix === 'string' ? prefix : new Uint8Array(prefix);
     this.options = options;
     this.answeredAtMs = host.transport.clock.now();
   }
@@ -137,12 +138,28 @@ export class ChangeFollower {
     if (outcome.kind !== 'reply') await this.failed(outcome.reason);
     else if (outcome.value.kind === 'error') await this.refused(outcome.value.text);
     else {
-      this.answered();
       const reply = replyOf(outcome.value);
-      if (reply.changes.length === 0) this.chooseNext();
+      if (reply.changes.length > 0) this.answered();
+      else await this.hadNoNews();
       return reply;
     }
     return null;
+  }
+
+  /** Either nothing has changed, or the node is cut off. */
+  private async hadNoNews(): Promise<void> {
+    const hasLeader = knowsLeader(await this.send(LEADER_QUESTION));
+    if (this.isOver) return;
+    if (hasLeader === false) this.noteTrouble(`${this.current}: the node has no leader`);
+    else this.answered();
+    this.chooseNext();
+  }
+
+  private noteTrouble(reason: string): void {
+    const silentMs = this.host.transport.clock.now() - this.answeredAtMs;
+    if (this.isInTrouble || silentMs <= TROUBLE_MS) return;
+    this.isInTrouble = true;
+    this.options.onTrouble?.(reason);
   }
 
   private send(args: readonly (string | Uint8Array)[]): Promise<AttemptOutcome> {
@@ -206,10 +223,7 @@ export class ChangeFollower {
     this.connections.delete(current);
     this.failures++;
     this.chooseNext();
-    if (!this.isInTrouble && clock.now() - this.answeredAtMs > TROUBLE_MS) {
-      this.isInTrouble = true;
-      this.options.onTrouble?.(`${current}: ${reason}`);
-    }
+    this.noteTrouble(`${current}: ${reason}`);
     if (this.failures % this.nodes.size !== 0) return;
     await new Promise<void>((resolve) => {
       const timer = clock.timer(clock.now() + PAUSE_MS, resolve);

@@ -5,6 +5,7 @@ import { Client } from '../client/client.ts';
 import { listOf } from '../client/database/arguments.ts';
 import type { DatabaseHost } from '../client/database/caller.ts';
 import { clientOptions, Database } from '../client/database/database.ts';
+import { type OptionNames, UnknownOptions } from '../client/database/unknown-options.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
@@ -20,6 +21,7 @@ export type { HostSignal } from '../client/database/caller.ts';
 export type { Database, TextChange } from '../client/database/database.ts';
 export type { Feed, FeedOptions } from '../client/database/feed.ts';
 export type { Mirror, MirrorOptions } from '../client/database/mirror.ts';
+export type { PlainReply } from '../client/database/plain-reply.ts';
 export type { Schema, StandardSchema } from '../client/database/schema.ts';
 export type { TransactionScope } from '../client/database/transaction-scope.ts';
 export type {
@@ -65,6 +67,16 @@ export interface DatabaseOptions {
   readonly reads?: ReadLevel;
 }
 
+const OPTIONS: OptionNames<DatabaseOptions> = {
+  tls: true,
+  user: true,
+  password: true,
+  timeout: true,
+  reads: true,
+};
+const warn = (message: string): void => process.emitWarning(message, 'DkvsWarning');
+const unknownOptions = new UnknownOptions(warn);
+
 const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 const TIMEOUT = '10s';
 /** The longest that Node accepts. */
@@ -78,14 +90,15 @@ const URL_FORM = /^(dkvs|redis)(s?):\/\/(?:([^:@/]*)(?::([^@/]*))?@)?([^/?#]+)\/
  *     await db.set('greeting', 'hello');
  *
  * @param where one or more nodes: `host:port,host:port`, a list, or `dkvs://user:password@host:port`, with
- *   `dkvss` for TLS. Default: the variable DKVS_CONNECT, or a cluster on this machine. DKVS_USER, DKVS_PASSWORD
- *   and DKVS_TLS_CA count unless the options say otherwise.
+ *   `dkvss` for TLS. Default: the variable DKVS_CONNECT, or a cluster on this machine. Only then do DKVS_USER,
+ *   DKVS_PASSWORD and DKVS_TLS_CA apply, so that they never go to another cluster.
  * @throws UsageError
  */
 export function connect(
   where?: string | readonly string[],
   options: DatabaseOptions = {},
 ): Database {
+  unknownOptions.check('connect', options, OPTIONS);
   const { env } = process;
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   const target =
@@ -94,12 +107,19 @@ export function connect(
   const fromEnvironment = where === undefined ? securityIn(env) : {};
   const { password, tls = false, user } = { ...fromEnvironment, ...target.security, ...security };
   const deadlineMs = msOf(timeout, 'timeout');
-  const client = new Client(transportFor(tls, loginOf(user, password), false), {
-    ...clientOptions,
-    nodes: target.nodes,
-    reads,
-    deadlineMs,
-  });
+  const client = new Client(
+    transportFor(
+      tls,
+      loginOf(user, password instanceof Uint8Array ? new Uint8Array(password) : password),
+      false,
+    ),
+    {
+      ...clientOptions,
+      nodes: target.nodes,
+      reads,
+      deadlineMs,
+    },
+  );
   return new Database(client, new NodeHost(), deadlineMs);
 }
 
@@ -137,7 +157,15 @@ function securityIn(env: NodeJS.ProcessEnv): Security {
 }
 
 class NodeHost implements DatabaseHost {
-  readonly leaseClock: SleepingClock = new SleepingClock();
+  private readonly sleepingClock = new SleepingClock();
+  // The client's own clock stands still while the process is blocked, so it can't time a lease.
+  readonly leaseClock: DatabaseHost['leaseClock'] = {
+    now: () => this.sleepingClock.now(),
+    timer: (atMs, callback) => {
+      const timeout = setTimeout(callback, Math.max(0, atMs - this.sleepingClock.now()));
+      return { cancel: () => clearTimeout(timeout) };
+    },
+  };
 
   newOwner(): string {
     return uniqueName();
@@ -154,6 +182,6 @@ class NodeHost implements DatabaseHost {
   }
 
   warn(message: string): void {
-    process.emitWarning(message, 'DkvsWarning');
+    warn(message);
   }
 }

@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import timers from 'node:timers';
 import {
   type ClusterHost,
   type ClusterOptions,
@@ -102,11 +103,18 @@ export async function testCluster(options: ClusterOptions = {}): Promise<TestClu
   return cluster;
 }
 
+/** Tests may replace the timers later. */
+const { clearTimeout: clearRealTimeout, setTimeout: setRealTimeout } = timers;
+
 const HOST: Omit<ClusterHost, 'soon'> = {
   reports,
   newAbort: () => {
     const controller = new AbortController();
     return { signal: controller.signal, abort: (reason) => controller.abort(reason) };
+  },
+  realTimer: (ms, callback) => {
+    const timeout = setRealTimeout(callback, Math.min(ms, 2 ** 31 - 1));
+    return { cancel: () => clearRealTimeout(timeout) };
   },
   warn: (message) => process.emitWarning(message, 'DkvsWarning'),
 };

@@ -1,12 +1,17 @@
+import { byteString } from '../../base/bytes.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import { UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 
 /** A key, or a value that is stored as it is. Text is stored as UTF-8, a number as its digits. */
 export type Plain = string | number | bigint | Uint8Array;
 
-/** @throws UsageError */
+/** Every argument of the program passes here. Bytes are copied, because it may change them after the call.
+ *  @throws UsageError */
 export function argumentOf(value: unknown, name: string): Argument {
-  if (typeof value === 'string' || value instanceof Uint8Array) return value;
+  if (typeof value === 'string') return value;
+  // The `slice` of a Buffer doesn't copy.
+  if (value instanceof Uint8Array) return new Uint8Array(value);
   if (typeof value === 'bigint' || (typeof value === 'number' && Number.isFinite(value))) {
     return String(value);
   }
@@ -22,9 +27,13 @@ export function keyOf(key: unknown, name = 'the key'): Argument {
   return found;
 }
 
+/** A key as text with one character for each byte, to look it up in a `Map`. */
+export const nameOf = (key: Argument): string =>
+  byteString(typeof key === 'string' ? utf8Encode(key) : key);
+
 /** @throws UsageError */
 export function textOf(value: unknown, name: string): string {
-  const found = value instanceof Uint8Array ? value : argumentOf(value, name);
+  const found = argumentOf(value, name);
   if (typeof found === 'string') return found;
   throw new UsageError(`${name} must be text, not bytes`);
 }

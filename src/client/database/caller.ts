@@ -1,17 +1,25 @@
+import type { Clock, Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Answer, placeOf, shortened } from '../calls/answer.ts';
-import type { Client } from '../client.ts';
-import { ReplyError } from '../errors.ts';
-import type { LeaseClock } from '../lock/lease.ts';
+import type { Client, CommandOptions } from '../client.ts';
+import { ReplyError, UnavailableError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
+import { Activity } from './activity.ts';
+import { nameOf } from './arguments.ts';
+import { Turns } from './turns.ts';
+import { UnknownOptions } from './unknown-options.ts';
 
 /** What a `Database` needs from its host, besides a `Transport`. */
 export interface DatabaseHost {
   /** A name for one holder of a lock. It names this process, and no two calls return the same. */
   newOwner(): string;
-  /** A monotonic clock, in ms, that goes on while the machine is suspended: locks expire meanwhile. */
-  readonly leaseClock: LeaseClock;
+  /** A monotonic clock that goes on while the process is blocked or the machine suspended, because locks
+   *  expire meanwhile. */
+  readonly leaseClock: Pick<Clock, 'now' | 'timer'>;
+  /** Only if the client's time is simulated, and so may stand still while the program works. */
+  readonly realTimer?: ((ms: number, callback: () => void) => Timer) | undefined;
   /** A signal that the platform's functions accept, such as `fetch`. */
   newAbort(): AbortHandle;
   /** Keeps the process running until the returned function is called. */
@@ -30,26 +38,118 @@ export type HostSignal = typeof globalThis extends { AbortSignal: { prototype: i
   ? Signal
   : CancelSignal;
 
-/** The commands that all parts of a `Database` send. */
+/** How long the function of an update may block the other updates of its key. */
+const UPDATE_MS_MAX = 1000;
+
+export const CLOSED = 'the client is closed';
+
+/** What all parts of a `Database` share. Each of their commands passes here. */
 export class Caller {
   readonly client: Client;
   readonly host: DatabaseHost;
+  /** The time limit of a call. */
+  readonly timeoutMs: number;
+  readonly activity: Activity = new Activity();
+  readonly options: UnknownOptions;
+  /** The updates and transactions that wait for each other. */
+  readonly writers: Turns;
+  /** The commands that wait for an asynchronous schema, and those that must not overtake them. */
+  private readonly unsent: Turns;
+  private readonly answered = (): void => this.activity.finish('command');
 
-  constructor(client: Client, host: DatabaseHost) {
+  constructor(client: Client, host: DatabaseHost, timeoutMs: number) {
     this.client = client;
     this.host = host;
+    this.timeoutMs = timeoutMs;
+    this.options = new UnknownOptions((message) => host.warn(message));
+    this.writers = new Turns(this, UPDATE_MS_MAX);
+    this.unsent = new Turns(this, timeoutMs);
   }
 
-  /** Sends one command. The functions below take its reply, and throw as `Client.command` does. */
-  ask(args: readonly Argument[]): Promise<Answer> {
-    return this.client.ask(args);
+  get nowMs(): number {
+    return this.client.transport.clock.now();
+  }
+
+  /**
+   * Sends one command. The functions below take its reply, and throw as `Client.command` does.
+   * @param check must be fulfilled before the command is sent
+   */
+  ask(
+    args: readonly Argument[],
+    options?: CommandOptions,
+    check?: Promise<unknown>,
+  ): Promise<Answer> {
+    // It may be rejected before the command has its turn.
+    check?.catch(() => {});
+    if (!this.activity.accepts('command') && !this.client.isClosed) {
+      return Promise.reject(Object.assign(new UnavailableError(CLOSED), placeOf(args, null)));
+    }
+    const isFree = check === undefined && this.unsent.isEmpty;
+    const answer = isFree ? this.client.ask(args, options) : this.askInTurn(args, options, check);
+    this.activity.begin('command');
+    answer.then(this.answered, this.answered);
+    return answer;
+  }
+
+  private async askInTurn(
+    args: readonly Argument[],
+    options: CommandOptions | undefined,
+    check: Promise<unknown> | undefined,
+  ): Promise<Answer> {
+    // Any argument of an unknown command may be a key. A checked command has one key.
+    const keys = args.slice(1, check === undefined ? args.length : 2).map(nameOf);
+    const copy = { ...options };
+    const { answer } = await this.unsent.take(keys, async (awaitProgram) => {
+      if (check !== undefined) await awaitProgram(check);
+      // The turn ends when the command is sent, not when it is answered.
+      return { answer: this.client.ask(args, copy) };
+    });
+    return await answer;
+  }
+
+  /** Sends one command, and returns its reply. */
+  async command(args: readonly Argument[], options?: CommandOptions): Promise<RespValue> {
+    return (await this.ask(args, options)).take().value;
   }
 
   /** Runs several commands in one step. Throws if one of them fails. */
   async atOnce(commands: readonly (readonly Argument[])[]): Promise<readonly RespValue[]> {
-    const replies = (await this.client.transaction(commands)) ?? [];
+    const replies = repliesOf(await this.command(transactionRequest(commands))) ?? [];
     checkReplies(commands, replies);
     return replies;
+  }
+
+  /** Runs a transaction or an update, unless the client is ending. */
+  async transaction<T>(run: () => Promise<T>): Promise<T> {
+    const { activity, client } = this;
+    if (!activity.accepts('transaction') && !client.isClosed) throw new UnavailableError(CLOSED);
+    return await activity.during('transaction', run);
+  }
+
+  /** Limits the wait for a function of the program. @param callback may be called twice */
+  programTimer(ms: number, callback: () => void): Timer {
+    const own = this.client.transport.clock.timer(this.nowMs + ms, callback);
+    const real = this.host.realTimer?.(ms, callback);
+    return {
+      cancel() {
+        own.cancel();
+        real?.cancel();
+      },
+    };
+  }
+
+  /**
+   * Tells the program of a problem that no call waits for. Never throws.
+   * @param listener of the program; undefined: the problem becomes a warning
+   */
+  report(subject: string, problem: unknown, listener?: (error: Error) => void): void {
+    const error = isError(problem) ? problem : new Error(String(problem));
+    try {
+      if (listener === undefined) this.host.warn(`${subject}: ${error.message}`);
+      else listener(error);
+    } catch (thrown) {
+      this.host.warn(`${subject}: ${String(thrown)}`);
+    }
   }
 
   /** Runs a call that also waits between its commands. */
@@ -63,6 +163,10 @@ export class Caller {
     }
   }
 }
+
+/** Unlike `instanceof`, this also knows the errors of another realm, as in Jest. */
+const isError = (value: unknown): value is Error =>
+  typeof (value as Partial<Error> | null)?.message === 'string';
 
 /** The reply of a command that returns a number. */
 export function countIn(answer: Answer): number {
@@ -97,11 +201,19 @@ export function checkReplies(
   remark = '',
 ): void {
   for (const [i, reply] of replies.entries()) {
-    if (reply.kind !== 'error') continue;
-    const place = placeOf(commands[i]!, null);
-    const subject = `${place.command} ${shortened(place.key ?? '')}`.trim();
-    throw Object.assign(new ReplyError(`${reply.text} (${subject}${remark})`), place);
+    if (reply.kind === 'error') throw commandError(commands[i]!, reply.text, remark);
   }
+}
+
+/** The error of one command in a transaction. */
+export function commandError(
+  command: readonly Argument[],
+  text: string,
+  remark: string,
+): ReplyError {
+  const place = placeOf(command, null);
+  const subject = `${place.command} ${shortened(place.key ?? '')}`.trim();
+  return Object.assign(new ReplyError(`${text} (${subject}${remark})`), place);
 }
 
 export const unexpected = ([name]: readonly Argument[], reply: RespValue): ReplyError =>

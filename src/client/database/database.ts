@@ -2,19 +2,25 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import type { Client, CommandOptions } from '../client.ts';
-import { ReplyError } from '../errors.ts';
+import { ReplyError, UnavailableError } from '../errors.ts';
 import { Election, type ElectOptions } from '../lock/election.ts';
-import { type Held, Lock, type LockOptions } from '../lock/lock.ts';
+import { type Held, type Lock, type LockOptions, lock, withLock } from '../lock/lock.ts';
+import { Inbox } from '../messages/inbox.ts';
 import { MessageHub } from '../messages/message-hub.ts';
 import { type SubscribeOptions, Subscription } from '../messages/subscription.ts';
 import type { Argument } from '../requests/argument.ts';
+import { BlockingRequest } from '../requests/blocking.ts';
 import { inBackground } from '../transport.ts';
-import { argumentOf, checkFunction, keyOf, listOf, type Plain, textOf } from './arguments.ts';
-import { Caller, type DatabaseHost } from './caller.ts';
+import { argumentOf, checkFunction, listOf, type Plain, textOf } from './arguments.ts';
+import { Caller, CLOSED, type DatabaseHost } from './caller.ts';
+import { Cancellation } from './cancellation.ts';
 import { asBytes, asText } from './codec.ts';
 import { Feed, type FeedOptions } from './feed.ts';
-import { type TransactionScope, transact } from './transaction-scope.ts';
+import { type PlainReply, plainReply } from './plain-reply.ts';
+import { transact } from './transact.ts';
+import { TransactionScope } from './transaction-scope.ts';
 import { type MapOptions, TypedMap } from './typed-map.ts';
+import type { OptionNames } from './unknown-options.ts';
 import { Values } from './values.ts';
 
 /** About 250,000 small commands. */
@@ -29,6 +35,15 @@ export const clientOptions = {
   pendingMax: Number.POSITIVE_INFINITY,
 } as const;
 
+const COMMAND_OPTIONS: OptionNames<CommandOptions> = {
+  deadlineMs: true,
+  signal: true,
+  reads: true,
+};
+
+type Lead = (held: Held) => void | Promise<void>;
+type Holder<R> = (held: Held) => R | Promise<R>;
+
 /** What happened to a key. */
 export interface TextChange extends Omit<Change, 'key' | 'value'> {
   /** Empty for `flushall`. */
@@ -39,28 +54,31 @@ export interface TextChange extends Omit<Change, 'key' | 'value'> {
 
 /**
  * A cluster as a program sees it. Every call ends with its result, or with an error that says
- * whether a write was applied. The client repeats calls by itself, and each takes effect once.
+ * whether a write was applied. The client retries calls by itself, and each takes effect once.
  */
 export class Database extends Values<string> {
   /** The same keys with values as bytes. */
   readonly bytes: Values<Uint8Array>;
   private readonly client: Client;
   private readonly hub: MessageHub;
-  private readonly deadlineMs: number;
+  /** Null until `end` is called. */
+  private ended: Promise<void> | null = null;
+  private onClosed: () => void = () => {};
 
   constructor(client: Client, host: DatabaseHost, deadlineMs: number) {
-    const caller = new Caller(client, host);
+    const caller = new Caller(client, host, deadlineMs);
     super(caller, asText);
     this.client = client;
-    this.deadlineMs = deadlineMs;
+    client.warn = (message) => host.warn(message);
     this.bytes = new Values(caller, asBytes);
     this.hub = new MessageHub(inBackground(client.transport), () => client.addresses);
   }
 
   /** Resolves once the cluster answers. Throws as `command` does. */
   async ready(options: CommandOptions = {}): Promise<void> {
-    await this.client.command(['EXISTS', 'ready'], options).catch((error: unknown) => {
-      // A user without the right to this key is served, too.
+    this.caller.options.check('ready', options, COMMAND_OPTIONS);
+    await this.caller.command(['EXISTS', 'ready'], options).catch((error: unknown) => {
+      // A user without permission for this key is served, too.
       if (!(error instanceof ReplyError) || error.replyCode !== 'NOPERM') throw error;
     });
   }
@@ -70,7 +88,29 @@ export class Database extends Values<string> {
     const given: Argument[] = listOf(args, 'the command').map((arg, i) =>
       argumentOf(arg, `argument ${i}`),
     );
-    return this.client.command(given, options);
+    const { caller } = this;
+    caller.options.check('command', options, COMMAND_OPTIONS);
+    const name = String(given[0]).toLowerCase();
+    if (BlockingRequest.of(name, given, this.client.transport.clock) === null) {
+      return await caller.command(given, options);
+    }
+    const signal = new Cancellation(options.signal, caller.activity.ending);
+    try {
+      return await caller.command(given, { ...options, signal });
+    } finally {
+      signal.detach();
+    }
+  }
+
+  /**
+   * Any command, with its reply as plain values: text, numbers, null and lists.
+   *
+   *     const online = await db.call<number>('SCARD', 'online');
+   *
+   * @typeParam T the type of the reply, which isn't checked
+   */
+  async call<T = PlainReply>(name: string, ...args: readonly Plain[]): Promise<T> {
+    return plainReply(await this.command([name, ...args])) as T;
   }
 
   /** Typed values below one prefix, stored as JSON. */
@@ -79,62 +119,62 @@ export class Database extends Values<string> {
   }
 
   /**
-   * Reads and writes several keys as one step. If another client changes what `run` has read, `run` is called
-   * again, so it should have no other effects.
+   * Reads and writes several keys as one step: if one write fails, none is applied. If another client changes
+   * what `run` has read, `run` is called again, so it should have no other effects.
    * @returns what `run` returns
    * @throws ConflictError if others write the same keys all the time
    */
-  transaction<R>(run: (tx: TransactionScope) => R | Promise<R>): Promise<R> {
-    return transact(this.caller, run);
+  async transaction<R>(run: (tx: TransactionScope) => R | Promise<R>): Promise<R> {
+    checkFunction(run, 'the transaction');
+    return await transact(this.caller, {
+      conflict: 'other clients kept changing the keys of this transaction',
+      body: async (current) => await run(new TransactionScope(this.caller, current)),
+    });
   }
 
   /** Waits for a lock, which this process then holds until it releases it. @throws LockedError */
-  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    keyOf(name, 'the name of the lock');
-    return await this.caller.whileWaiting(() => Lock.take(this.caller, name, options));
+  lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return lock(this.caller, name, options);
   }
 
-  /** Runs a function while no other client has the lock. @throws LockedError */
-  async withLock<R>(
-    name: string,
-    options: LockOptions,
-    run: (held: Held) => R | Promise<R>,
-  ): Promise<R> {
-    checkFunction(run, 'the last argument of withLock');
-    const lock = await this.lock(name, options);
-    try {
-      return await run(lock);
-    } finally {
-      // If the cluster can't be reached, the lock frees itself.
-      await lock.release().catch(() => false);
-    }
+  /**
+   * Runs a function while no other client has the lock. If the lock is lost meanwhile, the function's
+   * `signal` is aborted, the process gets a warning, and the result is returned all the same.
+   * @throws LockedError
+   */
+  withLock<R>(name: string, run: Holder<R>): Promise<R>;
+  withLock<R>(name: string, options: LockOptions, run: Holder<R>): Promise<R>;
+  async withLock<R>(name: string, second: LockOptions | Holder<R>, third?: Holder<R>): Promise<R> {
+    const [options, run] = optionsAndFunction(second, third, 'withLock');
+    return await withLock(this.caller, name, options, run);
   }
 
   /** Takes part in an election: `lead` is called whenever this process becomes the leader. */
-  elect(name: string, options: ElectOptions, lead: (held: Held) => void | Promise<void>): Election {
-    keyOf(name, 'the name of the election');
-    checkFunction(lead, 'the last argument of elect');
+  elect(name: string, lead: Lead): Election;
+  elect(name: string, options: ElectOptions, lead: Lead): Election;
+  elect(name: string, second: ElectOptions | Lead, third?: Lead): Election {
+    const [options, lead] = optionsAndFunction(second, third, 'elect');
     return new Election(this.caller, name, options, lead);
   }
 
   /** Sends a message to all subscribers of the channel. */
   async publish(channel: string, message: Plain): Promise<void> {
     const args = [argumentOf(channel, 'the channel'), argumentOf(message, 'the message')];
-    await this.client.command(['PUBLISH', ...args]);
+    await this.caller.command(['PUBLISH', ...args]);
   }
 
   /** Resolves once no later message can be missed. */
   async subscribe(channel: string, options: SubscribeOptions = {}): Promise<Subscription> {
-    const { host } = this.caller;
-    const name = textOf(channel, 'the channel');
-    const subscription = new Subscription(this.hub, host, name, options);
-    const release = host.keepRunning();
+    const { caller, hub } = this;
+    const inbox = new Inbox(caller, textOf(channel, 'the channel'), options);
+    if (caller.activity.ending.aborted) throw new UnavailableError(CLOSED);
+    const release = caller.host.keepRunning();
     try {
-      await this.caller.whileWaiting(() => this.hub.add(subscription, this.deadlineMs));
+      await caller.whileWaiting(() => hub.add(inbox, caller.timeoutMs));
     } finally {
       release();
     }
-    return subscription;
+    return new Subscription(hub, caller.host, inbox);
   }
 
   /** Follows all changes of the keys with a prefix. Resolves once no later change can be missed. */
@@ -146,14 +186,57 @@ export class Database extends Values<string> {
     }));
   }
 
-  /** Ends everything that is pending, and closes the connections. */
-  close(): void {
+  /**
+   * Closes the client gracefully, within its `timeout`. It ends waits, iterations and elections, and aborts
+   * the signals of lock holders. Pending calls finish, and each lock is released after its function has
+   * returned. Never rejects.
+   */
+  end(): Promise<void> {
+    this.ended ??= this.finishTasks().then(() => this.close());
+    return this.ended;
+  }
+
+  private async finishTasks(): Promise<void> {
+    const { caller } = this;
+    if (this.client.isClosed) return;
+    const finished = new Promise<void>((resolve) => {
+      const timer = caller.programTimer(caller.timeoutMs, () => this.onClosed());
+      this.onClosed = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+    this.endWaits();
+    caller.activity.whenIdle(this.onClosed);
+    // Simulated time must not race while a function of the program finishes its work.
+    await (caller.activity.runsProgram ? finished : caller.whileWaiting(() => finished));
+  }
+
+  private endWaits(): void {
+    this.caller.activity.ending.cancel(new UnavailableError(CLOSED));
     this.hub.close();
+  }
+
+  /** Fails everything that is pending, and closes the connections. Locks stay taken until they expire. */
+  close(): void {
     this.client.close();
+    this.endWaits();
+    this.onClosed();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     this.close();
     return Promise.resolve();
   }
+}
+
+/** The last arguments of a method whose options can be left out. @throws UsageError */
+function optionsAndFunction<Options extends object, F extends (held: Held) => unknown>(
+  second: Options | F,
+  third: F | undefined,
+  method: string,
+): readonly [Partial<Options>, F] {
+  if (typeof second === 'function' && third === undefined) return [{}, second as F];
+  checkFunction(third, `the last argument of ${method}`);
+  return [second as Options, third!];
 }

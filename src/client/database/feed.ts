@@ -1,9 +1,12 @@
-import type { Change, ChangesOptions } from '../changes.ts';
+import { type Change, type ChangesOptions, replyOf } from '../changes.ts';
 import { argumentOf } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import { Cancellation } from './cancellation.ts';
+import type { OptionNames } from './unknown-options.ts';
 
 export type FeedOptions = ChangesOptions;
+
+const OPTIONS: OptionNames<FeedOptions> = { from: true, signal: true, onTrouble: true };
 
 /** The reason of a `Feed` that its reader has closed. */
 const CLOSED = Symbol('closed');
@@ -26,14 +29,19 @@ export class Feed<T> implements AsyncIterable<T> {
   static async open<T>(
     caller: Caller,
     prefix: string,
-    { signal, ...options }: FeedOptions,
+    options: FeedOptions,
     convert: (change: Change) => T | Promise<T>,
   ): Promise<Feed<T>> {
-    const { client } = caller;
     const given = argumentOf(prefix, 'the prefix');
-    const from = options.from ?? (await client.nextRevision(signal ? { signal } : {}));
-    const cancellation = new Cancellation(signal);
-    const source = client.changes(given, { ...options, from, signal: cancellation });
+    caller.options.check('changes', options, OPTIONS);
+    const warn = (reason: string | null) => {
+      if (reason !== null) caller.report(`${prefix}*`, `changes are delayed: ${reason}`);
+    };
+    const { onTrouble = warn, signal } = options;
+    const now = ['CHANGES', '', 'FROM', 'NOW'];
+    const from = options.from ?? replyOf(await caller.command(now, signal ? { signal } : {})).next;
+    const cancellation = new Cancellation(signal, caller.activity.ending);
+    const source = caller.client.changes(given, { from, onTrouble, signal: cancellation });
     return new Feed(caller, source, convert, cancellation, from);
   }
 
@@ -61,12 +69,15 @@ export class Feed<T> implements AsyncIterable<T> {
     }
   }
 
-  /** The same, but the process may end meanwhile. */
+  /** @deprecated Internal. */
   async *inBackground(): AsyncGenerator<T, void, undefined> {
     try {
       for await (const change of this.source) yield await this.convert(change);
     } catch (error) {
-      if (error !== CLOSED) throw error;
+      const { ending } = this.caller.activity;
+      if (error !== CLOSED && !(ending.aborted && error === ending.reason)) throw error;
+    } finally {
+      this.cancellation.detach();
     }
   }
 

@@ -1,47 +1,69 @@
-import { TooOldError } from '../changes.ts';
+import { utf8Decode } from '../../base/utf8.ts';
+import { type Change, TooOldError } from '../changes.ts';
 import { UnavailableError } from '../errors.ts';
-import type { Feed } from './feed.ts';
+import { inBackground } from '../transport.ts';
+import type { Caller } from './caller.ts';
+import { Cancellation } from './cancellation.ts';
+import { isOutage } from './outage.ts';
+import { copyPrefix } from './prefix-copy.ts';
 import { pause } from './retry.ts';
-import type { TypedChange, TypedMap } from './typed-map.ts';
+import { parsed, type Schema } from './schema.ts';
+import type { TypedChange } from './typed-map.ts';
+import type { OptionNames } from './unknown-options.ts';
 
 export interface MirrorOptions<T> {
-  /** Called after each change of the copy. */
+  /** Called after each change of the copy. The copy then has all changes of the same transaction. */
   readonly onChange?: (change: TypedChange<T>) => void;
-  /** Something keeps the copy from following the cluster; it goes on by itself. Default: a warning of the
-   *  process. */
+  /** A value is invalid and was left out, or the copy can't follow the cluster. The mirror goes on by
+   *  itself. Default: a warning of the process. */
   readonly onProblem?: (error: Error) => void;
+}
+
+const OPTIONS: OptionNames<MirrorOptions<unknown>> = { onChange: true, onProblem: true };
+
+/** The keys that a mirror copies. */
+export interface Mirrored<T> {
+  readonly caller: Caller;
+  readonly prefix: string;
+  readonly schema: Schema<T> | undefined;
 }
 
 interface Copied<T> {
   readonly value: T;
   /** That of its last change. */
   readonly revision: number;
-  /** The value already has the changes up to this revision. */
-  readonly includes: number;
 }
 
 const PAUSE_MS = 500;
-/** A value that isn't JSON stops each new copy. So these become rare. */
+/** A refusal, such as a missing permission, tends to last. So attempts after one become rare. */
 const PAUSE_MAX_MS = 30_000;
 
-/** A read-only copy of a `TypedMap` in memory. It follows the cluster within milliseconds. */
+/**
+ * A read-only copy of a `TypedMap` in memory. It follows the cluster within milliseconds, and has all of
+ * a transaction or nothing.
+ */
 export class Mirror<T> implements Iterable<[string, T]> {
-  private readonly map: TypedMap<T>;
+  private readonly source: Mirrored<T>;
   private readonly options: MirrorOptions<T>;
+  private readonly closing: Cancellation;
   private copies = new Map<string, Copied<T>>();
-  private feed: Feed<TypedChange<T>> | null = null;
-  private isClosed = false;
 
-  static async open<T>(map: TypedMap<T>, options: MirrorOptions<T>): Promise<Mirror<T>> {
-    const mirror = new Mirror(map, options);
-    const feed = await mirror.load();
-    void mirror.follow(feed);
+  static async open<T>(source: Mirrored<T>, options: MirrorOptions<T>): Promise<Mirror<T>> {
+    source.caller.options.check('mirror', options, OPTIONS);
+    const mirror = new Mirror(source, { ...options });
+    try {
+      void mirror.follow(await mirror.load());
+    } catch (error) {
+      mirror.close();
+      throw error;
+    }
     return mirror;
   }
 
-  private constructor(map: TypedMap<T>, options: MirrorOptions<T>) {
-    this.map = map;
+  private constructor(source: Mirrored<T>, options: MirrorOptions<T>) {
+    this.source = source;
     this.options = options;
+    this.closing = new Cancellation(source.caller.activity.ending);
   }
 
   get(key: string): T | undefined {
@@ -61,8 +83,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
   }
 
   close(): void {
-    this.isClosed = true;
-    this.feed?.close();
+    this.closing.cancel(null);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -70,73 +91,139 @@ export class Mirror<T> implements Iterable<[string, T]> {
     return Promise.resolve();
   }
 
-  /** Copies everything, and then needs the changes since the copy began. */
-  private async load(): Promise<Feed<TypedChange<T>>> {
-    const feed = await this.map.changes();
+  /** Replaces the copy. @returns the revision of the first change that it lacks */
+  private async load(): Promise<number> {
+    const { entries, next } = await copyPrefix(this.source.caller, this.source.prefix);
     const copies = new Map<string, Copied<T>>();
-    for await (const [key, value, revision] of this.map.entriesWithRevisions()) {
-      copies.set(key, { value, revision, includes: revision });
+    for (const entry of entries) {
+      const copied = await this.copyOf(entry);
+      if (copied !== null) copies.set(this.keyOf(entry), copied);
     }
-    const before = this.copies;
     this.copies = copies;
-    if (this.feed !== null) this.tellDifferences(before, feed.from);
-    this.feed = feed;
-    if (this.isClosed) feed.close();
-    return feed;
+    return next;
   }
 
-  /**
-   * The cluster no longer knows the changes between two copies of everything.
-   * @param next the first one that will come
-   */
-  private tellDifferences(before: ReadonlyMap<string, Copied<T>>, next: number): void {
-    const tell = (event: TypedChange<T>['event'], key: string, value: T | null, revision: number) =>
-      this.options.onChange?.({ key, event, value, revision, next });
+  /** Loads the copy again, and tells how it differs, because the changes in between are unknown. */
+  private async reload(): Promise<number> {
+    const before = this.copies;
+    const next = await this.load();
     for (const [key, { revision, value }] of this.copies) {
-      if (before.get(key)?.revision !== revision) tell('set', key, value, revision);
+      if (before.get(key)?.revision === revision) continue;
+      this.tell({ key, event: 'set', value, revision, next });
     }
-    for (const key of before.keys()) if (!this.copies.has(key)) tell('del', key, null, next - 1);
+    for (const key of before.keys()) {
+      if (!this.copies.has(key))
+        this.tell({ key, event: 'del', value: null, revision: next - 1, next });
+    }
+    return next;
   }
 
   /** Never rejects, and never keeps the process running. */
-  private async follow(first: Feed<TypedChange<T>>): Promise<void> {
-    let feed: Feed<TypedChange<T>> | null = first;
+  private async follow(first: number): Promise<void> {
+    const { closing } = this;
+    const { clock } = inBackground(this.source.caller.client.transport);
+    let from: number | null = first;
     let pauseMs = PAUSE_MS;
-    while (!this.isClosed && !this.map.isOver) {
+    while (!closing.aborted) {
       try {
-        feed ??= await this.load();
-        pauseMs = PAUSE_MS;
-        for await (const change of feed.inBackground()) this.apply(change);
+        from ??= await this.reload();
+        for await (const changes of this.revisionsFrom(from)) {
+          await this.apply(changes);
+          from = changes.at(-1)!.next;
+          pauseMs = PAUSE_MS;
+        }
+        return;
       } catch (error) {
-        if (this.isClosed || this.map.isOver) return;
+        if (closing.aborted) return;
         // After a long time without a connection, the copy begins again.
-        if (!(error instanceof TooOldError)) {
-          this.map.report(error as Error, this.options.onProblem);
-          await pause(this.map.clock, pauseMs);
-          const isOutage = error instanceof UnavailableError;
-          pauseMs = isOutage ? PAUSE_MS : Math.min(2 * pauseMs, PAUSE_MAX_MS);
+        if (error instanceof TooOldError) from = null;
+        else {
+          this.report(error);
+          await pause(clock, pauseMs, closing);
+          pauseMs = isOutage(error) ? PAUSE_MS : Math.min(2 * pauseMs, PAUSE_MAX_MS);
         }
       }
-      feed?.close();
-      feed = null;
     }
   }
 
-  private apply(change: TypedChange<T>): void {
-    const { event, key, revision, value } = change;
-    if (event === 'expire') return;
-    if (event === 'flushall') {
-      for (const [name, { includes }] of this.copies) {
-        if (includes < revision) this.copies.delete(name);
-      }
-    } else {
-      // The copy may be newer than the first changes.
-      const copied = this.copies.get(key);
-      if (copied !== undefined && copied.includes >= revision) return;
-      // One transaction may write a key twice, with the same revision.
-      if (value === null) this.copies.delete(key);
-      else this.copies.set(key, { value, revision, includes: revision - 1 });
+  /** The changes of one command or transaction at a time. */
+  private async *revisionsFrom(from: number): AsyncGenerator<readonly Change[], void> {
+    const { caller, prefix } = this.source;
+    const onTrouble = (reason: string | null) => {
+      if (reason === null) return;
+      this.report(new UnavailableError(`the mirror may be out of date: ${reason}`));
+    };
+    let changes: Change[] = [];
+    for await (const change of caller.client.changes(prefix, {
+      from,
+      onTrouble,
+      signal: this.closing,
+    })) {
+      changes.push(change);
+      if (change.next === change.revision) continue;
+      yield changes;
+      changes = [];
     }
-    this.options.onChange?.(change);
+  }
+
+  /** A schema may be asynchronous. So all values are checked first, and then the copy changes in one step. */
+  private async apply(changes: readonly Change[]): Promise<void> {
+    const checked: (Copied<T> | null)[] = [];
+    for (const change of changes) checked.push(await this.copyOf(change));
+    const { copies } = this;
+    const told: TypedChange<T>[] = [];
+    for (const [i, change] of changes.entries()) {
+      const { event, next, revision } = change;
+      if (event === 'expire') continue;
+      const key = this.keyOf(change);
+      const copied = checked[i]!;
+      const isInvalid = event === 'set' && copied === null;
+      if (isInvalid && !copies.has(key)) continue;
+      if (event === 'flushall') copies.clear();
+      else if (copied === null) copies.delete(key);
+      else copies.set(key, copied);
+      told.push({
+        key,
+        event: isInvalid ? 'del' : event,
+        value: copied?.value ?? null,
+        revision,
+        next,
+      });
+    }
+    for (const change of told) this.tell(change);
+  }
+
+  /** @returns null if there is no value, or an invalid one */
+  private async copyOf(
+    stored: Pick<Change, 'key' | 'value' | 'revision'>,
+  ): Promise<Copied<T> | null> {
+    const { key, revision, value } = stored;
+    if (value === null) return null;
+    try {
+      return {
+        value: await parsed(this.source.schema, utf8Decode(value), utf8Decode(key)),
+        revision,
+      };
+    } catch (error) {
+      this.report(error);
+      return null;
+    }
+  }
+
+  private keyOf({ key }: Pick<Change, 'key'>): string {
+    return utf8Decode(key).slice(this.source.prefix.length);
+  }
+
+  private tell(change: TypedChange<T>): void {
+    try {
+      if (!this.closing.aborted) this.options.onChange?.(change);
+    } catch (error) {
+      this.report(error);
+    }
+  }
+
+  private report(error: unknown): void {
+    const { caller, prefix } = this.source;
+    caller.report(`${prefix}*`, error, this.options.onProblem);
   }
 }

@@ -1,32 +1,26 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import type { Duration } from '../duration.ts';
-import { ConflictError, UsageError } from '../errors.ts';
+import { UsageError } from '../errors.ts';
 import { inBackground } from '../transport.ts';
-import { checkFunction, textOf } from './arguments.ts';
-import { type Caller, checkReplies } from './caller.ts';
+import { checkFunction, keyOf, textOf } from './arguments.ts';
+import type { Caller } from './caller.ts';
 import { asText } from './codec.ts';
+import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { keysWith } from './key-scan.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
-import { pauseBeforeRetry, RETRIES_MAX } from './retry.ts';
-import { checked, type Schema } from './schema.ts';
-import {
-  type DeleteOptions,
-  halvesOf,
-  KEYS_MAX,
-  mayBeTooLong,
-  type SetOptions,
-  Values,
-  wordsOf,
-} from './values.ts';
+import { isPromise, parsed, type Schema } from './schema.ts';
+import { storedEntries } from './stored-entries.ts';
+import { transact } from './transact.ts';
+import type { OptionNames } from './unknown-options.ts';
+import { type DeleteOptions, type SetOptions, Values, wordsOf } from './values.ts';
 
 export interface MapOptions<T> {
-  /** Values expire so long after they were written. Default: never. */
+  /** Time to live of each value. Default: none. */
   readonly ttl?: Duration;
-  /** Checks each value that is read. */
+  /** Checks each value that is read or written. */
   readonly schema?: Schema<T>;
 }
 
@@ -47,6 +41,9 @@ export interface UpdateOptions<T> {
   readonly initial?: T;
 }
 
+const MAP_OPTIONS: OptionNames<MapOptions<unknown>> = { ttl: true, schema: true };
+const UPDATE_OPTIONS: OptionNames<UpdateOptions<unknown>> = { initial: true };
+
 /** The keys with one prefix, whose values are stored as JSON. */
 export class TypedMap<T> {
   readonly prefix: string;
@@ -58,7 +55,8 @@ export class TypedMap<T> {
     if (typeof prefix !== 'string') throw new UsageError('the prefix must be text');
     this.prefix = prefix;
     this.caller = caller;
-    this.options = options;
+    caller.options.check('map', options, MAP_OPTIONS);
+    this.options = { ...options };
     this.texts = new Values(caller, asText);
   }
 
@@ -70,12 +68,21 @@ export class TypedMap<T> {
 
   /** @returns false if a condition didn't hold, and nothing was written */
   async set(key: string, value: T, options: Omit<SetOptions, 'ifValue'> = {}): Promise<boolean> {
-    return this.texts.set(this.fullKey(key), jsonOf(value, key), this.living(options));
+    const text = jsonOf(value, key);
+    const args = [
+      'SET',
+      keyOf(this.fullKey(key)),
+      text,
+      ...wordsOf(this.caller, this.living(options)),
+    ];
+    const check = this.check(key, text);
+    const answer = await this.caller.ask(args, undefined, isPromise(check) ? check : undefined);
+    return answer.take().value.kind !== 'null';
   }
 
   /**
    * Replaces a value by what `change` makes of it. If another client writes it meanwhile, `change` is called
-   * again with the new value: so no update is lost.
+   * again with the new value: so no update is lost. The updates of one client on one key take turns.
    * @param change returns null to delete the key
    * @returns the new value; null if there is none
    * @throws ConflictError if others write the key all the time
@@ -87,24 +94,26 @@ export class TypedMap<T> {
   ): Promise<T | null> {
     const full = this.fullKey(key);
     checkFunction(change, 'the change');
-    for (let tries = 0; tries < RETRIES_MAX; tries++) {
-      const { value: bytes, revision } = await this.caller.client.getWithRevision(full);
-      if (bytes === null && options.initial === undefined) return null;
-      const old = bytes === null ? options.initial! : await this.parsed(key, utf8Decode(bytes));
-      const value = await change(old);
-      const guards = [{ key: full, revision }];
-      const command =
-        value === null
-          ? ['DEL', full]
-          : ['SET', full, jsonOf(value, key), ...wordsOf(this.living({ keepTtl: true }))];
-      const replies = await this.caller.client.transaction([command], { guards });
-      if (replies !== null) {
-        checkReplies([command], replies);
+    this.caller.options.check('update', options, UPDATE_OPTIONS);
+    const initial = copied(options.initial);
+    return await transact(this.caller, {
+      keys: [full],
+      conflict: `${full}: other clients kept changing it. Nothing was written.`,
+      body: async (run) => {
+        const { value: bytes } = await run.read(full);
+        if (bytes === null && initial === undefined) return null;
+        // `change` may modify its argument, and may run again.
+        const old = bytes === null ? copied(initial!) : await this.parsed(key, utf8Decode(bytes));
+        const value = await change(old);
+        if (value === null) run.write(['DEL', full]);
+        else {
+          const text = jsonOf(value, key);
+          await this.check(key, text);
+          run.write(['SET', full, text, ...wordsOf(this.caller, this.living({ keepTtl: true }))]);
+        }
         return value;
-      }
-      await pauseBeforeRetry(this.caller.client, tries);
-    }
-    throw new ConflictError(`${full}: other clients kept changing it. Nothing was written.`);
+      },
+    });
   }
 
   /** @returns whether the key existed, and the conditions held */
@@ -117,35 +126,13 @@ export class TypedMap<T> {
     for await (const [key, value] of this.entriesWithRevisions()) yield [key, value];
   }
 
-  /** The same, with the revision of each key. */
+  /** @deprecated Internal: use `entries`, or `db.entry` for a revision. */
   async *entriesWithRevisions(): AsyncGenerator<[string, T, number], void, undefined> {
     for await (const keys of keysWith(this.caller, this.prefix)) {
-      for (let at = 0; at < keys.length; at += KEYS_MAX) {
-        yield* this.page(keys.slice(at, at + KEYS_MAX));
+      for await (const { key: bytes, revision, value } of storedEntries(this.caller, keys)) {
+        const key = utf8Decode(bytes).slice(this.prefix.length);
+        if (value !== null) yield [key, await this.parsed(key, utf8Decode(value)), revision];
       }
-    }
-  }
-
-  private async *page(keys: readonly Uint8Array[]): AsyncGenerator<[string, T, number], void> {
-    const commands = [
-      ['MGET', ...keys],
-      ['KEYREV', ...keys],
-    ];
-    const replies = await this.caller.atOnce(commands).catch((error: unknown) => {
-      if (mayBeTooLong(error, keys)) return null;
-      throw error;
-    });
-    if (replies === null) {
-      for (const half of halvesOf(keys)) yield* this.page(half);
-      return;
-    }
-    const [values, revisions] = replies;
-    for (const [i, bytes] of keys.entries()) {
-      const value = itemOf(values, i);
-      const revision = itemOf(revisions, i);
-      if (value?.kind !== 'bulk' || revision?.kind !== 'integer') continue;
-      const key = utf8Decode(bytes).slice(this.prefix.length);
-      yield [key, await this.parsed(key, utf8Decode(value.bytes)), Number(revision.value)];
     }
   }
 
@@ -161,23 +148,25 @@ export class TypedMap<T> {
 
   /** A copy in memory that follows all changes. Resolves once it is complete. */
   mirror(options: MirrorOptions<T> = {}): Promise<Mirror<T>> {
-    return Mirror.open(this, options);
+    return Mirror.open(
+      { caller: this.caller, prefix: this.prefix, schema: this.options.schema },
+      options,
+    );
   }
 
-  /** The clock for work in the background. */
+  /** @deprecated Internal. */
   get clock(): Clock {
     return inBackground(this.caller.client.transport).clock;
   }
 
-  /** Whether the client was closed. */
+  /** @deprecated Internal. */
   get isOver(): boolean {
     return this.caller.client.isClosed;
   }
 
-  /** For problems that no caller waits for. */
+  /** @deprecated Internal. */
   report(error: Error, listener: ((error: Error) => void) | undefined): void {
-    if (listener === undefined) this.caller.host.warn(`${this.prefix}*: ${error.message}`);
-    else listener(error);
+    this.caller.report(`${this.prefix}*`, error, listener);
   }
 
   /** @throws UsageError */
@@ -191,14 +180,13 @@ export class TypedMap<T> {
     return ttl === undefined ? options : { ...options, ttl, keepTtl: undefined };
   }
 
-  private parsed(key: string, text: string): Promise<T> {
-    let value: unknown;
-    try {
-      value = JSON.parse(text);
-    } catch {
-      throw new UsageError(`${this.prefix}${key} has a value that isn't JSON`);
-    }
-    return checked(this.options.schema, value, this.prefix + key);
+  private parsed(key: string, text: string): T | Promise<T> {
+    return parsed(this.options.schema, text, this.prefix + key);
+  }
+
+  /** Throws if a read would reject this text. What the schema returns isn't stored: it may transform. */
+  private check(key: string, text: string): unknown {
+    return this.options.schema === undefined ? undefined : this.parsed(key, text);
   }
 }
 
@@ -207,6 +195,3 @@ function jsonOf(value: unknown, key: string): string {
   if (text !== undefined) return text;
   throw new UsageError(`the value of ${JSON.stringify(key)} can't be stored as JSON`);
 }
-
-const itemOf = (reply: RespValue | undefined, i: number): RespValue | undefined =>
-  reply?.kind === 'array' ? reply.items[i] : undefined;

@@ -6,6 +6,7 @@ import { argumentOf, checkOptions, keyOf, listOf, type Plain } from './arguments
 import { bytesIn, type Caller, countIn, listIn, unexpected } from './caller.ts';
 import { asText, type Codec } from './codec.ts';
 import { keysWith } from './key-scan.ts';
+import type { OptionNames } from './unknown-options.ts';
 
 /** When a write happens, and how long its value lives. */
 export interface SetOptions {
@@ -22,6 +23,14 @@ export interface SetOptions {
 }
 
 export type DeleteOptions = Pick<SetOptions, 'ifValue' | 'ifRevision'>;
+
+const DELETE_OPTIONS: OptionNames<DeleteOptions> = { ifValue: true, ifRevision: true };
+const SET_OPTIONS: OptionNames<SetOptions> = {
+  ttl: true,
+  keepTtl: true,
+  ifAbsent: true,
+  ...DELETE_OPTIONS,
+};
 
 /** A value with everything that the cluster knows about its key. */
 export interface Entry<V> {
@@ -75,7 +84,7 @@ export class Values<V> {
   /** @returns false if a condition didn't hold, and nothing was written */
   async set(key: Plain, value: Plain, options?: SetOptions): Promise<boolean> {
     const args = ['SET', keyOf(key), this.codec.encode(value, 'the value')];
-    if (options !== undefined) args.push(...wordsOf(options));
+    if (options !== undefined) args.push(...wordsOf(this.caller, options));
     return (await this.caller.ask(args)).take().value.kind !== 'null';
   }
 
@@ -93,6 +102,7 @@ export class Values<V> {
 
   /** @returns whether the key existed, and the conditions held */
   async delete(key: Plain, options: DeleteOptions = {}): Promise<boolean> {
+    this.caller.options.check('delete', options, DELETE_OPTIONS);
     const condition = conditionOf(options);
     const name = condition.length === 0 ? 'DEL' : 'DELEX';
     return countIn(await this.caller.ask([name, keyOf(key), ...condition])) === 1;
@@ -128,7 +138,12 @@ export class Values<V> {
   }
 
   /** The keys that begin with `prefix`. */
-  async *keys(prefix: Plain = ''): AsyncGenerator<V, void, undefined> {
+  keys(prefix: Plain = ''): AsyncGenerator<V, void, undefined> {
+    // A generator only starts when it is first asked.
+    return this.keysWith(prefix instanceof Uint8Array ? new Uint8Array(prefix) : prefix);
+  }
+
+  private async *keysWith(prefix: Plain): AsyncGenerator<V, void, undefined> {
     const given = argumentOf(prefix, 'the prefix');
     for await (const page of keysWith(this.caller, given)) {
       yield* page.map((key) => this.codec.decode(key));
@@ -162,8 +177,9 @@ function pages(keys: readonly Plain[]): Argument[][] {
 }
 
 /** The options of SET. @throws UsageError */
-export function wordsOf(options: SetOptions): readonly Argument[] {
+export function wordsOf(caller: Caller, options: SetOptions): readonly Argument[] {
   checkOptions(options);
+  caller.options.check('set', options, SET_OPTIONS);
   const { ifAbsent = false, keepTtl = false, ttl } = options;
   const condition = conditionOf(options);
   if (ifAbsent && condition.length > 0) {

@@ -1,48 +1,74 @@
+import { keyOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
-import type { Duration } from '../duration.ts';
+import { pause } from '../database/retry.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
+import { type Duration, msOf } from '../duration.ts';
+import { LockLostError, ReplyError } from '../errors.ts';
+import type { Argument } from '../requests/argument.ts';
 import type { CancelSignal } from '../transport.ts';
-import { type Held, Lock } from './lock.ts';
+import { acquire } from './acquire.ts';
+import { briefly, type Holding } from './holding.ts';
+import { DEFAULT_TTL, type Held, Lock } from './lock.ts';
 
 export interface ElectOptions {
-  /** Another candidate takes over so long after the leader's process has stopped. Default: 10 s. */
+  /** Another candidate takes over this long after the leader's process has stopped. Default: 10 s. */
   readonly ttl?: Duration;
   /** Leaves the election, as `close` does. */
   readonly signal?: CancelSignal;
+  /** The candidate has lost its lead, or can't reach the cluster. It goes on by itself. Default: a warning
+   *  of the process. */
+  readonly onProblem?: (error: Error) => void;
 }
 
-/** The reason of an election that its candidate has left. */
-const LEFT = Symbol('left');
+const OPTIONS: OptionNames<ElectOptions> = { ttl: true, signal: true, onProblem: true };
+
+/** A cluster that is short of memory or disk space refuses new keys, but only until there is room again. */
+const PASSING_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
+const REFUSED_PAUSE_MS = 1000;
 
 /** One of several processes, of which one leads at a time. */
 export class Election {
-  /** Resolves once the candidate has left. Rejects with the error that `lead` has thrown. */
+  /** Resolves once the candidate has left. Rejects if `lead` throws before its signal is aborted. */
   readonly ended: Promise<void>;
-  private readonly cancellation: Cancellation;
-  private held: Lock | null = null;
+  private readonly caller: Caller;
+  private readonly name: string;
+  private readonly options: ElectOptions;
+  private readonly leaving: Cancellation;
+  private holding: Holding | null = null;
+  /** Whether the present outage was reported. */
+  private isInTrouble = false;
 
   /** @param lead is called whenever this process becomes the leader. It should end when `signal` is aborted:
    *  the next leader begins after that */
   constructor(
     caller: Caller,
     name: string,
-    { signal, ttl }: ElectOptions,
+    options: ElectOptions,
     lead: (held: Held) => void | Promise<void>,
   ) {
-    this.cancellation = new Cancellation(signal);
-    this.cancellation.addEventListener('abort', () => this.held?.abandon(LEFT));
-    this.ended = this.run(caller, name, ttl === undefined ? {} : { ttl }, lead);
+    const key = keyOf(name, 'the name of the election');
+    caller.options.check('elect', options, OPTIONS);
+    this.caller = caller;
+    this.name = name;
+    this.options = { ...options };
+    this.leaving = new Cancellation(options.signal, caller.activity.ending);
+    this.leaving.addEventListener('abort', () => {
+      this.holding?.stop(new LockLostError(`${name}: the candidate has left the election`));
+    });
+    this.ended = this.run(key, lead);
     // A program that doesn't look at `ended` gets a warning of its host instead of a crash.
-    this.ended.catch((error: Error) => caller.host.warn(`${name}: ${error.message}`));
+    this.ended.catch((error: unknown) => caller.report(name, error));
   }
 
   get isLeader(): boolean {
-    return this.held !== null && !this.held.signal.aborted;
+    return this.holding !== null && !this.holding.signal.aborted;
   }
 
-  /** Leaves the election. Resolves once another candidate can lead. */
+  /** Leaves the election. Resolves once `lead` has returned and the lock is released. If the cluster is
+   *  unreachable, it doesn't wait for the release. */
   close(): Promise<void> {
-    this.cancellation.cancel(LEFT);
+    this.leaving.cancel(null);
     return this.ended;
   }
 
@@ -50,41 +76,59 @@ export class Election {
     return this.close().catch(() => {});
   }
 
-  private async run(
-    caller: Caller,
-    name: string,
-    options: Pick<ElectOptions, 'ttl'>,
-    lead: (held: Held) => void | Promise<void>,
-  ): Promise<void> {
-    while (!this.cancellation.aborted) {
-      const held = await this.take(caller, name, options);
-      if (held === null) return;
-      this.held = held;
-      try {
-        // The candidate may have left in the moment in which it got the lock.
-        if (this.cancellation.aborted) return;
-        await lead(held);
-        await aborted(held.signal);
-      } finally {
-        this.held = null;
-        await held.release().catch(() => false);
+  private async run(key: Argument, lead: (held: Held) => void | Promise<void>): Promise<void> {
+    const { caller, leaving, name } = this;
+    try {
+      const ttlMs = msOf(this.options.ttl ?? DEFAULT_TTL, 'ttl');
+      const onAttempt = (outage: Error | null) => this.noteTrouble(outage);
+      const waitMs = Number.POSITIVE_INFINITY;
+      const wanted = { name, key, ttlMs, waitMs, signal: leaving, onAttempt };
+      while (!leaving.aborted) {
+        const holding = await acquire(caller, wanted).catch((error: unknown) =>
+          this.refused(error),
+        );
+        if (holding !== null) await caller.activity.during('lock', () => this.hold(holding, lead));
       }
+    } finally {
+      leaving.detach();
     }
   }
 
-  /** @returns null if the candidate has left meanwhile */
-  private async take(
-    caller: Caller,
-    name: string,
-    options: Pick<ElectOptions, 'ttl'>,
-  ): Promise<Lock | null> {
-    const signal = this.cancellation;
+  /** @returns null if the candidate has left, or can try again */
+  private async refused(error: unknown): Promise<null> {
+    if (this.leaving.aborted) return null;
+    if (!(error instanceof ReplyError && PASSING_CODES.has(error.replyCode))) throw error;
+    this.noteTrouble(error);
+    await pause(this.caller.client.transport.clock, REFUSED_PAUSE_MS, this.leaving);
+    return null;
+  }
+
+  /** One term as the leader. */
+  private async hold(holding: Holding, lead: (held: Held) => void | Promise<void>): Promise<void> {
+    const { caller } = this;
+    this.holding = holding;
+    this.isInTrouble = false;
     try {
-      return await Lock.take(caller, name, { ...options, signal });
+      // The candidate may have left in the moment in which it got the lock.
+      if (this.leaving.aborted) return;
+      await caller.activity.during('holder', async () => await lead(new Lock(holding)));
+      await aborted(holding.stopped);
     } catch (error) {
-      if (signal.aborted || caller.client.isClosed) return null;
-      throw error;
+      // Throwing is the usual way for a function to obey its signal.
+      if (!holding.signal.aborted) throw error;
+    } finally {
+      this.holding = null;
+      this.noteTrouble(holding.loss);
+      await briefly(caller, holding.release());
     }
+  }
+
+  /** Reports each outage once. @param problem null: the cluster answers */
+  private noteTrouble(problem: Error | null): void {
+    if (problem !== null && !this.isInTrouble) {
+      this.caller.report(`the election ${this.name}`, problem, this.options.onProblem);
+    }
+    this.isInTrouble = problem !== null;
   }
 }
 

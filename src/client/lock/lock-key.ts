@@ -1,8 +1,12 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import type { Client } from '../client.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+
+/** What sends the commands of a lock. */
+export interface Sender {
+  command(args: readonly Argument[]): Promise<RespValue>;
+}
 
 /**
  * A lock as the cluster stores it: a key that expires, with a value that names the holder.
@@ -11,7 +15,7 @@ import type { Argument } from '../requests/argument.ts';
  * could make a lock that was lost look as if it were still held.
  */
 export class LockKey {
-  private readonly client: Pick<Client, 'command'>;
+  private readonly client: Sender;
   private readonly key: Argument;
   private readonly ttl: string;
   private readonly owner: string;
@@ -20,7 +24,7 @@ export class LockKey {
   private value = '';
 
   /** @param owner a name that no other holder has */
-  constructor(client: Pick<Client, 'command'>, key: Argument, ttlMs: number, owner: string) {
+  constructor(client: Sender, key: Argument, ttlMs: number, owner: string) {
     this.client = client;
     this.owner = `${owner}:`;
     this.key = key;
@@ -29,7 +33,8 @@ export class LockKey {
 
   /** @returns null if this client holds the lock, otherwise the value of the key. */
   async take(): Promise<Uint8Array | null> {
-    this.value = `${this.owner}${++this.attempts}`;
+    const value = `${this.owner}${++this.attempts}`;
+    this.value = value;
     let found: RespValue;
     try {
       found = await this.command('SET', this.value, 'NX', 'GET', 'PX', this.ttl);
@@ -42,9 +47,10 @@ export class LockKey {
     const holder = found.kind === 'bulk' ? found.bytes : new Uint8Array(0);
     const text = utf8Decode(holder);
     if (!text.startsWith(this.owner)) return holder;
-    // An earlier attempt, whose reply was lost, took the lock.
-    this.value = text;
-    return (await this.renew()) ? null : holder;
+    // An earlier attempt took the lock. Its release may still be in flight, so the value has to change.
+    this.value = value;
+    const swapped = await this.command('SET', value, 'IFEQ', text, 'PX', this.ttl);
+    return swapped.kind === 'null' ? await this.take() : null;
   }
 
   /**

@@ -1,14 +1,14 @@
-import type { Timer } from '../../platform/clock.ts';
-import type { AbortHandle, Caller, HostSignal } from '../database/caller.ts';
-import { pause } from '../database/retry.ts';
+import { keyOf } from '../database/arguments.ts';
+import type { Caller, HostSignal } from '../database/caller.ts';
+import { Cancellation } from '../database/cancellation.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { LockedError, LockLostError, ReplyError, UnavailableError, UsageError } from '../errors.ts';
 import type { CancelSignal } from '../transport.ts';
-import { Lease, RENEW } from './lease.ts';
-import { LockKey } from './lock-key.ts';
+import { acquire } from './acquire.ts';
+import { briefly, type Holding } from './holding.ts';
 
 export interface LockOptions {
-  /** The lock frees itself so long after its process has stopped or lost the cluster. Default: 10 s. */
+  /** The lock frees itself this long after its process has stopped or lost the cluster. Default: 10 s. */
   readonly ttl?: Duration;
   /** How long to wait for the lock. Default: until it is free. */
   readonly wait?: Duration | 0;
@@ -16,12 +16,8 @@ export interface LockOptions {
   readonly signal?: CancelSignal;
 }
 
-const TTL = '10s';
-/** Between two attempts. It is random, so that all waiting clients have the same chance. */
-const RETRY_MIN_MS = 50;
-const RETRY_MAX_MS = 250;
-/** After a suspension of the machine, the holder learns of its loss within this time. */
-const CHECK_MS = 100;
+const OPTIONS: OptionNames<LockOptions> = { ttl: true, wait: true, signal: true };
+export const DEFAULT_TTL = '10s';
 
 /** What the holder of a lock needs. */
 export interface Held {
@@ -30,7 +26,7 @@ export interface Held {
    * database that the lock protects should refuse writes with a lower token.
    */
   readonly token: number;
-  /** Aborted when the lock is lost or released. */
+  /** Aborted when the lock is lost or released, or the client ends. */
   readonly signal: HostSignal;
 }
 
@@ -38,74 +34,22 @@ export interface Held {
 export class Lock implements Held {
   readonly token: number;
   readonly signal: HostSignal;
-  private readonly key: LockKey;
-  private readonly abort: AbortHandle;
-  private readonly timer: { cancel(): void };
+  private readonly holding: Holding;
 
-  /** @throws LockedError if it isn't free in time; or what kept the last attempt from finding out */
-  static async take(caller: Caller, name: string, options: LockOptions): Promise<Lock> {
-    const { client, host } = caller;
-    const { signal } = options;
-    const ttlMs = msOf(options.ttl ?? TTL, 'ttl');
-    const waitMs = waitOf(options.wait);
-    const startMs = host.leaseClock.now();
-    const key = new LockKey(client, name, ttlMs, host.newOwner());
-    for (let tries = 1; ; tries++) {
-      if (signal?.aborted) throw signal.reason;
-      if (client.isClosed) throw new UnavailableError('the client is closed');
-      const takenAtMs = host.leaseClock.now();
-      const token = await tokenOf(key);
-      const isFresh = host.leaseClock.now() - takenAtMs < ttlMs * RENEW;
-      if (typeof token === 'number' && isFresh && !signal?.aborted) {
-        return new Lock(caller, name, key, token, ttlMs, takenAtMs);
-      }
-      // An attempt may have taken the lock although its reply was late.
-      await key.release().catch(() => false);
-      if (host.leaseClock.now() - startMs >= waitMs) {
-        if (token instanceof Error) throw token;
-        throw new LockedError(`${name} is locked by another client`);
-      }
-      if (tries === 1 && (await key.isForever().catch(() => false))) {
-        throw new UsageError(
-          `the key ${name} has a value, so it can't be a lock: choose another name`,
-        );
-      }
-      const { random } = client.transport;
-      await pause(client.transport.clock, RETRY_MIN_MS + random() * (RETRY_MAX_MS - RETRY_MIN_MS));
-    }
+  constructor(holding: Holding) {
+    this.holding = holding;
+    this.token = holding.token;
+    this.signal = holding.signal;
   }
 
-  private constructor(
-    { client, host }: Caller,
-    name: string,
-    key: LockKey,
-    token: number,
-    ttlMs: number,
-    takenAtMs: number,
-  ) {
-    this.key = key;
-    this.token = token;
-    this.abort = host.newAbort();
-    this.signal = this.abort.signal;
-    const lease = new Lease(key, host.leaseClock, ttlMs, takenAtMs, () => {});
-    const check = () => {
-      const reason = lease.check();
-      if (reason === null) return;
-      this.abandon(new LockLostError(`${name}: ${reason}`));
-    };
-    this.timer = repeat(client.transport.clock, Math.min(CHECK_MS, ttlMs / 10), check);
-  }
-
-  /** Tells the holder to stop. Other clients get the lock only after `release`, or after it expires. */
+  /** @deprecated Internal: use `release`. */
   abandon(reason: unknown): void {
-    this.timer.cancel();
-    if (!this.signal.aborted) this.abort.abort(reason);
+    this.holding.abandon(reason);
   }
 
   /** @returns false if it was lost before */
-  async release(): Promise<boolean> {
-    this.abandon(new LockLostError('the lock was released'));
-    return this.key.release();
+  release(): Promise<boolean> {
+    return this.holding.release();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -114,33 +58,57 @@ export class Lock implements Held {
   }
 }
 
+export async function lock(caller: Caller, name: string, options: LockOptions): Promise<Lock> {
+  return new Lock(await take(caller, name, options));
+}
+
+export function withLock<R>(
+  caller: Caller,
+  name: string,
+  options: LockOptions,
+  run: (held: Held) => R | Promise<R>,
+): Promise<R> {
+  return caller.activity.during('lock', async () => {
+    const holding = await take(caller, name, options);
+    try {
+      return await caller.activity.during('holder', async () => await run(new Lock(holding)));
+    } finally {
+      await releaseAndWarn(caller, name, holding);
+    }
+  });
+}
+
+/** The function has had its effects by now, so a loss is no reason to withhold its result. */
+async function releaseAndWarn(caller: Caller, name: string, holding: Holding): Promise<void> {
+  holding.check();
+  const { loss, stopped } = holding;
+  // The function may have released the lock itself.
+  const isExpected = !stopped.aborted;
+  // If the cluster can't be reached, the lock frees itself.
+  const released = holding.release().catch(() => null);
+  const warn = (why: string) => caller.host.warn(`a lock was lost while its function ran: ${why}`);
+  if (loss !== null) {
+    warn(loss.message);
+    await briefly(caller, released);
+  } else if ((await released) === false && isExpected) {
+    warn(`${name}: its key expired, or was changed or deleted`);
+  }
+}
+
+async function take(caller: Caller, name: string, options: LockOptions): Promise<Holding> {
+  const key = keyOf(name, 'the name of the lock');
+  caller.options.check('lock', options, OPTIONS);
+  const ttlMs = msOf(options.ttl ?? DEFAULT_TTL, 'ttl');
+  const waitMs = waitOf(options.wait);
+  const signal = new Cancellation(options.signal, caller.activity.ending);
+  try {
+    return await caller.whileWaiting(() => acquire(caller, { name, key, ttlMs, waitMs, signal }));
+  } finally {
+    signal.detach();
+  }
+}
+
 const waitOf = (wait: LockOptions['wait']): number => {
   if (wait === undefined) return Number.POSITIVE_INFINITY;
   return wait === 0 ? 0 : msOf(wait, 'wait');
 };
-
-/** @returns null if another client has the lock, or an error if no node could answer */
-async function tokenOf(key: LockKey): Promise<number | Error | null> {
-  try {
-    return (await key.take()) === null ? await key.revision() : null;
-  } catch (error) {
-    if (error instanceof ReplyError) throw error;
-    return error as Error;
-  }
-}
-
-function repeat(
-  clock: { now(): number; timer(atMs: number, callback: () => void): Timer },
-  everyMs: number,
-  callback: () => void,
-): { cancel(): void } {
-  let timer: Timer;
-  const next = () => {
-    timer = clock.timer(clock.now() + everyMs, () => {
-      next();
-      callback();
-    });
-  };
-  next();
-  return { cancel: () => timer.cancel() };
-}

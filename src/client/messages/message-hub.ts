@@ -1,10 +1,12 @@
 import { byteString } from '../../base/bytes.ts';
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/utf8.ts';
 import { type Address, formatAddress } from '../address.ts';
+import { nameOf } from '../database/arguments.ts';
 import { pause } from '../database/retry.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { Transport } from '../transport.ts';
+import { CutOffWatch } from './cut-off-watch.ts';
 import { type Message, MessageStream, type StreamEnd } from './message-stream.ts';
 
 /** A reader of one channel, or of the channels that match a pattern. */
@@ -16,6 +18,8 @@ export interface Listener {
   lost?(node: string, reason: string): void;
   /** Another connection has taken its place: messages may be missing. */
   gap(node: string): void;
+  /** No node has been able to deliver messages for some seconds. Called once for each outage. */
+  outage?(reason: string): void;
   /** Nothing follows: the nodes refuse to go on, or with null the client was closed. */
   ended(error: ReplyError | null): void;
 }
@@ -33,17 +37,22 @@ interface Subscribed {
 
 /** Before the nodes are tried again. */
 const PAUSE_MS = 200;
+/** For this long, elections and restarts aren't reported as an outage. */
+const OUTAGE_MS = 5000;
 
 const shown = ({ name }: Listener): string => (typeof name === 'string' ? name : utf8Decode(name));
 
-/** As text, one character for each byte. */
-const bytesOf = (name: Argument): string =>
-  byteString(typeof name === 'string' ? utf8Encode(name) : name);
-
-/** All subscriptions of a client, over one connection. When its node fails, they continue at another. */
+/** All subscriptions of a client, over one connection. When its node fails or is cut off, they continue at
+ *  another. */
 export class MessageHub {
   private readonly transport: Transport;
-  private readonly addresses: () => readonly Address[];
+  private readonly clientAddresses: () => readonly Address[];
+  /** The members that the last node has named. */
+  private members: readonly Address[] = [];
+  /** The node to try first, because it has a leader; null: any. */
+  private preferred: Address | null = null;
+  /** Since when no node delivers messages; null: one does. Infinite once that was reported. */
+  private outageSinceMs: number | null = null;
   private readonly subscribed = new Set<Subscribed>();
   /** Those whose reader is too slow. */
   private readonly slow = new Set<Listener>();
@@ -56,7 +65,16 @@ export class MessageHub {
 
   constructor(transport: Transport, addresses: () => readonly Address[]) {
     this.transport = transport;
-    this.addresses = addresses;
+    this.clientAddresses = addresses;
+  }
+
+  private addresses(): readonly Address[] {
+    const all = [
+      ...(this.preferred ? [this.preferred] : []),
+      ...this.clientAddresses(),
+      ...this.members,
+    ];
+    return [...new Map(all.map((address) => [formatAddress(address), address])).values()];
   }
 
   /**
@@ -114,7 +132,7 @@ export class MessageHub {
 
   private hasReader({ isPattern, name }: Listener): boolean {
     return [...this.subscribed].some(({ listener }) => {
-      return bytesOf(listener.name) === bytesOf(name) && listener.isPattern === isPattern;
+      return nameOf(listener.name) === nameOf(name) && listener.isPattern === isPattern;
     });
   }
 
@@ -133,7 +151,7 @@ export class MessageHub {
       const end = await this.listen(address, () => tried.clear());
       this.stream = null;
       const node = formatAddress(address);
-      if (end?.kind === 'lost') this.trouble = `${node}: ${end.reason}`;
+      if (end?.kind === 'lost') this.noteTrouble(`${node}: ${end.reason}`);
       for (const one of this.subscribed) {
         if (one.ready === null && !one.hasGap && end?.kind === 'lost') {
           one.hasGap = true;
@@ -143,25 +161,64 @@ export class MessageHub {
       }
     }
     this.isRunning = false;
+    this.outageSinceMs = null;
+  }
+
+  private noteTrouble(trouble: string): void {
+    const nowMs = this.transport.clock.now();
+    this.trouble = trouble;
+    this.outageSinceMs ??= nowMs;
+    if (nowMs - this.outageSinceMs < OUTAGE_MS) return;
+    this.outageSinceMs = Number.POSITIVE_INFINITY;
+    for (const { listener, ready } of this.subscribed)
+      if (ready === null) listener.outage?.(trouble);
   }
 
   /** @returns how it ended; null: no reader is left */
   private listen(address: Address, answered: () => void): Promise<StreamEnd | null> {
     return new Promise((resolve) => {
+      let watch: CutOffWatch | null = null;
+      const ended = (end: StreamEnd | null) => {
+        watch?.close();
+        resolve(end);
+      };
       const stream = new MessageStream(this.transport, address, {
         ready: () => {
           answered();
           this.stream = stream;
+          this.preferred = null;
           for (const one of this.subscribed) this.subscribe(stream, one);
           if (this.slow.size > 0) stream.pause();
+          watch = this.watch(stream);
         },
-        message: (message) => this.deliver(message),
-        ended: resolve,
+        message: (message) => {
+          watch?.heard();
+          this.deliver(message);
+        },
+        ended,
       });
       this.stop = () => {
         stream.close();
-        resolve(null);
+        ended(null);
       };
+    });
+  }
+
+  private watch(stream: MessageStream): CutOffWatch {
+    return new CutOffWatch(this.transport, stream.address, {
+      addresses: () => this.addresses(),
+      members: (members) => {
+        if (members.length > 0) this.members = members;
+      },
+      leaderless: () =>
+        this.noteTrouble(`${formatAddress(stream.address)}: the node has no leader`),
+      healthy: () => {
+        this.outageSinceMs = null;
+      },
+      cutOff: (better) => {
+        this.preferred = better;
+        stream.abandon('the node is cut off from the leader');
+      },
     });
   }
 
@@ -194,7 +251,7 @@ export class MessageHub {
     const name = byteString(message.pattern ?? message.channel);
     for (const { listener, ready } of this.subscribed) {
       const isMeant = listener.isPattern === isPattern && ready === null;
-      if (isMeant && bytesOf(listener.name) === name) listener.message(message);
+      if (isMeant && nameOf(listener.name) === name) listener.message(message);
     }
   }
 }

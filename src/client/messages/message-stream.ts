@@ -98,6 +98,11 @@ export class MessageStream implements StreamHandlers {
     this.shut('no longer needed');
   }
 
+  /** Gives up the node, as if the connection were lost. */
+  abandon(reason: string): void {
+    this.end({ kind: 'lost', reason });
+  }
+
   private shut(reason: string): void {
     if (this.isClosed) return;
     this.isClosed = true;

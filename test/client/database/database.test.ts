@@ -135,7 +135,7 @@ describe('plain values', () => {
       [() => db.keys(null as never).next(), /the prefix must be text/],
       [() => db.transaction(nothing), /the transaction must be a function, not undefined/],
       [() => db.lock(nothing), /the name of the lock must be text/],
-      [() => db.withLock('u', (() => {}) as never, nothing), /withLock must be a function/],
+      [() => db.withLock('u', {}, nothing), /withLock must be a function/],
       [() => db.elect('u', {}, nothing), /elect must be a function/],
       [() => db.map('u:').get(nothing), /the key must be text/],
       [() => db.map('u:').update('1', nothing), /the change must be a function/],

@@ -1,43 +1,74 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import type { Caller } from '../../../src/client/database/caller.ts';
-import { Election } from '../../../src/client/lock/election.ts';
+import { describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Held } from '../../../src/node/database.ts';
+import { killAll, restartAll, watch, worlds } from '../test-world.ts';
 
-/** A cluster of one lock. @param onTaken called while a candidate learns that it has the lock */
-function lockOf(onTaken: () => void): { readonly caller: Caller; holder: string } {
-  const clock = { now: () => 0, timer: () => ({ cancel: () => {} }) };
-  const lock = { holder: '' };
-  const command = ([name, , value]: readonly string[]) => {
-    if (name === 'SET') lock.holder = value!;
-    else if (name === 'DELEX') lock.holder = '';
-    else onTaken();
-    const items = [
-      { kind: 'bulk', bytes: bytesOf(lock.holder) },
-      { kind: 'integer', value: 1 },
-    ];
-    return Promise.resolve(name === 'GETREV' ? { kind: 'array', items } : { kind: 'null' });
-  };
-  const newAbort = () => {
-    const controller = new AbortController();
-    return { signal: controller.signal, abort: (reason: unknown) => controller.abort(reason) };
-  };
-  const client = { command, isClosed: false, transport: { clock, random: () => 0 } };
-  const host = { leaseClock: clock, newAbort, newOwner: () => 'me' };
-  return Object.assign(lock, { caller: { client, host } as unknown as Caller });
-}
+const start = worlds();
 
-test('a candidate that leaves while it wins frees the lock', async () => {
-  // The steps between the reply and the call of `lead`.
-  for (let steps = 4; steps < 12; steps++) {
-    let closed: Promise<void> | null = null;
-    const lock = lockOf(async () => {
-      for (let i = 0; i < steps; i++) await null;
-      closed = election.close();
-    });
-    const election = new Election(lock.caller, 'chief', {}, () => {});
-    while (closed === null) await null;
-    await closed;
-    assert.equal(lock.holder, '', `after ${steps} steps`);
-  }
+const untilAborted = ({ signal }: Held): Promise<void> => sleep(3_600_000, undefined, { signal });
+
+describe('an election', () => {
+  it('survives a function that throws when its signal is aborted', async () => {
+    const world = await start();
+    const problems: Error[] = [];
+    const onProblem = (error: Error) => problems.push(error);
+    const election = world.cluster.connect().elect('chief', { ttl: '2s', onProblem }, untilAborted);
+    await world.cluster.advance('1s');
+    killAll(world);
+    await world.cluster.advance('25s');
+    assert.deepEqual([election.isLeader, problems.length], [false, 1]);
+    restartAll(world);
+    await world.cluster.advance('15s');
+    assert.equal(election.isLeader, true);
+    await election.close();
+  });
+
+  it('ends if its function throws for another reason', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const ended = watch(db.elect('chief', {}, () => assert.fail('bug')).ended);
+    await cluster.advance('1s');
+    assert.deepEqual([ended.state, warnings], ['rejected', ['chief: bug']]);
+    await db.lock('chief', { wait: 0 });
+  });
+
+  it('waits while the cluster is out of memory', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    await db.set('filler', 1);
+    await db.command(['CONFIG', 'SET', 'maxmemory', 1]);
+    const election = db.elect('chief', {}, () => {});
+    await cluster.advance('3s');
+    await db.command(['CONFIG', 'SET', 'maxmemory', 0]);
+    await cluster.advance('2s');
+    assert.deepEqual([election.isLeader, warnings.length], [true, 1]);
+  });
+
+  it('can be left at once without a reachable node', async () => {
+    const world = await start();
+    const elections = [1, 2].map(() => world.cluster.connect().elect('chief', {}, () => {}));
+    await world.cluster.advance('1s');
+    for (const name of world.cluster.names) world.cluster.cutOff(name);
+    await world.cluster.advance('1s');
+    const closed = watch(Promise.all(elections.map((election) => election.close())));
+    await world.cluster.advance('600ms');
+    assert.equal(closed.state, 'fulfilled');
+  });
+
+  it('frees the lock if the candidate leaves while it wins', async () => {
+    const { cluster, commands } = await start();
+    const db = cluster.connect();
+    // The steps between the last reply and the call of `lead`.
+    for (let steps = 0; steps < 20; steps++) {
+      const election = db.elect('chief', {}, () => {});
+      const leave = async () => {
+        for (let i = 0; i < steps; i++) await null;
+        void election.close();
+      };
+      commands.push = (report) => Number(report?.name === 'GETREV' && leave());
+      await election.ended;
+      assert.equal(await db.get('chief'), null, `after ${steps} steps`);
+    }
+  });
 });

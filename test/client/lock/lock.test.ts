@@ -1,13 +1,79 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import type { Caller } from '../../../src/client/database/caller.ts';
-import { UnavailableError } from '../../../src/client/errors.ts';
-import { Lock } from '../../../src/client/lock/lock.ts';
+import { describe, it } from 'node:test';
+import { LockedError, LockLostError, UnavailableError } from '../../../src/node/database.ts';
+import { OneNode } from '../database/one-node.ts';
+import { aborted, killAll, watch, worlds } from '../test-world.ts';
 
-test('without the cluster, a lock is not called locked by another client', async () => {
-  const outage = new UnavailableError('no node could be reached');
-  const client = { command: () => Promise.reject(outage), isClosed: false };
-  const host = { leaseClock: { now: () => 0 }, newOwner: () => 'me' };
-  const caller = { client, host } as unknown as Caller;
-  await assert.rejects(Lock.take(caller, 'chief', { wait: 0 }), (error) => error === outage);
+const start = worlds();
+const node = new OneNode();
+
+describe('a lock', () => {
+  it('needs no options', async () => {
+    const db = (await start()).cluster.connect();
+    assert.equal(await db.withLock('lock', ({ signal }) => signal.aborted), false);
+  });
+
+  it('is not called locked because a failover made the attempt slow', async () => {
+    const { cluster } = await start();
+    const db = cluster.connect();
+    await db.set('leader', 'known');
+    cluster.freeze('leader');
+    const lock = await db.lock('lock', { wait: 0, ttl: '3s' });
+    assert.equal(lock.signal.aborted, false);
+    await assert.rejects(db.lock('lock', { wait: 0 }), LockedError);
+  });
+
+  it('ends its wait in time without a reachable node', async () => {
+    for (const outage of ['kill', 'cutOff'] as const) {
+      const { cluster } = await start();
+      const db = cluster.connect();
+      await db.set('leader', 'known');
+      for (const name of cluster.names) cluster[outage](name);
+      const controller = new AbortController();
+      const timed = watch(db.lock('a', { wait: '1s' }));
+      const cancelled = watch(db.lock('b', { signal: controller.signal }));
+      await cluster.advance('600ms');
+      controller.abort('enough');
+      await cluster.advance('600ms');
+      assert.ok(timed.error instanceof UnavailableError, outage);
+      assert.ok(!(timed.error instanceof LockedError));
+      assert.equal(cancelled.error, 'enough');
+    }
+  });
+
+  it('warns after a loss, and returns the result all the same', async () => {
+    const world = await start();
+    const db = world.cluster.connect();
+    assert.equal(await db.withLock('a', {}, () => db.delete('a')), true);
+    const result = watch(
+      db.withLock('b', { ttl: '1s' }, async ({ signal }) => {
+        killAll(world);
+        await aborted(signal);
+        return signal.reason;
+      }),
+    );
+    await world.cluster.advance('2s');
+    assert.ok(result.value instanceof LockLostError);
+    assert.deepEqual(
+      world.warnings.map((text) => /^a lock was lost while its function ran: (\w)/.exec(text)?.[1]),
+      ['a', 'b'],
+    );
+  });
+});
+
+describe('a holder that blocks its process', () => {
+  it('learns of its loss as soon as it looks, or yields', async () => {
+    const run = node.program(`
+      const [looking, listening] = await Promise.all(['a', 'b'].map((name) => db.lock(name, { ttl: '1500ms' })));
+      let isTold = false;
+      listening.signal.addEventListener('abort', () => (isTold = true));
+      const isToldEarly = listening.signal.aborted;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+      console.log(looking.signal.aborted);
+      await new Promise((resolve) => setTimeout(resolve));
+      console.log(isTold || isToldEarly);
+      db.close();`);
+    assert.deepEqual(await run.exited, [0, null]);
+    assert.equal(run.text, 'true\ntrue\n');
+  });
 });

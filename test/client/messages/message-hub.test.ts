@@ -47,14 +47,15 @@ describe('a subscription', () => {
     const added = hub.add(listener, 60_000);
     await cluster.run(1000);
     await added;
+    // The second connection asks whether the node has a leader.
     const arePaused = () => [...node.streams].map(({ isPaused }) => isPaused);
     hub.pause(listener);
-    assert.deepEqual(arePaused(), [true]);
+    assert.deepEqual(arePaused(), [true, false]);
     for (const stream of node.streams) stream.close('closed');
     await cluster.run(3000);
-    assert.deepEqual(arePaused(), [true]);
+    assert.deepEqual(arePaused(), [true, false]);
     hub.resume(listener);
-    assert.deepEqual(arePaused(), [false]);
+    assert.deepEqual(arePaused(), [false, false]);
     hub.close();
   });
 

@@ -1,0 +1,96 @@
+import { ConflictError } from '../errors.ts';
+import type { Argument } from '../requests/argument.ts';
+import { nameOf } from './arguments.ts';
+import type { Caller } from './caller.ts';
+import { isOutage } from './outage.ts';
+import { pauseBeforeRetry, RETRIES_MAX } from './retry.ts';
+import { type KeysAtOnce, readAtOnce, TransactionRun } from './transaction-run.ts';
+import type { AwaitProgram } from './turns.ts';
+
+/*
+ * Transactions and updates are optimistic. Their function reads keys and collects writes, and the commit
+ * succeeds only if those keys are unchanged. Otherwise the function runs again.
+ *
+ * - The function can see half of another transaction, because it reads one key after the other. So its
+ *   error counts only if its reads were consistent.
+ * - Calls of one client don't compete. They take turns on their keys: an update from the start, and a
+ *   transaction after its first conflict, when its keys are known.
+ * - A retry reads all keys of the last run in one step. A function that only reads then needs no check.
+ * - Every second retry sends that read right after the commit, and doesn't pause. That makes it one
+ *   round trip faster than a client that works through a long queue, which would otherwise always win.
+ */
+
+export interface Transaction<T> {
+  /** The keys that `body` will read, if they are known. */
+  readonly keys?: readonly Argument[];
+  /** The message of the `ConflictError`. */
+  readonly conflict: string;
+  body(run: TransactionRun): Promise<T>;
+}
+
+/** Null: another client has changed what was read. */
+type Result<T> = { readonly value: T } | null;
+
+/** Runs a transaction until it commits. @throws ConflictError */
+export function transact<T>(caller: Caller, transaction: Transaction<T>): Promise<T> {
+  return caller.transaction(async () => {
+    const inTurn = (keys: readonly Argument[], earlier: TransactionRun | null) =>
+      caller.writers.take(keys.map(nameOf), (awaitProgram) =>
+        retry(caller, transaction, awaitProgram, earlier),
+      );
+    if (transaction.keys !== undefined) return await inTurn(transaction.keys, null);
+    const run = new TransactionRun(caller);
+    const result = await finish(run, transaction.body(run), () => {});
+    return result === null ? await inTurn(run.keys, run) : result.value;
+  });
+}
+
+/** @param earlier the run that had a conflict; null: this is the first one */
+async function retry<T>(
+  caller: Caller,
+  { body, conflict, keys = [] }: Transaction<T>,
+  awaitProgram: AwaitProgram,
+  earlier: TransactionRun | null,
+): Promise<T> {
+  let last = earlier;
+  let readAhead: Promise<KeysAtOnce> | null = null;
+  for (let tries = 0; tries < RETRIES_MAX; tries++) {
+    const hasPaused = tries > 0 && readAhead === null;
+    if (hasPaused) await pauseBeforeRetry(caller.client, tries);
+    const prefetched =
+      last === null ? undefined : await (readAhead ?? readAtOnce(caller, last.keys));
+    readAhead = null;
+    const run = new TransactionRun(caller, prefetched);
+    // A slow read must not count as a slow function, which would lose its turn.
+    await Promise.all(keys.map((key) => run.read(key)));
+    const result = await finish(run, awaitProgram(body(run)), () => {
+      if (!hasPaused || !run.hasWrites) return;
+      readAhead = readAtOnce(caller, run.keys);
+      // If the commit succeeds, nothing awaits it.
+      readAhead.catch(() => {});
+    });
+    if (result !== null) return result.value;
+    last = run;
+  }
+  throw new ConflictError(conflict);
+}
+
+/** Waits for the function, and commits. @param onSent called when the commit was sent */
+async function finish<T>(
+  run: TransactionRun,
+  returned: Promise<T>,
+  onSent: () => void,
+): Promise<Result<T>> {
+  let value: T;
+  try {
+    value = await returned;
+  } catch (error) {
+    // After an outage, the check would only double the time until the caller gets the error.
+    if (isOutage(error) || (await run.isConsistent())) throw error;
+    return null;
+  }
+  await run.settle();
+  const committed = run.commit();
+  onSent();
+  return (await committed) ? { value } : null;
+}

@@ -1,0 +1,22 @@
+/** The names of all options of a method. The compiler checks that none is missing. */
+export type OptionNames<Options> = { readonly [Name in keyof Options]-?: true };
+
+/** Warns once of each option that a method doesn't have. It is no error: programs pass larger objects. */
+export class UnknownOptions {
+  private readonly warn: (message: string) => void;
+  private readonly warned = new Set<string>();
+
+  constructor(warn: (message: string) => void) {
+    this.warn = warn;
+  }
+
+  check(method: string, options: unknown, known: Readonly<Record<string, true>>): void {
+    if (typeof options !== 'object' || options === null) return;
+    for (const [name, value] of Object.entries(options)) {
+      if (value === undefined || Object.hasOwn(known, name)) continue;
+      const message = `${method} ignores the unknown option ${name}. Its options are ${Object.keys(known).join(', ')}.`;
+      if (!this.warned.has(message)) this.warn(message);
+      this.warned.add(message);
+    }
+  }
+}

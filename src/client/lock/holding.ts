@@ -1,0 +1,141 @@
+import type { Timer } from '../../platform/clock.ts';
+import type { AbortHandle, Caller, HostSignal } from '../database/caller.ts';
+import { Cancellation } from '../database/cancellation.ts';
+import { pause } from '../database/retry.ts';
+import { LockLostError } from '../errors.ts';
+import { Lease } from './lease.ts';
+import type { LockKey } from './lock-key.ts';
+
+/** After a suspension of the machine, the holder learns of its loss within this time. */
+const CHECK_MS = 100;
+/** How long a caller that has given up waits for the release of its lock. */
+const BRIEF_MS = 500;
+
+/** The attempt that has taken a lock. */
+export interface Taken {
+  readonly token: number;
+  /** When it was sent, by the lease clock. */
+  readonly atMs: number;
+}
+
+/**
+ * A lock while this process holds it: renews it, and aborts `signal` before another client can get it.
+ *
+ * A busy process runs its timers late or not at all. So the lease is also checked whenever the program
+ * looks at the signal.
+ */
+export class Holding {
+  readonly token: number;
+  readonly signal: HostSignal;
+  /** Aborted together with `signal`. Looking at it checks nothing. */
+  readonly stopped: Cancellation = new Cancellation();
+  /** Why the lock was lost while it was held; null: it wasn't. */
+  loss: LockLostError | null = null;
+  private readonly caller: Caller;
+  private readonly name: string;
+  private readonly key: LockKey;
+  private readonly lease: Lease;
+  private readonly abort: AbortHandle;
+  private readonly checkMs: number;
+  /** Null once the lock is no longer renewed. */
+  private timer: Timer | null = null;
+  /** A holder that ignores the request to stop must not keep the lock forever. */
+  private renewsUntilMs = Number.POSITIVE_INFINITY;
+  private readonly onEnding = (): void => {
+    // After `close`, the lock is valid until its lease runs out.
+    if (this.caller.client.isClosed) return;
+    this.stop(new LockLostError(`${this.name}: the client is ending`));
+  };
+
+  constructor(
+    caller: Caller,
+    { name, ttlMs }: { readonly name: string; readonly ttlMs: number },
+    key: LockKey,
+    { atMs, token }: Taken,
+  ) {
+    const { activity, host } = caller;
+    this.caller = caller;
+    this.name = name;
+    this.key = key;
+    this.token = token;
+    this.lease = new Lease(key, host.leaseClock, ttlMs, atMs, () => {});
+    this.abort = host.newAbort();
+    this.signal = checkedOnUse(this.abort.signal, () => this.check());
+    this.checkMs = Math.min(CHECK_MS, ttlMs / 10);
+    this.checkLater();
+    activity.begin('lock');
+    activity.ending.addEventListener('abort', this.onEnding);
+  }
+
+  /** Tells the holder to stop. The lock is renewed while it does, for one timeout at most. */
+  stop(reason: unknown): void {
+    if (this.stopped.aborted) return;
+    this.renewsUntilMs = this.caller.host.leaseClock.now() + this.caller.timeoutMs;
+    this.stopped.cancel(reason);
+    this.abort.abort(reason);
+  }
+
+  /** The same, without further renewals. */
+  abandon(reason: unknown): void {
+    const { activity } = this.caller;
+    if (this.timer === null) return;
+    this.timer.cancel();
+    this.timer = null;
+    activity.ending.removeEventListener('abort', this.onEnding);
+    this.stop(reason);
+    activity.finish('lock');
+  }
+
+  /** @returns false if it was lost before */
+  release(): Promise<boolean> {
+    return this.caller.activity.during('lock', () => {
+      this.abandon(new LockLostError('the lock was released'));
+      return this.key.release();
+    });
+  }
+
+  /** Renews the lock if it is time, and aborts the signal if it is lost. */
+  check(): void {
+    const { client, host } = this.caller;
+    if (this.timer === null) return;
+    const isOver = this.stopped.aborted && client.isClosed;
+    if (isOver || host.leaseClock.now() >= this.renewsUntilMs) {
+      this.abandon(this.stopped.reason);
+      return;
+    }
+    const reason = this.lease.check();
+    if (reason === null) return;
+    this.loss = new LockLostError(`${this.name}: ${reason}`);
+    this.abandon(this.loss);
+  }
+
+  private checkLater(): void {
+    const { leaseClock } = this.caller.host;
+    this.timer = leaseClock.timer(leaseClock.now() + this.checkMs, () => {
+      this.checkLater();
+      this.check();
+    });
+  }
+}
+
+/** Makes a signal call `check` before it says whether it is aborted. */
+function checkedOnUse(signal: HostSignal, check: () => void): HostSignal {
+  const prototype: object = Object.getPrototypeOf(signal);
+  for (const name of ['aborted', 'reason', 'throwIfAborted']) {
+    if (!(name in prototype)) continue;
+    const get = (): unknown => {
+      check();
+      return Reflect.get(prototype, name, signal);
+    };
+    Object.defineProperty(signal, name, { configurable: true, get });
+  }
+  return signal;
+}
+
+/** Waits for a release, unless the cluster is unreachable. It then goes on in the background. */
+export async function briefly(caller: Caller, released: Promise<unknown>): Promise<void> {
+  const done = new Cancellation();
+  const end = () => done.cancel(null);
+  released.then(end, end);
+  await pause(caller.client.transport.clock, BRIEF_MS, done);
+}

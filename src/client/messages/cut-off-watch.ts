@@ -1,0 +1,110 @@
+import type { Timer } from '../../platform/clock.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import { type Address, formatAddress } from '../address.ts';
+import { knowsLeader, LEADER_QUESTION } from '../leader-question.ts';
+import { type AttemptOutcome, Connection } from '../nodes/connection.ts';
+import { MEMBERS, membersIn } from '../nodes/members.ts';
+import type { Transport } from '../transport.ts';
+
+/** The interval between questions while no messages arrive. */
+const ASK_MS = 1000;
+/** An election is over after this many questions. */
+const LEADERLESS_MAX = 2;
+const QUESTION = encodeRequest(LEADER_QUESTION);
+
+export interface WatchHandlers {
+  addresses(): readonly Address[];
+  /** The node has named the members of its cluster. */
+  members(addresses: readonly Address[]): void;
+  /** The node has had no leader for some time. Called again and again while that lasts. */
+  leaderless(): void;
+  /** The node has a leader, or has delivered a message. */
+  healthy(): void;
+  /** The node has no leader, but this other one has. */
+  cutOff(better: Address): void;
+}
+
+/**
+ * Notices that the node of a subscriber is cut off from the cluster. A subscribed connection can only send
+ * PING, which such a node still answers. So the questions have connections of their own.
+ *
+ * If no node has a leader, the subscriber stays: it misses nothing there, and moving would cause a gap.
+ */
+export class CutOffWatch {
+  private readonly transport: Transport;
+  private readonly address: Address;
+  private readonly handlers: WatchHandlers;
+  /** By node. */
+  private readonly connections = new Map<string, Connection>();
+  private hasNews = false;
+  /** How often in a row the node has said that it has no leader. */
+  private leaderless = 0;
+  private timer: Timer;
+  private isClosed = false;
+
+  constructor(transport: Transport, address: Address, handlers: WatchHandlers) {
+    this.transport = { ...transport, reports: null };
+    this.address = address;
+    this.handlers = handlers;
+    this.timer = this.lookLater();
+    // The program may have named only this node.
+    this.send(address, MEMBERS, (outcome) => {
+      if (outcome.kind === 'reply') handlers.members(membersIn(outcome.value));
+    });
+  }
+
+  /** A message has arrived, so the node follows a leader. */
+  heard(): void {
+    this.hasNews = true;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.timer.cancel();
+    for (const connection of this.connections.values()) connection.destroy('no longer needed');
+  }
+
+  private lookLater(): Timer {
+    const { clock } = this.transport;
+    return clock.timer(clock.now() + ASK_MS, () => {
+      this.timer = this.lookLater();
+      if (this.hasNews) this.answered(true);
+      else this.send(this.address, QUESTION, (outcome) => this.answered(knowsLeader(outcome)));
+      this.hasNews = false;
+    });
+  }
+
+  private answered(hasLeader: boolean | null): void {
+    const { handlers } = this;
+    if (hasLeader !== false) {
+      this.leaderless = 0;
+      handlers.healthy();
+      return;
+    }
+    if (++this.leaderless < LEADERLESS_MAX) return;
+    handlers.leaderless();
+    for (const other of handlers.addresses()) {
+      if (this.isClosed || formatAddress(other) === formatAddress(this.address)) continue;
+      this.send(other, QUESTION, (outcome) => {
+        if (knowsLeader(outcome) === true) handlers.cutOff(other);
+      });
+    }
+  }
+
+  private send(
+    address: Address,
+    request: Uint8Array,
+    done: (outcome: AttemptOutcome) => void,
+  ): void {
+    const name = formatAddress(address);
+    let connection = this.connections.get(name);
+    if (connection === undefined || connection.isClosed || connection.silentMs() > 4 * ASK_MS) {
+      connection?.destroy('it does not answer');
+      connection = new Connection(this.transport, address, () => {});
+      this.connections.set(name, connection);
+    }
+    connection.send(request, (outcome) => {
+      if (!this.isClosed && outcome.kind === 'reply') done(outcome);
+    });
+  }
+}

@@ -1,0 +1,146 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { describe, it } from 'node:test';
+import { ReplyError, type StandardSchema, UsageError } from '../../../src/node/database.ts';
+import { worlds } from '../test-world.ts';
+
+const start = worlds();
+
+type Result<T> = ReturnType<StandardSchema<T>['~standard']['validate']>;
+const schemaOf = <T>(validate: (value: unknown) => Result<T>): StandardSchema<T> => ({
+  '~standard': { validate },
+});
+const number = (value: unknown): Awaited<Result<number>> =>
+  typeof value === 'number' ? { value } : { issues: [{ message: 'must be a number' }] };
+
+describe('a schema', () => {
+  it('that is also a function is used as a Standard Schema', async () => {
+    const db = (await start()).cluster.connect();
+    // As in ArkType, the function returns its errors.
+    const schema = Object.assign((value: unknown) => value as number, schemaOf(number));
+    await db.set('n:1', '"text"');
+    const numbers = db.map<number>('n:', { schema });
+    await assert.rejects(numbers.get('1'), /n:1: must be a number/);
+    await assert.rejects(
+      numbers.update('1', (n) => n * 2),
+      UsageError,
+    );
+    assert.equal(await db.get('n:1'), '"text"');
+  });
+
+  it('rejects a write whose JSON a read would reject', async () => {
+    const db = (await start()).cluster.connect();
+    for (const validate of [number, async (value: unknown) => number(value)]) {
+      const numbers = db.map<number>('n:', { schema: schemaOf(validate) });
+      await numbers.set('1', 1);
+      await assert.rejects(numbers.set('1', Number.NaN), /must be a number/);
+      await assert.rejects(
+        numbers.update('1', () => Number.NaN),
+        /must be a number/,
+      );
+      assert.equal(await numbers.get('1'), 1);
+    }
+  });
+
+  it("doesn't transform what is stored", async () => {
+    const db = (await start()).cluster.connect();
+    const doubled = db.map<number>('n:', { schema: (value) => 2 * Number(value) });
+    await doubled.set('1', 1);
+    assert.deepEqual([await db.get('n:1'), await doubled.get('1')], ['1', 2]);
+  });
+
+  it("that is asynchronous doesn't let later calls overtake a write", async () => {
+    const db = (await start()).cluster.connect();
+    const schema = schemaOf(async (value) => {
+      if (value === 1) await db.get('elsewhere');
+      return number(value);
+    });
+    const numbers = db.map<number>('n:', { schema });
+    const calls = [
+      numbers.set('1', 1),
+      db.increment('n:1'),
+      numbers.set('1', 5),
+      db.increment('n:1'),
+    ];
+    assert.deepEqual(await Promise.all(calls), [true, 2, true, 6]);
+  });
+});
+
+describe('bytes', () => {
+  it('are copied when the call is made', async () => {
+    const db = (await start()).cluster.connect();
+    const spoiled = <T>(text: string, call: (buffer: Buffer) => T): T => {
+      const buffer = Buffer.from(text);
+      const result = call(buffer);
+      buffer.fill('?');
+      return result;
+    };
+    await spoiled('a', (buffer) => db.bytes.set(buffer, buffer));
+    await spoiled('b', (buffer) => db.command(['SET', buffer, buffer]));
+    await db.transaction(async (tx) => {
+      spoiled('c', (buffer) => tx.set(buffer, buffer));
+      (await tx.getBytes('c'))!.fill(0);
+    });
+    assert.deepEqual(await db.getMany(['a', 'b', 'c']), ['a', 'b', 'c']);
+    assert.deepEqual(await spoiled('a', (buffer) => db.getMany([buffer])), ['a']);
+    assert.equal((await spoiled('b', (buffer) => db.keys(buffer)).next()).value, 'b');
+  });
+});
+
+describe('call', () => {
+  it('returns plain values', async () => {
+    const db = (await start()).cluster.connect();
+    assert.equal(await db.call('SET', 'a', 'ä'), 'OK');
+    assert.equal(await db.call<number>('SADD', 'online', 1, 2n), 2);
+    assert.deepEqual(await db.call('MGET', 'a', 'none'), ['ä', null]);
+    assert.equal(await db.call('INCRBY', 'big', 2n ** 60n), 2n ** 60n);
+    await assert.rejects(db.call('INCR', 'a'), ReplyError);
+    const [inner] = await db.call<unknown[]>('TRANSACTION', 2, 'INCR', 'a');
+    assert.ok(inner instanceof ReplyError);
+  });
+});
+
+describe('an unknown option', () => {
+  it('causes one warning, and no error', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const odd = { expireIn: 5 } as never;
+    for (let round = 0; round < 2; round++) {
+      assert.equal(await db.set('a', 1, { XX: true, ttl: '1h', unset: undefined } as never), true);
+      await db.transaction((tx) => tx.set('a', 1, odd));
+      await db.delete('a', odd);
+      await db.map('m:', odd).update('1', () => 1, odd);
+      (await db.map('m:').mirror(odd)).close();
+      (await db.changes('m:', odd)).close();
+      (await db.subscribe('news', odd)).close();
+      await db.withLock('lock', odd, () => {});
+      await db.elect('chief', odd, () => {}).close();
+      await db.command(['PING'], odd);
+    }
+    assert.match(warnings[0]!, /^set ignores the unknown option XX\. Its options are ttl, /);
+    assert.equal(
+      warnings.map((text) => text.split(' ')[0]).join(' '),
+      'set set delete map update mirror changes subscribe lock elect command',
+    );
+  });
+});
+
+describe('the declarations', () => {
+  it('mark internal members as deprecated', () => {
+    const internals = {
+      'database/typed-map': ['get clock', 'get isOver', 'report', 'entriesWithRevisions'],
+      'database/transaction-scope': ['commit'],
+      'database/feed': ['inBackground'],
+      'lock/lock': ['abandon'],
+      'messages/subscription': ['message', 'gap', 'ended'],
+    };
+    for (const [file, members] of Object.entries(internals)) {
+      const text = readFileSync(
+        new URL(`../../../src/client/${file}.d.ts`, import.meta.url),
+        'utf8',
+      );
+      for (const member of members)
+        assert.match(text, new RegExp(`@deprecated.*\\n\\s*${member}\\(`));
+    }
+  });
+});

@@ -1,0 +1,125 @@
+import type { Database, Held } from '../../../src/node/database.ts';
+import { aborted } from '../test-world.ts';
+import { ending, type Stage, type Workload } from './stage.ts';
+
+/** Checks that each holder of a lock was told to stop before the next one begins. */
+class Holders {
+  private readonly stage: Stage;
+  private readonly name: string;
+  private last: { readonly token: number; isTold: boolean } | null = null;
+
+  constructor(stage: Stage, name: string) {
+    this.stage = stage;
+    this.name = name;
+  }
+
+  begin({ signal, token }: Held): void {
+    const { last, name, stage } = this;
+    stage.check(last?.isTold ?? true, `${name} has two holders`);
+    stage.check(token > (last?.token ?? 0), `the token of ${name} fell to ${token}`);
+    const holder = { token, isTold: false };
+    this.last = holder;
+    signal.addEventListener('abort', () => {
+      holder.isTold = true;
+      if (/not renewed/.test(signal.reason.message)) stage.count(`${name} was lost`);
+    });
+  }
+}
+
+/** A lock has one holder at a time, and a wait for it ends in time. */
+export const locks: Workload = async (stage) => {
+  const holders = new Holders(stage, 'the lock');
+  for (const db of stage.clients) {
+    stage.loop(1000, async () => {
+      const sinceMs = stage.nowMs;
+      let waitedMs: number | null = null;
+      await ending(
+        db.withLock('lock', { ttl: '1500ms', wait: '1500ms' }, async (held) => {
+          waitedMs = stage.nowMs - sinceMs;
+          holders.begin(held);
+          await stage.sleep(3000);
+        }),
+      );
+      waitedMs ??= stage.nowMs - sinceMs;
+      // The commands of the last attempt may take a second each.
+      stage.check(waitedMs < 6000, `a wait of 1.5 s took ${waitedMs} ms`);
+    });
+  }
+  return async () => void (await stage.observer.lock('lock', { wait: 0 }));
+};
+
+/** An election has one leader at most, and has one again after the faults. */
+export const elections: Workload = async (stage) => {
+  const holders = new Holders(stage, 'the lead');
+  const lead = async (held: Held) => {
+    holders.begin(held);
+    await aborted(held.signal);
+    held.signal.throwIfAborted();
+  };
+  const candidates = stage.clients.map((db) => db.elect('chief', { ttl: '2s' }, lead));
+  for (const { ended } of candidates) {
+    ended.catch((error: Error) => stage.check(false, `an election has ended: ${error.message}`));
+  }
+  return async () => {
+    const leaders = candidates.filter(({ isLeader }) => isLeader).length;
+    stage.check(leaders === 1, `the election has ${leaders} leaders`);
+  };
+};
+
+/** A number as a subscriber has received it, or a gap that it was told of. */
+type Heard = number | 'gap';
+
+/** Subscribers get messages once and in order, and miss none without being told. */
+export const subscriptions: Workload = async (stage) => {
+  const publisher = stage.clients[2]!;
+  const subscribers = await Promise.all(stage.clients.map((db) => listen(stage, db)));
+  const published: number[] = [];
+  const doubtful = new Set<number>();
+  let next = 0;
+  const publish = async (db: Database) => {
+    const numbers = [next++, next++];
+    const endings = await Promise.all(numbers.map((n) => ending(db.publish('news', n))));
+    for (const [i, ended] of endings.entries()) {
+      if (ended === 'unknown') doubtful.add(numbers[i]!);
+      else if (ended !== 'unavailable') published.push(numbers[i]!);
+    }
+  };
+  stage.loop(600, () => publish(publisher));
+  return async () => {
+    await publish(stage.observer);
+    await stage.sleep(2000, 2000);
+    // The two messages of one call have no order.
+    const pairOf = (n: number) => n >> 1;
+    for (const heard of subscribers) {
+      const sure = heard.filter((n) => n === 'gap' || !doubtful.has(n));
+      const numbers = sure.filter((n) => n !== 'gap');
+      stage.check(new Set(numbers).size === numbers.length, 'a message came twice');
+      stage.check(numbers.includes(next - 1), 'a subscriber gets no more messages');
+      for (const [i, n] of numbers.entries()) {
+        const isInOrder = pairOf(n) >= pairOf(numbers[i - 1] ?? 0);
+        stage.check(isInOrder && published.includes(n), `message ${n} is out of place`);
+      }
+      for (const n of published.filter((each) => !numbers.includes(each))) {
+        const from = sure.findLastIndex((each) => each !== 'gap' && pairOf(each) < pairOf(n));
+        const to = sure.findIndex((each) => each !== 'gap' && pairOf(each) > pairOf(n));
+        const isTold = sure.slice(from + 1, to < 0 ? undefined : to).includes('gap');
+        stage.check(isTold, `message ${n} is missing without a gap`);
+        stage.count('a message was lost in a gap');
+      }
+    }
+  };
+};
+
+/** Reads in one loop after the other. */
+async function listen(stage: Stage, db: Database): Promise<readonly Heard[]> {
+  const heard: Heard[] = [];
+  const news = await db.subscribe('news', { onGap: () => heard.push('gap') });
+  const read = async () => {
+    for await (const text of news) {
+      heard.push(Number(text));
+      if (stage.random.chance(0.3)) return void read();
+    }
+  };
+  void read();
+  return heard;
+}

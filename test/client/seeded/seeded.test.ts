@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { amount } from '../../amount.ts';
+import { worlds } from '../test-world.ts';
+import { bank, order, updates } from './data-workloads.ts';
+import { injectFaults } from './faults.ts';
+import { elections, locks, subscriptions } from './lasting-workloads.ts';
+import { Stage } from './stage.ts';
+
+/*
+ * Three clients of the library run all workloads at once on a simulated cluster, while nodes are killed,
+ * frozen and cut off. Each workload checks the promises of one feature. A seed decides everything, so
+ * DKVS_LIBRARY_FIRST_SEED=17 DKVS_LIBRARY_SEEDS=1 repeats a failure.
+ */
+
+const SEEDS = amount('DKVS_LIBRARY_SEEDS', 3, 30);
+const FIRST_SEED = amount('DKVS_LIBRARY_FIRST_SEED', 1);
+const FAULTS = 5;
+const WORKLOADS = [bank, updates, order, locks, elections, subscriptions];
+
+/** Without these, the checks would prove little. */
+const SITUATIONS = [
+  'a transaction was undone',
+  'a function saw half of a transaction',
+  'a mirror has reported a problem',
+  'an update has returned',
+  'an update has failed',
+  'calls have kept their order',
+  'the lock was lost',
+  'the lead was lost',
+  'a message was lost in a gap',
+];
+
+const start = worlds();
+
+async function play(stage: Stage): Promise<void> {
+  const checks: (() => Promise<void>)[] = [];
+  for (const workload of WORKLOADS) checks.push(await workload(stage));
+  await injectFaults(stage, FAULTS);
+  await stage.stopLoops();
+  // A majority is enough, even if the other node still answers its clients.
+  stage.cluster.cutOff(stage.pick(stage.cluster.names), { clients: false });
+  await stage.sleep(15_000, 15_000);
+  for (const check of checks) await check();
+  await Promise.all(stage.clients.map((db) => db.end()));
+  stage.check((await stage.observer.get('chief')) === null, 'the lead outlasts end()');
+}
+
+describe('the library under random faults', () => {
+  const seen = new Set<string>();
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+    it(`keeps its promises with seed ${seed}`, async () => {
+      const stage = new Stage((await start({ seed })).cluster, seed);
+      stage.check(await stage.drive(play(stage), 300_000), 'a call never ends');
+      assert.deepEqual(stage.violations.slice(0, 5), []);
+      for (const situation of stage.counts.keys()) seen.add(situation);
+    });
+  }
+
+  it('gets into the situations that the checks are for', () => {
+    const missed = SITUATIONS.filter((situation) => !seen.has(situation));
+    // A single seed is run to repeat a failure.
+    if (SEEDS > 1) assert.deepEqual(missed, []);
+  });
+});

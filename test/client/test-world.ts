@@ -1,0 +1,81 @@
+import { afterEach } from 'node:test';
+import type { CommandReport } from '../../src/client/reports.ts';
+import { reports } from '../../src/node/client-reports.ts';
+import { installNodeNative } from '../../src/node/native.ts';
+import {
+  type ClusterOptions,
+  SimulatedCluster,
+} from '../../src/sim/test-cluster/simulated-cluster.ts';
+
+/** A simulated cluster, with the warnings and commands of its clients. */
+export interface World {
+  readonly cluster: SimulatedCluster;
+  readonly warnings: string[];
+  readonly commands: CommandReport[];
+}
+
+export async function startWorld(options: ClusterOptions = {}): Promise<World> {
+  installNodeNative();
+  const warnings: string[] = [];
+  const commands: CommandReport[] = [];
+  const cluster = new SimulatedCluster(
+    {
+      reports: {
+        ...reports,
+        command: { hasSubscribers: true, publish: (one) => commands.push(one) },
+      },
+      newAbort: () => new AbortController(),
+      warn: (message) => warnings.push(message),
+      soon: (callback) => void setImmediate(callback),
+    },
+    options,
+  );
+  await cluster.start();
+  // A new cluster raises its feature level in its first second.
+  await cluster.advance('2s');
+  return { cluster, warnings, commands };
+}
+
+/** Call it once in a file. @returns a function that starts a world, which is closed after its test */
+export function worlds(): (options?: ClusterOptions) => Promise<World> {
+  const open: World[] = [];
+  afterEach(() => {
+    for (const { cluster } of open.splice(0)) cluster.close();
+  });
+  return async (options) => {
+    const world = await startWorld(options);
+    open.push(world);
+    return world;
+  };
+}
+
+/** How a promise has ended so far. */
+export interface Watched<T> {
+  state: 'pending' | 'fulfilled' | 'rejected';
+  value?: T;
+  error?: unknown;
+}
+
+export function watch<T>(promise: Promise<T>): Watched<T> {
+  const watched: Watched<T> = { state: 'pending' };
+  promise.then(
+    (value) => Object.assign(watched, { state: 'fulfilled', value }),
+    (error: unknown) => Object.assign(watched, { state: 'rejected', error }),
+  );
+  return watched;
+}
+
+/** Resolves when the signal is aborted. */
+export const aborted = (signal: AbortSignal): Promise<void> =>
+  new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve());
+  });
+
+export function killAll({ cluster }: World): void {
+  for (const name of cluster.names) cluster.kill(name);
+}
+
+export function restartAll({ cluster }: World): void {
+  for (const name of cluster.names) cluster.restart(name);
+}
