@@ -1,24 +1,63 @@
-import { readU64, writeU64 } from './bytes.ts';
+import { readU32, readU64, writeU64 } from './bytes.ts';
 
 /*
- * The leader's time within the payload of a Command entry. The rest of the payload belongs to the state
- * machine (kv/commands/command.ts). Payloads of version 1 have no time.
+ * What the leader writes into the payload of a Command entry when it appends it: its time, and from level 8
+ * a ceiling on the data (kv/ceiling.ts). The rest of the payload belongs to the state machine
+ * (kv/commands/command.ts). Payloads of version 1 have neither.
+ *
+ * Both share the u64 of the time, so the record keeps its length. From the lowest bit on:
+ *
+ *     without a ceiling   time, 53 bits · zeros
+ *     with a ceiling      time, 48 bits · mantissa, 10 bits · exponent, 5 bits · 1
  */
 export const VERSION_WITH_TIME = 2;
 /** As version 2, with a user. */
 export const VERSION_WITH_USER = 5;
 const TIME_AT = 2;
+const CEILING_AT = TIME_AT + 6;
+const HAS_CEILING = 0x80;
+const MANTISSA_BITS = 10;
+const EXPONENT_MAX = 31;
+const CEILING_UNIT_BYTES = 16;
 
 /** @param at where the payload starts
  *  @returns ms since 1970; 0 in version 1; not a safe integer if the payload is malformed */
 export function timeOf(bytes: Uint8Array, at: number): number {
-  return hasTime(bytes[at]) ? readU64(bytes, at + TIME_AT) : 0;
+  if (!hasTime(bytes[at])) return 0;
+  if (!hasCeiling(bytes, at)) return readU64(bytes, at + TIME_AT);
+  const high = bytes[at + TIME_AT + 4]! | (bytes[at + TIME_AT + 5]! << 8);
+  return readU32(bytes, at + TIME_AT) + high * 2 ** 32;
 }
 
-/** @param at where the payload starts. In version 1 it stays as it is. */
+/** Also removes a ceiling. @param at where the payload starts. In version 1 it stays as it is. */
 export function writeTime(bytes: Uint8Array, at: number, timeMs: number): void {
   if (hasTime(bytes[at])) writeU64(bytes, at + TIME_AT, timeMs);
 }
 
+/** @param at where the payload starts @returns bytes; Infinity if the payload has no ceiling */
+export function ceilingOf(bytes: Uint8Array, at: number): number {
+  if (!hasTime(bytes[at]) || !hasCeiling(bytes, at)) return Number.POSITIVE_INFINITY;
+  const packed = bytes[at + CEILING_AT]! | ((bytes[at + CEILING_AT + 1]! - HAS_CEILING) << 8);
+  return (packed % 2 ** MANTISSA_BITS) * 2 ** (packed >> MANTISSA_BITS) * CEILING_UNIT_BYTES;
+}
+
+/**
+ * Must follow `writeTime`. The ceiling is rounded down, by at most 0.2 % or 15 bytes. One above 35 TB is left
+ * out, and so is any after the year 10,000.
+ */
+export function writeCeiling(bytes: Uint8Array, at: number, ceilingBytes: number): void {
+  const place = at + CEILING_AT;
+  if (!hasTime(bytes[at]) || bytes[place] !== 0 || bytes[place + 1] !== 0) return;
+  const units = ceilingBytes / CEILING_UNIT_BYTES;
+  if (units >= 2 ** (MANTISSA_BITS + EXPONENT_MAX)) return;
+  const exponent = 32 - Math.clz32(units / 2 ** MANTISSA_BITS);
+  const packed = Math.floor(units / 2 ** exponent) | (exponent << MANTISSA_BITS);
+  bytes[place] = packed & 0xff;
+  bytes[place + 1] = (packed >> 8) | HAS_CEILING;
+}
+
 const hasTime = (version: number | undefined): boolean =>
   version === VERSION_WITH_TIME || version === VERSION_WITH_USER;
+
+const hasCeiling = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at + CEILING_AT + 1]! >= HAS_CEILING;

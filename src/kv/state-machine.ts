@@ -1,11 +1,13 @@
 import { AssertionError, assert } from '../base/assert.ts';
 import { bytesOf } from '../base/bytes.ts';
+import { ceilingOf } from '../base/command-time.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
 import { decodeFeatureLevel, type FeatureLevel } from '../base/feature-level.ts';
 import type { Index, Revision } from '../base/ids.ts';
 import { defaultLimits, type StateLimits } from '../base/limits.ts';
 import { asResult, error, OK, type Reply } from '../base/reply.ts';
 import type { Users } from './access/users.ts';
+import { belowCeiling, mayOutgrow } from './ceiling.ts';
 import type { AwaitedKeys } from './changes/awaited-keys.ts';
 import type { Changes, KeyVisitor } from './changes/history.ts';
 import { PLAIN_EVENTS } from './changes/key-events.ts';
@@ -19,7 +21,12 @@ import {
   userOf,
 } from './commands/command.ts';
 import { run } from './commands/definition.ts';
-import { type Command, definitionOf, definitionWithCode } from './commands/definitions.ts';
+import {
+  type AnyOperation,
+  type Command,
+  definitionOf,
+  definitionWithCode,
+} from './commands/definitions.ts';
 import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
@@ -27,6 +34,7 @@ import type { Item } from './memory/item.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import { shownSettings } from './redis-settings.ts';
 import { ScriptHost } from './scripts/script-host.ts';
+import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 import { type ElementCount, State } from './state.ts';
@@ -273,13 +281,14 @@ export class StateMachine {
    * A malformed command was written by a faulty leader. It is committed, and every node finds the same
    * defect, so all of them skip it. An unknown command was written by a newer build: other nodes apply
    * it, and skipping it would corrupt this one, so the assertion stops it until it is upgraded.
+   * @param isAwaited false: nothing on this node needs the reply, so a read may be skipped
    */
-  apply(entry: Entry): Reply {
+  apply(entry: Entry, isAwaited = true): Reply {
     assert(entry.index === this.lastApplied + 1, () => {
       return `entry ${entry.index} can't be applied after ${this.lastApplied}`;
     });
     this.state.begin(entry.index);
-    if (entry.type === EntryType.Command) return this.applyCommand(entry.record);
+    if (entry.type === EntryType.Command) return this.applyCommand(entry.record, isAwaited);
     if (entry.type === EntryType.FeatureLevel) {
       const level = decodeFeatureLevel(entry.payload);
       if (level !== null) this.state.raiseFeatureLevel(level);
@@ -300,7 +309,7 @@ export class StateMachine {
     return this.state.read(timeMs, expires, () => this.execute(record, at));
   }
 
-  private applyCommand(record: Uint8Array): Reply {
+  private applyCommand(record: Uint8Array, isAwaited: boolean): Reply {
     const { state } = this;
     const at = findOperation(record, ENTRY_HEADER_BYTES);
     if (typeof at === 'string') return at === 'malformed' ? MALFORMED : this.stopAtUnknown();
@@ -308,7 +317,8 @@ export class StateMachine {
     state.advanceClock(timeOf(record, ENTRY_HEADER_BYTES));
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
     let reply: Reply = rightsChanged;
-    if (this.admit(record)) {
+    if (!isAwaited && session === null && isSkippable(record[at]!)) reply = SKIPPED;
+    else if (this.admit(record)) {
       reply = session === null ? this.execute(record, at) : this.executeOnce(session, record, at);
     }
     if (state.earliestDeadlineMs <= state.clockMs) {
@@ -357,6 +367,14 @@ export class StateMachine {
     if (definition === undefined) return this.stopAtUnknown();
     const command = definition.encoding.read(definition.name, record, at + 1);
     if (command === null) return MALFORMED;
+    const ceilingBytes = ceilingOf(record, ENTRY_HEADER_BYTES);
+    return ceilingBytes !== Number.POSITIVE_INFINITY && mayOutgrow(definition, command)
+      ? belowCeiling(state, ceilingBytes, record.length, () => this.run(definition, command))
+      : this.run(definition, command);
+  }
+
+  private run(definition: AnyOperation, command: object): Reply {
+    const { state } = this;
     const reply =
       definition.needsMemory && state.isOutOfMemory
         ? state.withinLimit(() => run(definition, state, command))

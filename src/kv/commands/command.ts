@@ -30,6 +30,7 @@ export type { Command, SetCommand } from './definitions.ts';
  *     version 5   5 u8 · as version 2 up to the session · user · operation u8 · fields
  *     session     id, 16 bytes · sequence u64 · acknowledged u64
  *     user        version u64 · length of the name u8 · name
+ *     time        from level 8, its highest bits may hold a ceiling on the data (base/command-time.ts)
  *
  * The definition of a command (definition.ts) knows its operation and its fields. Released versions
  * never change. Nodes write version 2 once the cluster's feature level is 2, and version 5 for users

@@ -1,0 +1,68 @@
+import type { FeatureLevel } from '../base/feature-level.ts';
+import { asResult, error, type Reply } from '../base/reply.ts';
+import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
+import type { State } from './state.ts';
+
+/*
+ * Keeps commands from adding more data than the disks can store.
+ *
+ * The leader judges a command by its length before it appends it (replica/space/growth-limit.ts). But COPY,
+ * SETRANGE or a script can add far more, and how much depends on entries that aren't applied yet. So the
+ * leader also writes into each entry how large the data may become. A command that ends above this ceiling
+ * is undone. The ceiling is part of the entry, so all nodes decide alike, whatever their own disks have.
+ */
+
+export const LEVEL_WITH_CEILING: FeatureLevel = 8;
+
+/** What a new key takes besides its bytes, at most. */
+const OVERHEAD_BYTES = 256;
+
+/**
+ * These commands add about as much as their arguments, so they run without the cost of an undo. Every other
+ * command that can add data is checked, including new ones. Like the results, the list is permanent.
+ */
+const ADD_THEIR_ARGUMENTS: ReadonlySet<string> = new Set<Command['kind']>([
+  ...(['set', 'setex', 'setnx', 'mset', 'msetnx', 'append', 'incrby', 'incrbyfloat'] as const),
+  ...(['hset', 'hsetnx', 'hsetex', 'hgetex', 'hexpire', 'hincrby', 'hincrbyfloat'] as const),
+  ...(['sadd', 'smove', 'zadd', 'lpush', 'lset', 'linsert', 'lmove', 'xadd'] as const),
+]);
+
+export const aboveCeiling: Reply = asResult(
+  error(
+    'MISCONF the disks have no room for the data that this command adds: free some space, or delete keys; ' +
+      'nothing was applied',
+  ),
+);
+
+/** Whether the command has to run within `belowCeiling`. */
+export function mayOutgrow(operation: AnyOperation, fields: object): boolean {
+  const command = fields as Command;
+  if (command.kind !== 'transaction') return mayOutgrowAlone(operation);
+  const inner = command.operations.flatMap(([opcode]) => definitionWithCode(opcode!) ?? []);
+  // A change of users or settings can't be undone.
+  return inner.some(mayOutgrowAlone) && !inner.some(({ changesSettings }) => changesSettings);
+}
+
+const mayOutgrowAlone = ({ name, needsMemory }: AnyOperation): boolean =>
+  needsMemory ? !ADD_THEIR_ARGUMENTS.has(name) : name === 'eval' || name === 'evalsha';
+
+/**
+ * Runs a command, and undoes it if it leaves the data above the ceiling.
+ * @param recordBytes the leader has allowed the command to add this much
+ */
+export function belowCeiling(
+  state: State,
+  ceilingBytes: number,
+  recordBytes: number,
+  command: () => Reply,
+): Reply {
+  const bytesMax = Math.max(ceilingBytes, state.dataBytes + recordBytes + OVERHEAD_BYTES);
+  let reply = aboveCeiling;
+  state.attempt(() => {
+    const result = command();
+    if (state.dataBytes > bytesMax) return false;
+    reply = result;
+    return true;
+  });
+  return reply;
+}

@@ -1,0 +1,24 @@
+import { type Reply, simple } from '../base/reply.ts';
+import { operations } from './commands/definitions.ts';
+import { getrev, keyrev } from './commands/transaction.ts';
+
+/*
+ * A read in the log matters only to the node whose client waits for it. The other nodes skip it, and so does
+ * every replay. That saves their time, and a read that is too much for one node doesn't stop all of them.
+ */
+
+/** Stands for the reply to a read that was skipped. No client gets it. */
+export const SKIPPED: Reply = simple('SKIPPED');
+
+/** They give a revision to the removal of a key that has expired (`State.revisionOf`). */
+const CHANGING_READS: readonly number[] = [getrev.opcode, keyrev.opcode];
+
+const skippable = new Set(
+  operations
+    .filter((operation) => 'isRead' in operation && operation.isRead === true)
+    .map(({ opcode }) => opcode)
+    .filter((opcode) => !CHANGING_READS.includes(opcode)),
+);
+
+/** Whether this operation never changes the state. */
+export const isSkippable = (opcode: number): boolean => skippable.has(opcode);

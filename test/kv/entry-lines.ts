@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { writeCeiling } from '../../src/base/command-time.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType, sealEntry } from '../../src/base/entry.ts';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { index, term } from '../../src/base/ids.ts';
+import { defaultLimits } from '../../src/base/limits.ts';
+import { type CommandSession, encodeCommand, stampTime } from '../../src/kv/commands/command.ts';
+import { replicatedCommand } from '../../src/kv/commands/definitions.ts';
+import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { argumentsOf } from './commands.ts';
+
+interface Envelope {
+  readonly timeMs?: number;
+  readonly ceilingBytes?: number;
+  readonly session?: CommandSession;
+}
+
+/** The next entry for a machine, with the command that a client types as `line`. */
+export function nextEntry(machine: StateMachine, line: string, envelope: Envelope = {}): Entry {
+  const { timeMs = 1000, ceilingBytes = Number.POSITIVE_INFINITY, session = null } = envelope;
+  const args = argumentsOf(line);
+  const command = replicatedCommand(args)!.parse(args, defaultLimits);
+  assert.ok(command.kind !== 'error', line);
+  const record = encodeCommand(command, undefined, FEATURE_LEVEL, session);
+  stampTime(record, timeMs);
+  writeCeiling(record, ENTRY_HEADER_BYTES, ceilingBytes);
+  return sealEntry(record, EntryType.Command, term(1), index(machine.lastApplied + 1));
+}
+
+export function applyLines(machine: StateMachine, ...lines: readonly string[]): void {
+  for (const line of lines) {
+    assert.notEqual(machine.apply(nextEntry(machine, line)).kind, 'error', line);
+  }
+}
+
+/** `count` words, each made from its number. */
+export const words = (count: number, word: (at: number) => string): string =>
+  Array.from({ length: count }, (_, at) => word(at)).join(' ');
