@@ -108,15 +108,18 @@ describe('a running node', () => {
     assert.ok(right.length > 0, 'a snapshot with the right data is left');
   });
 
-  test('refuses a snapshot with wrong data from a leader with faulty memory', () => {
+  test('refuses a snapshot with wrong data from a leader with faulty memory', (t) => {
     const world = worldWithFiles(102, 3);
     const leader = world.leader!;
     const [node] = world.followers as [Node];
     world.kill(node);
     const { context } = leader.replica as unknown as { context: { machine: StateMachine } };
     assert.notEqual(flipValue(context.machine, new Prng(1), 'key39'), null);
-    // The log no longer has what the follower needs.
+    // The log no longer has what the follower needs. Older builds don't verify what they write.
+    t.mock.method(StateVerifier.prototype, 'add', () => {});
+    t.mock.getter(StateVerifier.prototype, 'defect', () => null);
     for (let times = 0; times < 3; times++) fill(world, 39);
+    t.mock.restoreAll();
     world.start(node);
     const refused = () => node.logs.some(({ event }) => event === 'snapshot-refused');
     assert.ok(world.until(refused, 20_000));

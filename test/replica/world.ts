@@ -2,8 +2,10 @@ import { byteString } from '../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { nodeId } from '../../src/base/ids.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import type { StateMachine } from '../../src/kv/state-machine.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Stream } from '../../src/platform/network.ts';
+import type { HostFigures } from '../../src/platform/process-figures.ts';
 import { NONCE_BYTES } from '../../src/protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../src/protocol/read-level.ts';
 import { RespReader, type RespValue } from '../../src/protocol/resp/reply-reader.ts';
@@ -57,6 +59,8 @@ export class Node {
   adminUser = 'admin';
   /** The configuration that has added it to a running cluster. */
   joined: Uint8Array | null = null;
+  /** With these, its next start counts as a process of its own. */
+  host: HostFigures | null = null;
   readonly logs: LogLine[] = [];
   readonly trace: TraceEvent[] = [];
   replica: Replica | null = null;
@@ -68,6 +72,11 @@ export class Node {
     this.member = member;
     this.place = member;
     this.disk = disk;
+  }
+
+  /** Of its current process. */
+  get machine(): StateMachine {
+    return (this.replica as unknown as { context: { machine: StateMachine } }).context.machine;
   }
 }
 
@@ -180,6 +189,7 @@ export class World {
       follower: this.follower,
       reads: this.reads,
       featureLevel: node.featureLevel,
+      ...(node.host === null ? {} : { host: node.host }),
       log: (line) => node.logs.push(line),
       trace: (event) => node.trace.push(event),
       probe: null,

@@ -6,6 +6,7 @@ import type { Disk } from '../../platform/disk.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';
 import type { Corruption } from '../../storage/recovery/corruption.ts';
 import { type InspectItem, inspect } from '../../storage/recovery/inspect.ts';
+import { SnapshotContents } from './snapshot-contents.ts';
 
 /**
  * What a node would do if it started with this directory.
@@ -62,7 +63,7 @@ export interface Report extends Readonly<Contents> {
 export function verify(disk: Disk): Report {
   const report = new Contents();
   const log = new LogOutline();
-  for (const item of inspect(disk)) {
+  for (const item of inspect(disk, new SnapshotContents())) {
     switch (item.kind) {
       case 'slot':
         if (typeof item.slot === 'string') report.badSlots.push(`${item.file} (${item.slot})`);

@@ -56,6 +56,8 @@ export class StateItemReader {
   private itemsLeft = 0;
   /** The length of all pieces that have to follow. */
   private pieceBytesLeft = 0;
+  /** Null unless the length of the stream is known. Then it tells where the pieces end. */
+  private unpushedBytes: number | null;
   private lastInOrder = 0;
   private sum = 0;
   private isEnded = false;
@@ -66,6 +68,12 @@ export class StateItemReader {
   private end = 0;
   private cursor = 0;
   private isShort = false;
+
+  /** @param streamBytes null, except to salvage a stream of this length, whose large collections may have other
+   *  lengths than their summaries say */
+  constructor(streamBytes: number | null = null) {
+    this.unpushedBytes = streamBytes;
+  }
 
   /** Null until the header has been read. */
   get header(): StateHeader | null {
@@ -84,6 +92,7 @@ export class StateItemReader {
 
   /** Adds the next piece. The caller can reuse it after `next` has returned false. */
   push(piece: Uint8Array): void {
+    if (this.unpushedBytes !== null) this.unpushedBytes -= piece.length;
     if (this.at < this.end || this.rest.length > 0) {
       this.keepRest();
       this.rest.raw(piece);
@@ -103,10 +112,15 @@ export class StateItemReader {
    */
   next(): boolean {
     if (this.head === null && !this.readHeader()) return this.wait();
-    if (this.itemsLeft > 0 || this.pieceBytesLeft > 0) return this.readItem() || this.wait();
+    if (this.itemsLeft > 0 || this.hasPieces) return this.readItem() || this.wait();
     if (!this.isEnded && !this.readTrailer()) return this.wait();
     if (this.at < this.end) throw new MalformedState('there are bytes after its end');
     return this.wait();
+  }
+
+  private get hasPieces(): boolean {
+    if (this.unpushedBytes === null) return this.pieceBytesLeft > 0;
+    return this.unpushedBytes + this.end - this.at > STREAM_TRAILER_BYTES;
   }
 
   private wait(): false {
@@ -194,7 +208,7 @@ export class StateItemReader {
     const serial = this.varint();
     const length = this.varint();
     if (this.isShort) return false;
-    if (length === 0 || length > this.pieceBytesLeft) {
+    if (length === 0 || (length > this.pieceBytesLeft && this.unpushedBytes === null)) {
       throw new MalformedState(`a piece of ${length} bytes where ${this.pieceBytesLeft} are left`);
     }
     if (this.cursor + length > this.end) return false;

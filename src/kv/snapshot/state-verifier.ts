@@ -1,31 +1,126 @@
+import { byteString, writeU64 } from '../../base/bytes.ts';
+import { borrowedBlock } from '../collections/block.ts';
+import { isValueType, ValueType } from '../collections/value-type.ts';
+import { LARGE } from '../memory/cells.ts';
+import type { HashKey } from '../memory/half-sip-hash.ts';
+import { CollectionVerifier } from './collection-verifier.ts';
+import { Fingerprints } from './fingerprints.ts';
 import { StateItemReader } from './state-item-reader.ts';
-import { MalformedState, UnknownState } from './state-stream.ts';
+import { decodeParts } from './state-parts.ts';
+import { MalformedState, type StateHeader, UnknownState } from './state-stream.ts';
+
+/** A message shows so much of a key. */
+const SHOWN_KEY_BYTES = 100;
 
 /**
- * Checks the stream of a state without building the state: its keys and values must have the hash at its
- * end. Checksums of files can't tell that: a node with faulty memory writes wrong data with right ones.
+ * Tells whether the stream of a state would load, without building the state. Checksums of files can't tell
+ * that: after a bug in a command, or with faulty memory, a node writes wrong data with right ones.
+ *
+ * It refuses what `StateRestorer` refuses, and a test compares the two. It needs memory for the header, one
+ * item, and 11 to 22 bytes per key outside the heap.
  */
 export class StateVerifier {
   private readonly reader = new StateItemReader();
+  private readonly hashKey: HashKey;
+  /** Null until the header was read. */
+  private seen: { readonly keys: Fingerprints; readonly strays: Fingerprints } | null = null;
+  /** The highest serial of the items that came out of order. */
+  private lastStray = 0;
+  private readonly serial = new Uint8Array(8);
+  /** The large collections that lack elements, by their serials. */
+  private readonly open = new Map<number, { key: string; elements: CollectionVerifier }>();
   private found: string | null = null;
   private isUnknown = false;
+
+  /** @param hashKey a secret, so that clients can't choose keys that look like duplicates */
+  constructor(hashKey: HashKey = { low: 0, high: 0 }) {
+    this.hashKey = hashKey;
+  }
 
   /** Adds the next piece of the stream. */
   add(piece: Uint8Array): void {
     if (this.found !== null || this.isUnknown) return;
+    const { reader } = this;
     try {
-      this.reader.push(piece);
-      while (this.reader.next());
+      reader.push(piece);
+      while (reader.next()) {
+        if (reader.isPiece) this.checkPiece();
+        else this.checkItem();
+      }
+      if (reader.header !== null) this.seen ??= this.checkHeader(reader.header);
     } catch (error) {
       if (!(error instanceof MalformedState)) throw error;
       if (error instanceof UnknownState) this.isUnknown = true;
-      else this.found = error.message;
+      else this.found = this.withKey(error.message);
     }
+  }
+
+  /** Whether the stream is wrong, however it continues. */
+  get hasFailed(): boolean {
+    return this.found !== null;
   }
 
   /** What is wrong with the whole stream; null: nothing, or a newer build wrote it. */
   get defect(): string | null {
     if (this.isUnknown || this.reader.ended) return this.found;
-    return this.found ?? 'the state ends early';
+    return this.found ?? this.withKey('the state ends early');
+  }
+
+  private checkHeader({ count, parts }: StateHeader): NonNullable<StateVerifier['seen']> {
+    decodeParts(parts);
+    const { hashKey } = this;
+    return { keys: new Fingerprints(count, hashKey), strays: new Fingerprints(count, hashKey) };
+  }
+
+  private checkItem(): void {
+    const { bytes, header, inOrder, keyFrom, keyTo, serial, type } = this.reader;
+    this.seen ??= this.checkHeader(header!);
+    const { keys, strays } = this.seen;
+    if (!keys.add(bytes, keyFrom, keyTo)) throw new MalformedState('a key is in it twice');
+    // Serials in order only rise, and a stray is written before the walk reaches its serial.
+    if (!inOrder) this.lastStray = Math.max(this.lastStray, serial);
+    if (serial <= this.lastStray) {
+      writeU64(this.serial, 0, serial);
+      if (!strays.add(this.serial, 0, 8)) {
+        throw new MalformedState(`two of its keys were created as number ${serial}`);
+      }
+    }
+    if (type !== ValueType.String) this.checkCollection();
+  }
+
+  private checkCollection(): void {
+    const { bytes, keyTo, serial, type, valueTo } = this.reader;
+    const value = bytes.subarray(keyTo, valueTo);
+    const elements = type >= LARGE ? CollectionVerifier.of(type - LARGE, value) : null;
+    if (elements !== null) this.open.set(serial, { key: this.key, elements });
+    else if (!isValueType(type) || borrowedBlock(value) === null) {
+      throw new MalformedState(
+        `the key ${quotedKey(this.key)} has a malformed value of type ${type}`,
+      );
+    }
+  }
+
+  private checkPiece(): void {
+    const { bytes, keyTo, serial, valueTo } = this.reader;
+    const elements = this.open.get(serial)?.elements;
+    if (elements?.add(bytes.subarray(keyTo, valueTo)) !== true) {
+      throw new MalformedState('a collection has other elements than its summary says');
+    }
+    if (elements.isWhole) this.open.delete(serial);
+  }
+
+  private get key(): string {
+    const { bytes, keyFrom, keyTo } = this.reader;
+    return byteString(bytes, keyFrom, Math.min(keyTo, keyFrom + SHOWN_KEY_BYTES));
+  }
+
+  /** Collections are written one after the other, so the first open one is the one being read. */
+  private withKey(defect: string): string {
+    const [first] = this.open.values();
+    return first === undefined ? defect : `${defect}, at the key ${quotedKey(first.key)}`;
   }
 }
+
+/** As the prompt takes it. */
+export const quotedKey = (key: string): string =>
+  `"${key.replace(/[^ -~]|["\\]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`)}"`;

@@ -68,7 +68,7 @@ export class DiskCheck {
       return;
     }
     const { snapshots } = this.context.storage;
-    const verifier = new StateVerifier();
+    const verifier = new StateVerifier(this.context.hashKey);
     const onBlock = (payload: Uint8Array) => verifier.add(payload);
     snapshots.readAll(info, onBlock, this.between, (error) => {
       if (this.closed) return;

@@ -202,6 +202,48 @@ export class OperatorLog {
     this.log({ level: 'warn', event: 'snapshot-postponed', message, fields: { error }, news });
   }
 
+  /** The node has dropped it before it got its name. */
+  snapshotUnloadable(index: Index, defect: string): void {
+    const message =
+      `A snapshot at index ${index} would not load: ${defect}. No data is lost: this node keeps its log, which ` +
+      'grows until a snapshot succeeds. If a key is named, delete it. Please report this as a bug';
+    const news = { about: 'snapshot', state: `unloadable after ${this.lastSnapshotIndex}` };
+    const fields = { index, defect };
+    this.log({ level: 'error', event: 'snapshot-unloadable', message, fields, news });
+  }
+
+  entryThrew(index: Index, command: string, error: string): void {
+    this.fatalEntry(index, command, `has failed with ${error}, and this node stops`);
+  }
+
+  /** Found at a start. */
+  endedAtEntry(index: number, command: string, times: number): void {
+    const what =
+      `was being applied when this node ended, ${times} times in a row. The node tries again. Unless it was ` +
+      'killed, it has failed or run out of memory: try a larger heap';
+    this.fatalEntry(index, command, what);
+  }
+
+  private fatalEntry(index: number, command: string, what: string): void {
+    const message =
+      `Entry ${index} of the log (${command}) ${what}. If no node gets past it, stop all of them, and save ` +
+      `all other writes with "dkvs recover DIR… --skip ${index} --to FILE"`;
+    this.log({ level: 'error', event: 'fatal-entry', message, fields: { index, command } });
+  }
+
+  pastEntry(index: number): void {
+    const message = `This node is past entry ${index} now, so there is no need to skip it`;
+    this.log({ level: 'info', event: 'fatal-entry-passed', message, fields: { index } });
+  }
+
+  heapTooSmall(heapBytes: number, neededMiB: number): void {
+    const message =
+      `The JavaScript heap is limited to ${megabytes(heapBytes, Math.floor)}, so a large command can end this ` +
+      `node. Give it ${2 * neededMiB} MB of memory besides its data, or set ` +
+      `NODE_OPTIONS=--max-old-space-size=${neededMiB}`;
+    this.log({ level: 'warn', event: 'heap-small', message, fields: { heapBytes } });
+  }
+
   /** A snapshot was received completely, and replaces the log. */
   snapshotReceived({ index, bytes }: SnapshotInfo): void {
     const message =

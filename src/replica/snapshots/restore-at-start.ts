@@ -1,6 +1,6 @@
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
-import { StateRestorer } from '../../kv/snapshot/state-restorer.ts';
+import { type RestoredState, StateRestorer } from '../../kv/snapshot/state-restorer.ts';
 import { MalformedState, UnknownState } from '../../kv/snapshot/state-stream.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { SnapshotSink } from '../../storage/recovery/found-snapshots.ts';
@@ -12,7 +12,8 @@ import { type Failure, malformedSnapshot } from '../failure.ts';
 export class StartingState implements SnapshotSink {
   private readonly hashKey: HashKey;
   private restorer: StateRestorer;
-  /** The checksums were right, so malformed content means an incompatible version. */
+  private state: RestoredState | null = null;
+  /** What is wrong with the content, although the checksums were right. */
   private malformed: MalformedState | null = null;
 
   constructor(hashKey: HashKey) {
@@ -23,12 +24,16 @@ export class StartingState implements SnapshotSink {
   begin(): OnBlock {
     const restorer = new StateRestorer(this.hashKey);
     this.restorer = restorer;
+    this.state = null;
     this.malformed = null;
     return (payload) => this.attempt(() => restorer.add(payload));
   }
 
-  /** A node with faulty memory may have written it. */
+  /** Finishes the state, so that an older snapshot is used if this one doesn't load. */
   defect(): string | null {
+    this.attempt(() => {
+      while (this.state === null) this.state = this.restorer.finish(Number.POSITIVE_INFINITY);
+    });
     const { malformed } = this;
     return malformed === null || malformed instanceof UnknownState ? null : malformed.message;
   }
@@ -36,13 +41,10 @@ export class StartingState implements SnapshotSink {
   /** @param snapshot the last one that was begun, if it is intact; null: there is none */
   restore(snapshot: SnapshotInfo | null, machine: StateMachine): Failure | null {
     if (snapshot === null) return null;
-    this.attempt(() => {
-      let state = this.restorer.finish(Number.POSITIVE_INFINITY);
-      while (state === null) state = this.restorer.finish(Number.POSITIVE_INFINITY);
-      machine.restore(state, snapshot.index);
-    });
-    const { malformed } = this;
-    return malformed === null ? null : malformedSnapshot(snapshot.index, malformed.message);
+    const { malformed, state } = this;
+    if (malformed !== null) return malformedSnapshot(snapshot.index, malformed.message);
+    machine.restore(state!, snapshot.index);
+    return null;
   }
 
   private attempt(body: () => void): void {

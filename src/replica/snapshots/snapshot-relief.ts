@@ -67,7 +67,7 @@ export class SnapshotRelief {
     const { storage, turns } = this.context;
     this.verifying = newest;
     const isStill = () => this.verifying === newest;
-    const contents = new StateVerifier();
+    const contents = new StateVerifier(this.context.hashKey);
     const between = (goOn: () => void) => {
       if (!isStill()) {
         goOn();

@@ -2,6 +2,7 @@ import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { StateSnapshot } from '../../kv/snapshot/state-snapshot.ts';
+import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { SnapshotWriter } from '../../storage/snapshot/snapshot-writer.ts';
@@ -22,11 +23,14 @@ const WORK_PER_BYTE = 1 / 20;
 const RETRY_MS = 5000;
 /** The same while the log may be waiting for the snapshot. */
 const TIGHT_RETRY_MS = 500;
+/** After a snapshot that would not load, the node also pauses so many times as long as the attempt took. */
+const PAUSE_FACTOR = 10;
 
 interface Taking {
   readonly index: Index;
   readonly state: StateSnapshot;
   readonly writer: SnapshotWriter;
+  readonly verifier: StateVerifier;
   readonly begunMs: number;
   /** `StateMachine.work` at this point. */
   readonly work: number;
@@ -37,6 +41,9 @@ interface Taking {
  * Takes a snapshot of this node's state whenever its log has grown enough (§7: "each server takes
  * snapshots independently, covering just the committed entries in its log"). The snapshot shows one
  * point in time, and is written in small slices, so that no request waits for it.
+ *
+ * Each slice is verified as it is written. A snapshot that would not load never gets its name, so it replaces
+ * no log and reaches no follower.
  *
  * An applied entry may not be durable on this node yet, because a majority can commit it without
  * this node. So a snapshot gets its final name only when this node's log is durable up to the same
@@ -99,7 +106,8 @@ export class SnapshotTaker {
     const mayBegin = this.taking === null && nowMs >= this.notBeforeMs;
     if (mayBegin && this.isDue && !this.isEarly) this.begin(nowMs);
     const { taking } = this;
-    if (taking?.phase === 'walking') this.walk(taking);
+    if (taking?.phase === 'walking') this.walk(taking, nowMs);
+    if (this.taking !== taking) return;
     if (taking?.phase !== 'waiting') return;
     if (this.raft.stableIndex >= taking.index) this.finish(taking);
     else if (this.storage.isBlocked) this.abandon();
@@ -165,28 +173,48 @@ export class SnapshotTaker {
     const writer = storage.snapshots.begin(meta);
     const state = machine.beginSnapshot();
     const { work } = machine;
-    const taking: Taking = { index, state, writer, begunMs: nowMs, work, phase: 'walking' };
+    // Two keys that look alike by chance don't do so in the next snapshot.
+    const { low, high } = this.context.hashKey;
+    const verifier = new StateVerifier({ low: low ^ id, high });
+    const taking: Taking = {
+      index,
+      state,
+      writer,
+      verifier,
+      begunMs: nowMs,
+      work,
+      phase: 'walking',
+    };
     writer.onDrain = () => this.context.turns.soon();
     writer.onNoRoom = (error) => {
       if (this.taking !== taking) return;
-      taking.state.end();
-      this.taking = null;
-      this.context.room.writing = null;
-      this.context.room.snapshotLackedRoom = true;
-      // The log goes on while it has room.
-      this.notBeforeMs = nowMs + (this.context.room.needsSnapshot ? TIGHT_RETRY_MS : RETRY_MS);
       this.context.operatorLog.snapshotPostponed(error.message);
-      // The log may have waited for what this snapshot would have freed.
-      storage.retryAllocation();
+      this.postpone(nowMs + (this.context.room.needsSnapshot ? TIGHT_RETRY_MS : RETRY_MS));
     };
     this.taking = taking;
     this.context.room.writing = writer;
   }
 
-  private walk(taking: Taking): void {
-    const { state, writer } = taking;
+  /** Gives up the current snapshot until then. The log goes on while it has room. */
+  private postpone(untilMs: number): void {
+    this.abandon();
+    this.context.room.snapshotFailed = true;
+    this.notBeforeMs = untilMs;
+    // The log may have waited for what this snapshot would have freed.
+    this.storage.retryAllocation();
+  }
+
+  private walk(taking: Taking, nowMs: number): void {
+    const { state, verifier, writer } = taking;
     if (writer.pendingBytes >= PENDING_BYTES_MAX) return;
     const bytes = state.next(this.limits.snapshotSliceBytes);
+    if (bytes !== null) verifier.add(bytes);
+    const defect = bytes === null || verifier.hasFailed ? verifier.defect : null;
+    if (defect !== null) {
+      this.context.operatorLog.snapshotUnloadable(taking.index, defect);
+      this.postpone(nowMs + RETRY_MS + PAUSE_FACTOR * (nowMs - taking.begunMs));
+      return;
+    }
     if (bytes === null) {
       state.end();
       taking.phase = 'waiting';
@@ -204,7 +232,7 @@ export class SnapshotTaker {
       if (this.taking !== taking) return;
       this.taking = null;
       this.context.room.writing = null;
-      this.context.room.snapshotLackedRoom = false;
+      this.context.room.snapshotFailed = false;
       this.drawDue(taking.work);
       this.snapshots.taken(info, this.context.options.clock.now() - taking.begunMs);
     });

@@ -48,7 +48,7 @@ export class SnapshotTransfers {
     }
     // The follower had all of it, and begins again: it may have found the data to be wrong.
     this.sent.delete(follower);
-    const verifier = new StateVerifier();
+    const verifier = new StateVerifier(this.context.hashKey);
     const onBlock = (payload: Uint8Array) => verifier.add(payload);
     const between = (goOn: () => void) => this.clock.timer(this.clock.now() + 1, goOn);
     this.storage.snapshots.readAll(snapshot, onBlock, between, (error) => {
@@ -117,7 +117,7 @@ export class SnapshotTransfers {
       return this.receiver;
     }
     this.drop();
-    const contents = new StateVerifier();
+    const contents = new StateVerifier(this.context.hashKey);
     this.contents = contents;
     this.receiver = this.storage.snapshots.receive(snapshot, (payload) => contents.add(payload));
     return this.receiver;

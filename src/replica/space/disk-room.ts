@@ -66,8 +66,8 @@ export class DiskRoom {
   private nextSampleMs = 0;
   /** The snapshot being written; null: none is. */
   writing: { readonly index: Index; readonly writtenBytes: number } | null = null;
-  /** The last snapshot had no room, although it should have had. */
-  snapshotLackedRoom = false;
+  /** The last snapshot would not load, or had no room although it should have had. */
+  snapshotFailed = false;
 
   constructor(storage: Storage, machine: StateMachine, turns: Turns, limits: Limits) {
     this.storage = storage;
@@ -105,9 +105,14 @@ export class DiskRoom {
    * members have the same data.
    */
   growthOn(diskBytes: number): number {
+    return Math.max(0, this.marginOn(diskBytes));
+  }
+
+  /** The same, but negative if there is too much data already. */
+  marginOn(diskBytes: number): number {
     const { machine, segmentBytes } = this;
     const forSnapshots = diskBytes - SEGMENTS * segmentBytes;
-    return Math.max(0, forSnapshots / SNAPSHOTS - machine.snapshotBytes);
+    return forSnapshots / SNAPSHOTS - machine.snapshotBytes;
   }
 
   /** The same for this node. */
@@ -212,7 +217,7 @@ export class DiskRoom {
     if (isUnlimited) return 'take';
     const sparesNext = writing === null || this.leavesRoom(writing.index, missingBytes);
     if (sparesNext && freeBytes >= missingBytes + this.reservedBytes) return 'take';
-    const mayFit = freeBytes >= ESTIMATE_SHARE * machine.snapshotBytes && !this.snapshotLackedRoom;
+    const mayFit = freeBytes >= ESTIMATE_SHARE * machine.snapshotBytes && !this.snapshotFailed;
     // A snapshot can begin as soon as this node has applied the first entry of the current segment.
     const willFree = this.wouldFree || this.storage.bytesBefore(this.storage.lastIndex) > 0;
     // Space that is there already is worth waiting for only if more will come.

@@ -15,6 +15,8 @@ import { isRefusal, type Refusal, refusal } from './refusal.ts';
 export interface CorruptSnapshot {
   readonly file: string;
   readonly what: string;
+  /** The disk has kept what was written, but that doesn't load. */
+  readonly hasRightChecksums?: true;
 }
 
 /** The snapshots in a data directory. */
@@ -78,10 +80,10 @@ export function findSnapshots(
       good.length === 0
         ? readSnapshotSync(disk, file, sink?.begin())
         : peekSnapshotSync(disk, file);
-    const isWhole = good.length === 0 && typeof read === 'object';
+    const isWhole = good.length === 0 && typeof read === 'object' && 'snapshot' in read;
     const defect = isWhole ? (sink?.defect() ?? null) : null;
     if (typeof read === 'string') corrupt.push({ file, what: read });
-    else if (defect !== null) corrupt.push({ file, what: defect });
+    else if (defect !== null) corrupt.push({ file, what: defect, hasRightChecksums: true });
     else if ('unknownVersion' in read) {
       return refusal('version', file, 0, 'the snapshot has an unknown format version');
     } else if (read.snapshot.index === snapshotIndexOf(file)) good.unshift(read);

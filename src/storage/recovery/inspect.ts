@@ -9,7 +9,12 @@ import { readSnapshotSync } from '../snapshot/snapshot-reader.ts';
 import { SLOT_NAMES, type StateImage } from '../state/hard-state.ts';
 import { readSlot, readSlots, type SlotRead } from '../state/hard-state-files.ts';
 import { type Corruption, isCorruption } from './corruption.ts';
-import { compareWithLog, type FoundSnapshots, findSnapshots } from './found-snapshots.ts';
+import {
+  compareWithLog,
+  type FoundSnapshots,
+  findSnapshots,
+  type SnapshotSink,
+} from './found-snapshots.ts';
 import { LogScanner, type LogVisitor, manifestOf } from './log-scanner.ts';
 import { findUnfit, judgeGap } from './recovery.ts';
 import { isRefusal, type Refusal } from './refusal.ts';
@@ -45,17 +50,18 @@ export type InspectItem =
 /**
  * Reads a data directory in the order of recovery, with the same checks, and changes nothing. The last
  * item is `end`, `corrupt` or `refusal`.
+ * @param sink judges the contents of snapshots; null: only their checksums count
  * @throws DiskError
  */
-export function* inspect(disk: Disk): Generator<InspectItem> {
+export function* inspect(disk: Disk, sink: SnapshotSink | null = null): Generator<InspectItem> {
   for (const file of SLOT_NAMES) yield { kind: 'slot', file, slot: readSlot(disk, file) };
   const slots = readSlots(disk);
   if (isRefusal(slots)) return yield { kind: 'refusal', refusal: slots };
   const { image } = slots;
   const unfit = findUnfit(disk, image);
-  const snapshots = findSnapshots(disk, image.state.distrustedFrom);
+  const snapshots = findSnapshots(disk, image.state.distrustedFrom, sink);
   if (isRefusal(snapshots)) return yield { kind: 'refusal', refusal: unfit ?? snapshots };
-  yield* snapshotItems(disk, snapshots);
+  yield* snapshotItems(disk, snapshots, sink);
   const found = new Items();
   const log = new LogOutline();
   const scanner = new LogScanner(disk, manifestOf(image), log, found);
@@ -82,13 +88,19 @@ export function* inspect(disk: Disk): Generator<InspectItem> {
 }
 
 /** Reads all snapshots completely; a start does that only with the newest. */
-function* snapshotItems(disk: Disk, snapshots: FoundSnapshots): Generator<InspectItem> {
+function* snapshotItems(
+  disk: Disk,
+  snapshots: FoundSnapshots,
+  sink: SnapshotSink | null,
+): Generator<InspectItem> {
   for (const file of disk.list()) {
     if (snapshotIndexOf(file) === 0) continue;
     const bad = snapshots.corrupt.find((corrupt) => corrupt.file === file);
-    const read = bad?.what ?? readSnapshotSync(disk, file);
-    if (typeof read === 'string') yield { kind: 'bad-snapshot', file, what: read };
-    else if ('snapshot' in read) yield { kind: 'snapshot', file, snapshot: read.snapshot };
+    const read = bad?.what ?? readSnapshotSync(disk, file, sink?.begin());
+    const what = typeof read === 'string' ? read : 'snapshot' in read ? sink?.defect() : null;
+    if (typeof what === 'string') yield { kind: 'bad-snapshot', file, what };
+    else if (typeof read === 'object' && 'snapshot' in read)
+      yield { kind: 'snapshot', file, snapshot: read.snapshot };
   }
 }
 

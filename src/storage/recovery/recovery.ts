@@ -29,7 +29,7 @@ import {
 } from './found-snapshots.ts';
 import { LogScanner, manifestOf, type ScannedSegment } from './log-scanner.ts';
 import { FoundLog, type Recovered, type RemovedCorruption } from './recovered-log.ts';
-import { isRefusal, type Refusal, refusal } from './refusal.ts';
+import { isRefusal, type Refusal, refusal, UNLOADABLE_REMEDY } from './refusal.ts';
 import { becomeSuspect } from './suspect-mode.ts';
 
 /** What `Storage` needs after a recovery. */
@@ -180,6 +180,8 @@ function recoverLog(
 /**
  * Called if the log begins after entries that no intact snapshot has. If the snapshot is corrupt, the
  * leader has to send everything again. If it is missing, the operator may be able to put it back.
+ * If it was wrong when it was written, the other members probably have the same bug, so no leader may come.
+ * Then the directory stays as it is.
  */
 export function judgeGap(
   image: StateImage,
@@ -187,6 +189,11 @@ export function judgeGap(
   { corrupt }: FoundSnapshots,
 ): Corruption | Refusal {
   const { index: at } = log.base;
+  const unloadable = corrupt.find(({ hasRightChecksums }) => hasRightChecksums);
+  if (unloadable !== undefined) {
+    const what = `the snapshot doesn't load (${unloadable.what}), and the log begins after entry ${at}`;
+    return { ...refusal('rot', unloadable.file, 0, what), remedy: UNLOADABLE_REMEDY };
+  }
   const first = corrupt[0];
   if (first === undefined && !image.state.suspect) {
     const what = `the log begins after entry ${at}, and the snapshot of the entries before is missing`;

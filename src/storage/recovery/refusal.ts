@@ -44,6 +44,11 @@ export const REMEDIES: Record<Refusal['kind'], string> = {
   io: 'Look for the cause in the kernel log and the health report of the disk, then start again.',
 };
 
+export const UNLOADABLE_REMEDY =
+  'The directory is unchanged; delete nothing in it. If other members still run, leave them running: their ' +
+  'snapshots may have the same fault. Delete the key that is named, if any, and start this node with --join, ' +
+  '--replace and a new directory. If no member starts, save the other keys with "dkvs recover".';
+
 /** By the operating system's code. */
 const ERROR_REMEDIES: Partial<Record<string, string>> = {
   EACCES:
