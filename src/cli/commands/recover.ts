@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { type Index, index } from '../../base/ids.ts';
 import { lockHolder } from '../../node/lock.ts';
 import { installNodeNative } from '../../node/native.ts';
 import { option } from '../arguments/options.ts';
@@ -22,22 +23,34 @@ const RISK = [
 const NO_RISK = [
   'This is a majority, so every acknowledged write is there. It could also continue by itself.',
 ];
+const NO_OTHER_RISK = ['This is a majority, so every other acknowledged write is there.'];
 
 export const command: CliCommand = {
   name: 'recover',
   group: 'cluster',
-  summary: 'Saves the data of a cluster that has lost its majority for good.',
-  usage: 'DIR [DIR…] --to FILE [--force]',
+  summary: 'Saves the data of a cluster that can never continue by itself.',
+  usage: 'DIR [DIR…] --to FILE [--skip INDEX] [--force]',
   description: [
-    'Use it only if a majority of the data directories is lost. A majority continues',
-    'by itself, and "dkvs serve --join --replace" replaces the others.',
+    'Use it only if a majority of the data directories is lost, if an entry of the log stops every node, or',
+    'if no node can load its snapshots. Otherwise, "dkvs serve --join --replace" replaces a node.',
     'Stop all nodes that are left, and name all of their data directories. The command chooses the log',
     'that has every write that is known to be acknowledged, like "dkvs export --data". It writes a',
     'backup, from which "dkvs restore" creates a new cluster, and changes no directory.',
     ...RISK,
   ],
-  examples: ['dkvs recover /var/lib/dkvs --to rescued.backup'],
-  options: [{ ...option('to FILE', 'the backup to write'), flagOnly: true }, forceOption],
+  examples: [
+    'dkvs recover /var/lib/dkvs --to rescued.backup',
+    'dkvs recover n1 n2 n3 --skip 5012 --to rescued.backup',
+  ],
+  options: [
+    { ...option('to FILE', 'the backup to write'), flagOnly: true },
+    {
+      ...option('skip INDEX', 'leave out this entry of the log; can be repeated'),
+      flagOnly: true,
+      repeats: true,
+    },
+    forceOption,
+  ],
   async run({ settings, positionals }, io) {
     if (positionals.length === 0) {
       throw usageError(
@@ -46,14 +59,15 @@ export const command: CliCommand = {
       );
     }
     const file = settings.text('to');
+    const skipped = settings.texts('skip').map(parseIndex);
     installNodeNative();
     const target = new PartFile(file, settings.flag('force'));
     try {
       const directories = positionals.map((path) => resolve(path));
       for (const directory of directories) await checkIsFree(directory);
-      const recovered = await readStoppedCluster(directories, target, io, 'use');
+      const recovered = await readStoppedCluster(directories, target, io, { skipped });
       await target.publish();
-      const { choice, members, state } = recovered;
+      const { choice, leftOut, members, state } = recovered;
       for (const one of members) {
         const { index, term } = lastOf(one);
         const used = one === choice.member ? ', used' : '';
@@ -61,9 +75,11 @@ export const command: CliCommand = {
         const last = `last entry ${index} of term ${term}`;
         io.stdout.write(`${one.state.name} in ${one.directory}: ${last}${fault}${used}\n`);
       }
+      for (const what of leftOut) io.stdout.write(`left out ${what}\n`);
+      const assurance = leftOut.length === 0 ? NO_RISK : NO_OTHER_RISK;
       io.stdout.write(
         `saved ${counted(state.count, 'key')} at revision ${state.revision} in ${file}\n` +
-          `  ${(choice.isComplete ? NO_RISK : RISK).join('\n  ')}\n` +
+          `  ${(choice.isComplete ? assurance : RISK).join('\n  ')}\n` +
           `  ${nextStep(file, choice)}\n`,
       );
       return ExitCode.Ok;
@@ -72,6 +88,14 @@ export const command: CliCommand = {
     }
   },
 };
+
+function parseIndex(text: string): Index {
+  if (/^[1-9]\d{0,14}$/.test(text)) return index(Number(text));
+  throw usageError(
+    `--skip needs the index of an entry, not "${text}"`,
+    'the log of a node names it',
+  );
+}
 
 async function checkIsFree(directory: string): Promise<void> {
   openToRead(directory).close();

@@ -27,6 +27,8 @@ export interface MemberData {
   readonly configurations: readonly ConfigurationSince[];
   /** The snapshot that the log continues; null if the log starts with entry 1. */
   readonly snapshot: Snapshot | null;
+  /** Where else a replay can begin, newest first; null: at entry 1. */
+  readonly earlierStarts: readonly (Snapshot | null)[];
   /** The usable entries after the snapshot, without a gap. */
   readonly log: LogOutline;
   /** The last entry that is known to be committed. */
@@ -141,10 +143,20 @@ class MemberReader {
       sequence: this.sequence,
       configurations: this.configurationsSince(snapshot),
       snapshot: snapshot ?? null,
+      earlierStarts: snapshot === undefined ? [] : this.startsBefore(snapshot),
       log,
       committed,
       defect: defect === '' ? '' : `corrupt: ${defect}`,
     };
+  }
+
+  private startsBefore(snapshot: Snapshot): readonly (Snapshot | null)[] {
+    const { corrupt, log, snapshots } = this;
+    if (corrupt.some((entry) => entry.index <= snapshot.index)) return [];
+    const older = snapshots
+      .filter((each) => each.index < snapshot.index && log.has(each))
+      .reverse();
+    return log.base.index === 0 ? [...older, null] : older;
   }
 
   private append({ type, payload, term }: Entry): void {

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import { SNAPSHOT_BLOCK_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
@@ -12,7 +13,7 @@ import type { Io } from '../output/io.ts';
 import { type Choice, choose } from './choose.ts';
 import { checkIsStopped, readStoppedMembers } from './directories.ts';
 import type { MemberData } from './member-data.ts';
-import { replay } from './replay.ts';
+import { type Rescue, replay } from './replay.ts';
 
 /** Maximum work before a pause, so that Ctrl-C is handled. */
 const STRETCH_MS = 50;
@@ -21,23 +22,25 @@ const ID_MAX = 2 ** 48 - 1;
 export interface StoppedBackup extends WholeSnapshot {
   readonly members: readonly MemberData[];
   readonly choice: Choice;
+  /** The entries and keys that a rescue has left out, in words. */
+  readonly leftOut: readonly string[];
 }
 
 /**
  * Reads the state of a stopped cluster from the data directories of its members, without changing
  * them. Prints warnings on standard error.
- * @param copies whether two copies of one directory are used or refused.
+ * @param rescue of `dkvs recover`, which also uses two copies of one directory; null: all data or none
  * @throws CliError, and what the sink throws.
  */
 export async function readStoppedCluster(
   directories: readonly string[],
   sink: BackupSink,
   io: Io,
-  copies: 'use' | 'refuse' = 'refuse',
+  rescue: Rescue | null = null,
 ): Promise<StoppedBackup> {
   const interruption = new Interruption(io);
   try {
-    return await read(directories, copies, sink, io, interruption);
+    return await read(directories, rescue, sink, io, interruption);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     throw new CliError(ExitCode.Other, `can't read the data: ${error.message}`);
@@ -48,13 +51,14 @@ export async function readStoppedCluster(
 
 async function read(
   directories: readonly string[],
-  copies: 'use' | 'refuse',
+  rescue: Rescue | null,
   sink: BackupSink,
   io: Io,
   interruption: Interruption,
 ): Promise<StoppedBackup> {
   const pauses = new Pauses(interruption.signal);
   const pause = () => pauses.next();
+  const copies = rescue === null ? 'refuse' : 'use';
   const { members, problems } = await readStoppedMembers(directories, copies, pause);
   const choice = choose(members);
   const { member, last } = choice;
@@ -66,7 +70,8 @@ async function read(
         `${voters} members, and only a majority has every write\n`,
     );
   }
-  const machine = await replay(member, last.index, pause);
+  const warn = (line: string) => io.stderr.write(`warning: ${line}\n`);
+  const { machine, leftOut } = await replay(member, last.index, { pause, rescue, warn });
   for (const { directory } of members) await checkIsStopped(directory);
   const configuration = encodeConfiguration(choice.configuration);
   const meta = { ...last, id: randomInt(1, ID_MAX), configuration };
@@ -76,14 +81,24 @@ async function read(
     sink.write(piece);
   });
   const state = machine.beginSnapshot();
+  const verifier = new StateVerifier({ low: meta.id | 0, high: randomInt(2 ** 31) });
   const next = () => state.next(SNAPSHOT_BLOCK_BYTES_MAX);
   for (let part = next(); part !== null; part = next()) {
+    verifier.add(part);
+    if (verifier.hasFailed) break;
     encoder.write(part);
     if (sink.flushed !== undefined) await interruption.before(sink.flushed());
     await pause();
   }
+  if (verifier.defect !== null) {
+    throw new CliError(
+      ExitCode.Other,
+      `the data after entry ${last.index} would not load: ${verifier.defect}`,
+      'find the entry that has caused it with "dkvs wal show", and leave it out: dkvs recover --skip',
+    );
+  }
   encoder.end();
-  return { members, choice, ...stream.end() };
+  return { members, choice, leftOut, ...stream.end() };
 }
 
 /** Interrupts long work, so that signals are handled. */

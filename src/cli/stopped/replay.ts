@@ -1,40 +1,49 @@
-import { randomBytes } from 'node:crypto';
-import { AssertionError, assert } from '../../base/assert.ts';
-import { readU32 } from '../../base/bytes.ts';
+import { assert } from '../../base/assert.ts';
 import { decodeEntry, Entry } from '../../base/entry.ts';
 import type { Index } from '../../base/ids.ts';
-import { StateRestorer } from '../../kv/snapshot/state-restorer.ts';
-import { StateMachine } from '../../kv/state-machine.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';
 import { LogScanner, manifestOf } from '../../storage/recovery/log-scanner.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';
-import { snapshotName } from '../../storage/snapshot/snapshot-file.ts';
-import { readSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
 import { readSlots } from '../../storage/state/hard-state-files.ts';
-import { CliError, ExitCode } from '../exit.ts';
+import { usageError } from '../exit.ts';
+import { EntryReplayer } from './entry-replayer.ts';
+import { loadSnapshot } from './load-snapshot.ts';
 import { type MemberData, termAt } from './member-data.ts';
+
+/** What may be left out so that the rest is saved: these entries, and keys that no snapshot can load. */
+export interface Rescue {
+  readonly skipped: readonly Index[];
+}
+
+export interface ReplayOptions {
+  /** Awaited at intervals. */
+  pause(): Promise<void>;
+  warn(line: string): void;
+  readonly rescue: Rescue | null;
+}
+
+export interface Replayed {
+  readonly machine: StateMachine;
+  /** In words. */
+  readonly leftOut: readonly string[];
+}
 
 /**
  * Builds the state after entry `last` from a member's snapshot and log.
- * @param pause awaited at intervals.
- * @throws DiskError; CliError if a newer version of DKVS wrote an entry.
+ * @throws DiskError; CliError if a snapshot or an entry can't be used
  */
 export async function replay(
-  { disk, snapshot, log }: MemberData,
+  member: MemberData,
   last: Index,
-  pause: () => Promise<void>,
-): Promise<StateMachine> {
-  const secret = randomBytes(8);
-  const hashKey = { low: readU32(secret, 0) | 0, high: readU32(secret, 4) | 0 };
-  const machine = new StateMachine(hashKey);
-  if (snapshot !== null) {
-    const restorer = new StateRestorer(hashKey);
-    readSnapshotSync(disk, snapshotName(snapshot.index), (payload) => restorer.add(payload));
-    let state = restorer.finish(Number.POSITIVE_INFINITY);
-    while (state === null) state = restorer.finish(Number.POSITIVE_INFINITY);
-    machine.restore(state, snapshot.index);
-    await pause();
-  }
+  { pause, rescue, warn }: ReplayOptions,
+): Promise<Replayed> {
+  const { disk, log } = member;
+  const { machine, lostKeys } = loadSnapshot(member, rescue !== null, warn);
+  await pause();
+  const skipped = rescue?.skipped ?? [];
+  for (const at of skipped) checkIsReplayed(at, machine.lastApplied, last);
+  const replayer = new EntryReplayer(machine, skipped, warn);
   const slots = readSlots(disk);
   assert(!isRefusal(slots), () => 'the hard state was readable before');
   const scanner = new LogScanner(disk, manifestOf(slots.image), new LogOutline(), {
@@ -45,7 +54,9 @@ export async function replay(
     // term at this index, and valid entries are in order.
     entry(bytes, at, length, index, term) {
       const isNext = index === machine.lastApplied + 1 && index <= last;
-      if (isNext && termAt(log, index) === term) apply(machine, bytes.slice(at, at + length));
+      if (!isNext || termAt(log, index) !== term) return;
+      const entry = decodeEntry(bytes.slice(at, at + length), 0, length, length);
+      if (entry instanceof Entry) replayer.apply(entry);
     },
   });
   const { firstSegment, lastSegment } = slots.image;
@@ -57,20 +68,15 @@ export async function replay(
   assert(machine.lastApplied === last, () => {
     return `the log was readable up to ${last}, but now only up to ${machine.lastApplied}`;
   });
-  return machine;
+  const keys = lostKeys.map((key) => `the key ${key} as it was in the snapshot`);
+  return { machine, leftOut: [...keys, ...replayer.leftOut] };
 }
 
-function apply(machine: StateMachine, record: Uint8Array): void {
-  const entry = decodeEntry(record, 0, record.length, record.length);
-  if (!(entry instanceof Entry)) return;
-  try {
-    machine.apply(entry);
-  } catch (error) {
-    if (!(error instanceof AssertionError)) throw error;
-    throw new CliError(
-      ExitCode.Other,
-      `a newer version of DKVS wrote entry ${entry.index} of the log`,
-      'run this command with that version',
-    );
-  }
+function checkIsReplayed(at: Index, covered: Index, last: Index): void {
+  if (at > last) throw usageError(`can't skip entry ${at}: the log ends with entry ${last}`);
+  if (at > covered) return;
+  throw usageError(
+    `can't skip entry ${at}: it is part of the snapshot at entry ${covered}`,
+    'a node has applied it, so the others can get its data: dkvs serve --join --replace',
+  );
 }
