@@ -5,6 +5,8 @@ export interface HostFigures {
   readonly system: string;
   /** For example "node v24.1.0". */
   readonly runtime: string;
+  /** How large the JavaScript heap may become. */
+  readonly heapBytesMax: number;
   memory(): MemoryFigures;
   cpu(): CpuFigures;
 }

@@ -5,6 +5,7 @@ import { defaultLimits } from '../base/limits.ts';
 import type { Reply } from '../base/reply.ts';
 import { textBytes } from '../kv/commands/reply-size.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
+import type { FatalEntries } from './fatal-entries.ts';
 import type { Turns } from './turns.ts';
 
 /** The log, as the applier reads it. */
@@ -19,6 +20,8 @@ export interface CommittedLog {
     bytesMax: number,
     done: (entries: readonly Entry[]) => void,
   ): void;
+  /** Whether a client of this node may wait for the reply. Otherwise a read is skipped. */
+  awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
 }
 
@@ -43,6 +46,7 @@ export class Applier {
   private readonly log: CommittedLog;
   private readonly turns: Turns;
   private readonly bytesPerTurnMax: number;
+  private readonly fatalEntries: FatalEntries | null;
   private commitIndex = INDEX_ZERO;
   /** The last entry that this turn may apply. */
   private last = INDEX_ZERO;
@@ -61,7 +65,9 @@ export class Applier {
     log: CommittedLog,
     turns: Turns,
     bytesPerTurnMax = defaultLimits.applyBytesPerTurnMax,
+    fatalEntries: FatalEntries | null = null,
   ) {
+    this.fatalEntries = fatalEntries;
     this.machine = machine;
     this.log = log;
     this.turns = turns;
@@ -107,7 +113,7 @@ export class Applier {
     const workMax = this.machine.work + WORK_PER_TURN;
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
-      const reply = this.machine.apply(entry);
+      const reply = this.apply(entry);
       this.log.applied(entry, reply);
       commandBytes += entry.record.length;
       repliedBytes += textBytes(reply);
@@ -119,7 +125,18 @@ export class Applier {
       if (i + 1 < entries.length) this.ready = entries.slice(i + 1);
       break;
     }
+    this.fatalEntries?.end();
     if (this.machine.lastApplied < this.last) this.turns.soon();
+  }
+
+  private apply(entry: Entry): Reply {
+    this.fatalEntries?.begin(entry);
+    try {
+      return this.machine.apply(entry, this.log.awaits(entry));
+    } catch (error) {
+      this.fatalEntries?.threw(error);
+      throw error;
+    }
   }
 
   /** The next entries; null while they are being read from disk. */

@@ -18,6 +18,7 @@ export interface Probe {
   sent(message: Message): void;
   /** A message has arrived, and the core knows it. */
   heard(message: Message): void;
+  /** @param reply `SKIPPED` for a read that no client of this node awaits */
   applied(entry: Entry, reply: Reply): void;
   /** The log had no room for a command: more is appended than the disks have written. */
   logFull(): void;

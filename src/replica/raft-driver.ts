@@ -84,14 +84,18 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       if (message.kind === 'AppendEntriesResponse') this.reportTimes(message, sinceMs);
       this.send(message);
     });
-    this.applier = new Applier(machine, this, turns, options.limits.applyBytesPerTurnMax);
+    const { applyBytesPerTurnMax } = options.limits;
+    this.applier = new Applier(machine, this, turns, applyBytesPerTurnMax, context.fatalEntries);
     this.snapshots = new SnapshotSchedule(context, this);
     this.logTime = new LogTime(context, this.raft);
     this.expiryTicks = new ExpiryTicks(machine, this, this.logTime);
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
     this.growth = new GrowthLimit(this.raft, context.room, machine);
-    machine.whileBusy = () => this.showLife();
+    machine.whileBusy = () => {
+      context.fatalEntries?.busy();
+      this.showLife();
+    };
   }
 
   /** Final. */
@@ -113,6 +117,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const { uncommittedBytes } = raft.state;
     if (this.context.room.mustWait(record.length + uncommittedBytes, nowMs)) return 'overloaded';
     stampTime(record, this.logTime.read(nowMs));
+    this.growth.stampCeiling(record, nowMs);
     const outcome = raft.propose(EntryType.Command, record);
     if (outcome === 'overloaded') this.probe?.logFull();
     return outcome;
@@ -332,6 +337,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
         else done(result);
       },
     );
+  }
+
+  awaits(entry: Entry): boolean {
+    return this.service.awaits(entry);
   }
 
   applied(entry: Entry, reply: Reply): void {

@@ -3,6 +3,7 @@ import type { HashKey } from '../kv/memory/half-sip-hash.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { Failure } from './failure.ts';
+import type { FatalEntries } from './fatal-entries.ts';
 import type { ReplicaOptions } from './options.ts';
 import type { ReplicaView } from './reports/node-view.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
@@ -19,6 +20,8 @@ export interface ReplicaContext {
   readonly operatorLog: OperatorLog;
   readonly turns: Turns;
   readonly room: DiskRoom;
+  /** Null if the node has no process of its own, which an entry could end. */
+  readonly fatalEntries: FatalEntries | null;
   /** Stops the node at once: it can't go on. */
   fail(failure: Failure): void;
   /** The same if its data is wrong. The next start uses no snapshot of a later entry than `proven`. */

@@ -9,12 +9,14 @@ import type { DiskError } from '../platform/disk.ts';
 import type { Address } from '../platform/network.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { Message } from '../raft/messages.ts';
+import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
 import { Storage } from '../storage/storage.ts';
 import { keepState } from './checks/keep-state.ts';
 import { DiskUpkeep } from './disk-upkeep.ts';
 import { Drain } from './drain.ts';
 import { diskFailed, disowned, emptied, type Failure, removed, secondCluster } from './failure.ts';
+import { FatalEntries } from './fatal-entries.ts';
 import { featureLevelOf, type ReplicaOptions } from './options.ts';
 import { Admission } from './peers/admission.ts';
 import { connectMsOf } from './peers/connect-time.ts';
@@ -29,6 +31,7 @@ import { OperatorLog } from './reports/operator-log.ts';
 import type { Service } from './service.ts';
 import { StartingState } from './snapshots/restore-at-start.ts';
 import { DiskRoom } from './space/disk-room.ts';
+import { checkHeap } from './start/heap-size.ts';
 import { openStorage } from './start/open-storage.ts';
 import { buildTooOld, recoveredLevel } from './start/recovered-level.ts';
 import { startConfiguration } from './start/start-configuration.ts';
@@ -122,7 +125,12 @@ export class Replica {
     const fail = (failure: Failure) => this.fail(failure);
     const distrust = (proven: Index, failure: Failure) => this.distrustState(proven, failure);
     const parts = { storage, machine, hashKey, operatorLog, turns, room };
-    this.context = { options, view, ...parts, fail, distrust };
+    const notes = new ApplyNoteFile(options.disk);
+    const fatalEntries =
+      options.host === undefined
+        ? null
+        : new FatalEntries(notes, clock, operatorLog, storage.recovered.lastIndex);
+    this.context = { options, view, ...parts, fatalEntries, fail, distrust };
     this.service = serve(this.context);
     const others = members.filter(({ id }) => id !== self.id);
     this.joining = this.makeJoining(
@@ -144,6 +152,8 @@ export class Replica {
    *  with the address that the node can't listen on. */
   start(done: (error: string | null, audience: Audience, address: Address) => void): void {
     this.operatorLog.recovered(this.storage);
+    checkHeap(this.options.host, this.operatorLog);
+    this.context.fatalEntries?.report(this.context.machine.lastApplied);
     // The core must exist before the first connection opens, because it counts them.
     if (this.storage.state.established) this.startCore();
     const { host, port, peerPort } = this.view.self;

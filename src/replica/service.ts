@@ -75,6 +75,8 @@ export interface Service {
   stored(nowMs: number): void;
   /** The state machine begins its work of this turn. */
   applying(): void;
+  /** Whether a client of this node may wait for the reply. If not, a read is skipped (kv/skipped-reads.ts). */
+  awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
   /** The state was replaced by that of a snapshot. */
   installed(info: SnapshotInfo): void;

@@ -160,6 +160,10 @@ export class ClientService implements Service {
     if (traces.isActive) traces.applying();
   }
 
+  awaits(entry: Entry): boolean {
+    return this.proposals.awaits(entry);
+  }
+
   applied(entry: Entry, reply: Reply): void {
     const { firstAdministrator, subscriptions, traces } = this.context;
     if (entry.type === EntryType.Command) {

@@ -55,6 +55,10 @@ class Log implements CommittedLog {
     this.done = () => done(this.entries.slice(from - 1));
   }
 
+  awaits(): boolean {
+    return true;
+  }
+
   applied(entry: Entry): void {
     this.appliedIndexes.push(entry.index);
   }
@@ -127,6 +131,7 @@ for (const where of ['memory', 'disk'] as const) {
     const log: CommittedLog = {
       entriesInMemory: (from) => (where === 'memory' ? entries.slice(from - 1) : null),
       readFromDisk: (from, _to, _bytesMax, done) => done(entries.slice(from - 1)),
+      awaits: () => true,
       applied: () => {
         replies++;
       },
@@ -156,6 +161,7 @@ test('entries are read ahead while earlier ones are applied, each only once', ()
     readFromDisk: (from, _to, _bytesMax, done) => {
       reads.push({ from, done: () => done(entries.slice(from - 1, from + 9)) });
     },
+    awaits: () => true,
     applied: () => {},
   };
   const applier = new Applier(

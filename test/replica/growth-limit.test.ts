@@ -18,7 +18,7 @@ const record = encodeCommandOf('SET', 'key', 'value');
 /** The disks have room for so many of these records. */
 const ROOM = 10;
 
-let machine: { lastApplied: ReturnType<typeof index> };
+let machine: { lastApplied: ReturnType<typeof index>; dataBytes: number };
 let state: { uncommittedBytes: number };
 /** How many records are committed, but not applied. */
 let waiting: number;
@@ -34,7 +34,7 @@ function encodeCommandOf(...words: readonly string[]): Uint8Array {
 }
 
 beforeEach(() => {
-  machine = { lastApplied: index(1) };
+  machine = { lastApplied: index(1), dataBytes: 0 };
   const peers = [n2, n3].map((peer) => ({ peer }) as Progress);
   const quorum = new Quorum([new VoterSet(voters, n1, peers)]);
   const raftState = {

@@ -1,5 +1,7 @@
+import { writeCeiling } from '../../base/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
+import { LEVEL_WITH_CEILING } from '../../kv/ceiling.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -13,6 +15,8 @@ const NONE: readonly NodeId[] = [];
 /** What the disks have is measured again after this time. */
 const MEASURE_MS = 10;
 
+type Machine = Pick<StateMachine, 'lastApplied' | 'dataBytes'>;
+
 interface Report {
   readonly diskBytes: number;
   readonly heardMs: number;
@@ -21,13 +25,16 @@ interface Report {
 /**
  * Whether the cluster has the disk space for more data. Each member says how much of its disk it
  * can use, and the leader refuses what a majority couldn't store. So a single full disk stops
- * no write, and full disks never stop deletes. This is decided before a command enters the log: what
- * an entry does must not depend on a disk.
+ * no write, and full disks never stop deletes.
+ *
+ * What an entry does must not depend on the disk of the node that applies it. So the leader decides: it
+ * refuses a command whose own length doesn't fit, and gives every other one a ceiling on the data, in case it
+ * adds more than its length (kv/ceiling.ts).
  */
 export class GrowthLimit {
   private readonly raft: Raft;
   private readonly room: DiskRoom;
-  private readonly machine: Pick<StateMachine, 'lastApplied'>;
+  private readonly machine: Machine;
   private readonly reports = new Map<NodeId, Report>();
   /** What a majority can still store, without what this leader has appended since it was measured. Most
    *  commands only subtract from it. */
@@ -36,15 +43,21 @@ export class GrowthLimit {
   private measuredAt: Index = INDEX_ZERO;
   /** When to measure again, even if nothing was applied. */
   private measureMs = Number.NEGATIVE_INFINITY;
+  /** How large the data may become, and until when that holds. */
+  private ceilingBytes = 0;
+  private ceilingUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(raft: Raft, room: DiskRoom, machine: Pick<StateMachine, 'lastApplied'>) {
+  constructor(raft: Raft, room: DiskRoom, machine: Machine) {
     this.raft = raft;
     this.room = room;
     this.machine = machine;
   }
 
   heard({ from, diskBytes }: AppendEntriesResponse, nowMs: number): void {
-    if (diskBytes !== this.reports.get(from)?.diskBytes) this.measureMs = nowMs;
+    if (diskBytes !== this.reports.get(from)?.diskBytes) {
+      this.measureMs = nowMs;
+      this.ceilingUntilMs = nowMs;
+    }
     this.reports.set(from, { diskBytes, heardMs: nowMs });
   }
 
@@ -59,6 +72,30 @@ export class GrowthLimit {
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
     const isHarmless = typeof command === 'string' || !mayGrow(command);
     return isHarmless ? NONE : this.shortMembers(record.length, nowMs);
+  }
+
+  /** Writes into the record how large the data may become. Must follow `stampTime`. */
+  stampCeiling(record: Uint8Array, nowMs: number): void {
+    if (this.raft.clusterLevel < LEVEL_WITH_CEILING) return;
+    if (nowMs >= this.ceilingUntilMs) {
+      this.ceilingBytes = this.machine.dataBytes + this.room.marginOn(this.likelyDiskBytes(nowMs));
+      this.ceilingUntilMs = nowMs + MEASURE_MS;
+    }
+    writeCeiling(record, ENTRY_HEADER_BYTES, Math.max(0, this.ceilingBytes));
+  }
+
+  /**
+   * How much of their disks a majority can use. An entry keeps its ceiling however late it is committed, so this
+   * needs an answer without a majority, too: then silent members count with their last report. A member
+   * that has made none counts like this node.
+   */
+  private likelyDiskBytes(nowMs: number): number {
+    const { quorum } = this.raft.state;
+    const { usableBytes } = this.room;
+    const last = ({ peer }: Progress) => this.reports.get(peer)?.diskBytes ?? usableBytes;
+    const recent = (progress: Progress) =>
+      Math.min(last(progress), this.diskOf(progress.peer, nowMs));
+    return quorum.reached(usableBytes, recent) || quorum.reached(usableBytes, last);
   }
 
   /** Whether a majority has room for so much more data, besides what isn't applied yet. */

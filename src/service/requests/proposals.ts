@@ -98,6 +98,12 @@ export class Proposals {
     return true;
   }
 
+  /** Whether `applied` will answer any request after this entry. Only then does it need the reply. */
+  awaits(entry: Entry): boolean {
+    const head = this.queue.peek();
+    return head !== undefined && (head.index <= entry.index || head.term < entry.term);
+  }
+
   /** The reply to a request that was never appended, though it waited as long as it may. */
   refusal(): ErrorReply {
     return this.isLogFull ? logFull(this.timing.electionWaitMs) : noLeader(this.view);

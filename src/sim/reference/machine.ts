@@ -78,6 +78,8 @@ export class ReferenceMachine implements Store {
   readonly history = new ReferenceHistory();
   /** Whether the last entry has run a command of a session: it was no repetition. */
   hasRunOnce = false;
+  /** The reply of the next command, which the ceiling of its entry has undone; null: it runs. */
+  refusal: ReplyText | null = null;
   private featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
   private currentRevision = 0;
   private created = 0;
@@ -162,6 +164,7 @@ export class ReferenceMachine implements Store {
   }
 
   private execute(words: readonly string[]): ReplyText {
+    if (this.refusal !== null) return this.refusal;
     if (words[0] === 'SCAN') return this.scan(words);
     if (words[0] === 'FLUSHALL') return this.flush();
     if (words[0] === 'KEYS') return this.keys(patternOf(words[1]!));

@@ -1,7 +1,9 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../../base/entry.ts';
 import { decodeFeatureLevel } from '../../../base/feature-level.ts';
 import type { Reply } from '../../../base/reply.ts';
+import { aboveCeiling } from '../../../kv/ceiling.ts';
 import { decodeCommand, sessionOf, timeOf, userOf } from '../../../kv/commands/command.ts';
+import { SKIPPED } from '../../../kv/skipped-reads.ts';
 import type { Configuration } from '../../../raft/configuration.ts';
 import type { Membership } from '../../../raft/membership.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
@@ -23,6 +25,9 @@ import { knownToClients, replyText, wordsOf, wordsWithSession } from '../../refe
 import { CommandInterner, type InternedCommand } from './command-interner.ts';
 import { DurableImage } from './durable-image.ts';
 import { crcOf, LogModel } from './log-model.ts';
+
+/** The reference machine doesn't know sizes, so it takes this reply from the first node. */
+const ABOVE_CEILING = replyText(aboveCeiling);
 
 /** What the chronicle knows about one node. */
 export interface NodeRecord {
@@ -64,7 +69,8 @@ export class Chronicle extends Observer {
   /** By index: the command that was applied there; null for an entry that holds no command. */
   readonly commands: (InternedCommand | null)[] = [null];
   /**
-   * By index: the reply of the first state machine that applied it; '' for an entry without a
+   * By index: the reply of the first state machine that applied it, or of `reference` if it has
+   * skipped a read; '' for an entry without a
    * command.
    */
   readonly replies: ReplyText[] = [''];
@@ -201,10 +207,11 @@ export class Chronicle extends Observer {
     }
     const { record, index } = entry;
     const words = wordsWithSession(command, sessionOf(record, ENTRY_HEADER_BYTES));
-    this.replies.push(replyText(reply));
     const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
     const user = userOf(record, ENTRY_HEADER_BYTES);
+    this.reference.refusal = reply === aboveCeiling ? ABOVE_CEILING : null;
     this.expected = this.reference.apply(words, timeMs, index, user);
+    this.replies.push(reply === SKIPPED ? this.expected : replyText(reply));
     this.commandRunsAgain = words[0] === 'ONCE' && !this.reference.hasRunOnce;
     const known = this.knownCommand(words);
     this.commands.push(known === null ? null : this.interner.intern(knownToClients(known)));
@@ -215,11 +222,11 @@ export class Chronicle extends Observer {
 
   /**
    * The command as its client has sent it; null if it wasn't applied, because its user has lost the rights
-   * meanwhile. A follower forwards a write in a session of its own, which clients don't know. There, only
+   * meanwhile, or the disks had no room. A follower forwards a write in a session of its own, which clients don't know. There, only
    * the first copy counts.
    */
   private knownCommand(words: readonly string[]): readonly string[] | null {
-    if (this.expected === RIGHTS_CHANGED) return null;
+    if (this.expected === RIGHTS_CHANGED || this.expected === ABOVE_CEILING) return null;
     if (words[0] !== 'ONCE' || this.clientSessions.has(words[1]!)) return words;
     return this.reference.hasRunOnce ? words.slice(5) : null;
   }

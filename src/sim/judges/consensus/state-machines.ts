@@ -3,6 +3,7 @@ import { native } from '../../../base/native.ts';
 import type { Reply } from '../../../base/reply.ts';
 import type { SnapshotInfo } from '../../../base/snapshot.ts';
 import { mix } from '../../../kv/murmur3.ts';
+import { SKIPPED } from '../../../kv/skipped-reads.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { agrees } from '../../reference/store.ts';
 import { replyText } from '../../reference/words.ts';
@@ -24,7 +25,8 @@ const HASH_EVERY = 64;
  *   state, and both agree with the reference machine.
  *
  * Evidence: every applied entry with its reply, and a hash of the state after it. The first node to
- * apply an entry is compared with the reference machine, and all others with the first.
+ * apply an entry is compared with the reference machine, and all others with the first. A node that skips a read
+ * has no reply, but must have the same state.
  */
 export class StateMachineJudge extends Judge {
   /** By index: the state's hash after that entry, on the first node that applied it. */
@@ -94,7 +96,7 @@ export class StateMachineJudge extends Judge {
       this.hashes.push(hash);
       return;
     }
-    if (words !== null && replyText(reply) !== replies[index]) {
+    if (words !== null && reply !== SKIPPED && !agrees(replyText(reply), replies[index]!)) {
       throw new Violation(
         'S22',
         `${node.name} replies ${replyText(reply)} to ${words.join(' ')} (entry ${index}), but ` +

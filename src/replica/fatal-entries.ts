@@ -1,0 +1,128 @@
+import type { Entry } from '../base/entry.ts';
+import type { Index } from '../base/ids.ts';
+import { definitionWithCode } from '../kv/commands/definitions.ts';
+import { operationOf, printedName } from '../kv/entry-operation.ts';
+import { isSkippable } from '../kv/skipped-reads.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { ApplyNote, ApplyNoteFile } from '../storage/state/apply-note.ts';
+import type { OperatorLog } from './reports/operator-log.ts';
+
+/** An entry is noted when it has run for so long. No heap fills up sooner. */
+const LONG_MS = 20;
+/** One end of a process during an entry may be chance. */
+const ATTEMPTS_TO_BLAME = 2;
+const NO_NOTE: ApplyNote = { index: 0, opcode: 0, attempts: 0 };
+/** As quick as the commands with Redis's flag `fast`. */
+const QUICK: readonly string[] = ['set', 'setex', 'mset', 'del', 'tick'];
+
+/**
+ * Names an entry that ends the process whenever it is applied. Every start replays it, so an operator has
+ * to step in, and needs its index for `dkvs recover --skip`.
+ *
+ * When the heap is full, no handler runs. So the node writes a note before it is too late, and removes it when
+ * the entry is applied. A start that finds the note knows where the last process ended. It notes
+ *
+ * - an entry that throws, or runs for long;
+ * - in the replay after a start, each entry with a command that can take long, in case it gives no sign of life.
+ *
+ * Other entries cost no system call. A note has no effect but a line in the log: the node always tries again.
+ */
+export class FatalEntries {
+  private readonly file: ApplyNoteFile;
+  private readonly clock: Clock;
+  private readonly operatorLog: OperatorLog;
+  /** The last entry that was in the log at the start. */
+  private readonly replayedTo: Index;
+  /** Where earlier processes have ended; null once that entry is applied. */
+  private earlier: ApplyNote | null;
+  /** The entry being applied. */
+  private entry: Entry | null = null;
+  /** When it gave its first sign of life. */
+  private busySinceMs = Number.POSITIVE_INFINITY;
+  /** The entry that this process has put into the file; null: the file has `earlier`, or no note. */
+  private noted: Entry | null = null;
+
+  constructor(file: ApplyNoteFile, clock: Clock, operatorLog: OperatorLog, replayedTo: Index) {
+    this.file = file;
+    this.clock = clock;
+    this.operatorLog = operatorLog;
+    this.replayedTo = replayedTo;
+    this.earlier = file.read();
+  }
+
+  /** Says what earlier processes have left. @param lastApplied the last entry of the snapshot */
+  report(lastApplied: Index): void {
+    const { earlier } = this;
+    if (earlier === null || earlier.index <= lastApplied) return;
+    if (earlier.attempts < ATTEMPTS_TO_BLAME) return;
+    const name = printedName(definitionWithCode(earlier.opcode));
+    this.operatorLog.endedAtEntry(earlier.index, name, earlier.attempts);
+  }
+
+  /** Must be called before an entry is applied. */
+  begin(entry: Entry): void {
+    this.entry = entry;
+    this.busySinceMs = Number.POSITIVE_INFINITY;
+    if (this.earlier !== null && entry.index > this.earlier.index) this.forgetEarlier(this.earlier);
+    const isReplayed = entry.index <= this.replayedTo;
+    if (entry.index === this.earlier?.index || (isReplayed && mayTakeLong(entry))) this.note(entry);
+    else if (this.noted !== null) this.unnote();
+  }
+
+  /** The state machine gives a sign of life, perhaps during a read without an entry. */
+  busy(): void {
+    const { entry } = this;
+    if (entry === null || entry === this.noted) return;
+    const nowMs = this.clock.now();
+    this.busySinceMs = Math.min(this.busySinceMs, nowMs);
+    if (nowMs - this.busySinceMs >= LONG_MS) this.note(entry);
+  }
+
+  /** Must be called after the last entry of a turn. */
+  end(): void {
+    const { earlier, entry } = this;
+    this.entry = null;
+    if (earlier !== null && entry !== null && entry.index >= earlier.index)
+      this.forgetEarlier(earlier);
+    if (this.noted !== null) this.unnote();
+    if (!this.file.isOpen) return;
+    if (this.earlier === null) this.file.remove();
+    else this.file.close();
+  }
+
+  /** The entry has thrown, which leaves no doubt. The process is about to end. */
+  threw(error: unknown): void {
+    const entry = this.entry!;
+    const operation = operationOf(entry);
+    // A command of a newer build is no bug, and its error says what to do.
+    if (operation === undefined) return;
+    this.note(entry);
+    this.operatorLog.entryThrew(entry.index, printedName(operation), String(error));
+  }
+
+  private note(entry: Entry): void {
+    const { earlier } = this;
+    const attempts = entry.index === earlier?.index ? earlier.attempts + 1 : 1;
+    this.file.write({ index: entry.index, opcode: operationOf(entry)?.opcode ?? 0, attempts });
+    this.noted = entry;
+  }
+
+  private unnote(): void {
+    this.file.write(this.earlier ?? NO_NOTE);
+    this.noted = null;
+  }
+
+  private forgetEarlier({ index, attempts }: ApplyNote): void {
+    this.earlier = null;
+    this.noted = null;
+    this.file.remove();
+    if (attempts >= ATTEMPTS_TO_BLAME) this.operatorLog.pastEntry(index);
+  }
+}
+
+function mayTakeLong(entry: Entry): boolean {
+  const operation = operationOf(entry);
+  if (operation === undefined || QUICK.includes(operation.name)) return false;
+  const { flags = [] } = operation as { readonly flags?: readonly string[] };
+  return !flags.includes('fast') && !isSkippable(operation.opcode);
+}

@@ -1,0 +1,12 @@
+import type { HostFigures } from '../../platform/process-figures.ts';
+import type { OperatorLog } from '../reports/operator-log.ts';
+
+/** With a heap of this size, a node survives every command. The data itself is outside the heap. */
+const HEAP_MIB = 256;
+
+/** Warns if a command could fill the heap. The node starts anyway: its commands may all be small. */
+export function checkHeap(host: HostFigures | undefined, operatorLog: OperatorLog): void {
+  if (host !== undefined && host.heapBytesMax < HEAP_MIB * 2 ** 20) {
+    operatorLog.heapTooSmall(host.heapBytesMax, HEAP_MIB);
+  }
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { type SimClient, show, smallLimits, World } from './world.ts';
+
+// Everything is 128 times smaller than on a real node: disks of 100 MB, and a list of 25 MB.
+
+const KIB = 1024;
+const CAPACITY = 800 * KIB;
+const ELEMENT = 'x'.repeat(8 * KIB);
+const limits = { ...smallLimits, historyBytesMax: 64 * KIB, snapshotLogBytesMin: 512 * KIB };
+
+function withList(seed: number, featureLevel?: number) {
+  const world = new World(seed, 3, limits);
+  for (const node of world.nodes) {
+    node.disk.capacityBytes = CAPACITY;
+    node.featureLevel = featureLevel ?? node.featureLevel;
+  }
+  world.startAll();
+  const client = world.client(world.elect());
+  world.upgraded();
+  return { world, client };
+}
+
+function push(client: SimClient, elements: number): void {
+  for (let i = 1; i <= elements; i++) assert.equal(client.ask('RPUSH', 'list', ELEMENT), `:${i}`);
+}
+
+describe('a short command that adds more than the disks can store', () => {
+  test('is refused, alone, in a script and in a transaction', () => {
+    const { world, client } = withList(1);
+    push(client, 24);
+    const refused = /MISCONF the disks have no room/;
+    assert.match(client.ask('COPY', 'list', 'copy'), refused);
+    assert.match(client.ask('EVAL', "return redis.call('COPY', 'list', 'copy')", '0'), refused);
+    for (const line of ['MULTI', 'SET a 1', 'COPY list copy']) client.ask(...line.split(' '));
+    assert.match(client.ask('EXEC'), /^-EXECABORT .*no room/);
+    assert.equal(client.ask('DBSIZE'), ':1');
+    assert.equal(client.ask('LTRIM', 'list', '0', '9'), '+OK');
+    assert.equal(client.ask('COPY', 'list', 'copy'), ':1');
+    world.run(200);
+    assert.equal(new Set(world.nodes.map(({ machine }) => machine.hash())).size, 1);
+  });
+
+  test('is refused in a pipeline, where each copy would fit', () => {
+    const { world, client } = withList(2);
+    push(client, 8);
+    const before = client.replies.length;
+    for (let i = 0; i < 6; i++) client.send('COPY', 'list', `copy${i}`);
+    assert.ok(world.until(() => client.replies.length === before + 6));
+    const replies = client.replies.slice(before).map((reply) => show(reply).split(' ')[0]);
+    assert.deepEqual(replies, [':1', ':1', ...Array(4).fill('-MISCONF')]);
+  });
+});
