@@ -7,8 +7,10 @@ export type WallClock = () => number;
 /** The clock of the cluster: a wrong clock here would lose keys. */
 export async function clusterClock(client: Client): Promise<WallClock> {
   const reply = await client.command(['TIME']).catch(() => null);
-  const [seconds] = reply?.kind === 'array' ? reply.items : [];
-  const wallMs = seconds?.kind === 'bulk' ? 1000 * Number(byteString(seconds.bytes)) : Date.now();
+  const [seconds, microseconds] = (reply?.kind === 'array' ? reply.items : []).map((item) =>
+    item.kind === 'bulk' ? Number(byteString(item.bytes)) : undefined,
+  );
+  const wallMs = seconds === undefined ? Date.now() : 1000 * seconds + (microseconds ?? 0) / 1000;
   const differenceMs = wallMs - performance.now();
   return () => differenceMs + performance.now();
 }
