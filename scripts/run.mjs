@@ -133,6 +133,8 @@ async function docs() {
   const { measure } = await import('../build/tests/service/rights/measure.js');
   const { rightsPage } = await import('../build/tests/service/rights/page.js');
   writeFileSync(join(checkout, 'docs', 'reference', 'permissions.md'), rightsPage(measure()));
+  const { referencePages } = await import('./reference-docs.mjs');
+  for (const [path, text] of await referencePages()) writeFileSync(join(checkout, path), text);
   const { writePackageTable } = await import('./package-table.mjs');
   writePackageTable();
 }

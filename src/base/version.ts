@@ -1,4 +1,5 @@
-/** The version of DKVS. A test compares it with package.json. */
+/** The version of DKVS. The minor version is the feature level. Tests compare it with that, and with
+ *  package.json. */
 export const VERSION = '0.8.0';
 
 /** The version of Redis whose commands and replies DKVS follows. Clients use it to decide which

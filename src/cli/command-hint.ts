@@ -1,15 +1,11 @@
+import { redisNames } from '../kv/access/redis-names.ts';
 import { commands } from '../protocol/commands/command-table.ts';
 import { plannedCommands } from '../protocol/commands/planned.ts';
 import { didYouMean } from './arguments/suggest.ts';
 
-/** Redis commands that DKVS doesn't have. Planned commands have their own message. */
-const FOREIGN = new Set(
-  `bgrewriteaof bgsave debug dump failover fcall fcall_ro geoadd geodist geohash geopos
-  georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore lastsave
-  latency migrate module move pfadd pfcount pfdebug pfmerge pfselftest psync replconf replicaof
-  save shutdown slaveof slowlog swapdb sync vadd vcard vdim vemb vgetattr vinfo vismember vlinks
-  vrandmember vrem vsetattr vsim`.split(/\s+/),
-);
+/** Planned commands have their own message. */
+const isForeign = (name: string): boolean =>
+  redisNames.has(name) && !commands.some((command) => command.name.split('|')[0] === name);
 
 /** The prompt can't run these either. */
 const SUBSCRIBING = /^(?:[ps]subscribe|[ps]?unsubscribe)$/;
@@ -39,7 +35,7 @@ export function commandHint(typed: string, known: readonly string[]): string {
   if (!known.includes(name) && commands.some((command) => command.name === name)) {
     return `it belongs to a connection: type it at the prompt, or \`echo ${name.toUpperCase()} | dkvs\``;
   }
-  if (FOREIGN.has(name)) return `DKVS doesn't support ${name.toUpperCase()} of Redis`;
+  if (isForeign(name)) return `DKVS doesn't support ${name.toUpperCase()} of Redis`;
   const synonym = SYNONYMS.get(name);
   return synonym !== undefined && known.includes(synonym)
     ? `did you mean \`${synonym}\`?`

@@ -188,7 +188,7 @@ export const metrics: readonly Metric[] = [
   ),
   counter('dkvs_sent_bytes_total', 'Bytes sent to clients.', field('total_net_output_bytes')),
   gauge('dkvs_memory_bytes', 'Resident memory of the process.', count('memoryBytes')),
-  counter('dkvs_cpu_seconds_total', 'Processor time of the process.', ({ info }) => {
+  counter('dkvs_cpu_seconds_total', 'CPU time of the process.', ({ info }) => {
     const seconds = Number(info.get('used_cpu_user')) + Number(info.get('used_cpu_sys'));
     return Number.isNaN(seconds) ? null : seconds;
   }),
