@@ -76,14 +76,17 @@ describe('the examples for operators', () => {
     }
   });
 
-  it('have a service that systemd accepts', { skip: missingTool('systemd-analyze') }, async () => {
+  it('have units that systemd accepts', { skip: missingTool('systemd-analyze') }, async () => {
     const operator = await Operator.create();
-    const unit = readFileSync(join(EXAMPLES, 'dkvs.service'), 'utf8');
-    const file = join(operator.directory, 'dkvs.service');
-    // systemd also checks that the program exists.
-    writeFileSync(file, unit.replace('/usr/local/bin/dkvs', DKVS[1]));
+    const files = ['dkvs.service', 'dkvs-backup.service', 'dkvs-backup.timer'].map((name) => {
+      const unit = readFileSync(join(EXAMPLES, name), 'utf8');
+      const file = join(operator.directory, name);
+      // systemd also checks that the program exists.
+      writeFileSync(file, unit.replace('/usr/local/bin/dkvs', DKVS[1]));
+      return file;
+    });
     try {
-      assert.equal(check('systemd-analyze', 'verify', '--man=no', file), '');
+      assert.equal(check('systemd-analyze', 'verify', '--man=no', ...files), '');
     } finally {
       await operator.close();
     }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { page } from '../structure/documents.ts';
+import { canRun } from '../structure/examples.ts';
 
 /** A script of the guide. */
 export interface Step {
@@ -11,7 +12,7 @@ export interface Step {
 /** A page with the commands of an operator. */
 export class GuidePage {
   readonly text: string;
-  /** The `sh` blocks below each heading, with the `text` block that follows. */
+  /** The `sh` blocks below each heading that a test can run, with the `text` block that follows. */
   private readonly sections: Map<string, readonly Step[]>;
 
   constructor(path: string) {
@@ -19,10 +20,12 @@ export class GuidePage {
     this.sections = new Map(
       this.text.split(/^## /m).flatMap((section) => {
         const blocks = section.matchAll(/```sh\n([\s\S]*?)```(?:\n+```text\n([\s\S]*?)```)?/g);
-        const steps = [...blocks].map(([, script, shown]) => ({
-          script: script!,
-          shown: shown ?? null,
-        }));
+        const steps = [...blocks]
+          .filter(([, script]) => canRun(script!))
+          .map(([, script, shown]) => ({
+            script: script!,
+            shown: shown ?? null,
+          }));
         return steps.length === 0 ? [] : [[section.split('\n')[0]!, steps] as const];
       }),
     );

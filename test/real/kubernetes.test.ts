@@ -32,6 +32,12 @@ function probe(port: number, path: string): Promise<number> {
 }
 
 describe('the example for Kubernetes', () => {
+  it('never lets an update stop a pod that the majority needs', () => {
+    const manifest = readFileSync(MANIFEST, 'utf8');
+    assert.match(manifest, /^ {2}updateStrategy: \{ type: OnDelete \}$/m);
+    assert.match(manifest, /readinessProbe:\s+httpGet: \{ path: \/health\/voter,/);
+  });
+
   it('starts three nodes together, and replaces one whose volume is lost', async () => {
     const operator = await Operator.create();
     const manifest = readFileSync(MANIFEST, 'utf8');
@@ -48,9 +54,10 @@ describe('the example for Kubernetes', () => {
       );
       return operator.type(`dkvs serve ${flags.join(' ')}`);
     };
+    const [, readiness] = /readinessProbe:\s+httpGet: \{ path: (\S+),/.exec(manifest)!;
     const isReady = (pod: number) =>
       until(
-        async () => (await probe(httpPort(pod), '/health/ready')) === 200 || null,
+        async () => (await probe(httpPort(pod), readiness!)) === 200 || null,
         () => `dkvs-${pod} to be ready`,
       );
     try {
@@ -69,11 +76,9 @@ describe('the example for Kubernetes', () => {
       const again = start(1, false);
       await again.prints(/^ready dkvs-1 /m);
       await isReady(1);
-      const listed = async () => {
-        const list = await operator.run(`dkvs member list ${client}`);
-        return /dkvs-1 .*voter/.test(list) || null;
-      };
-      await until(listed, () => 'dkvs-1 to be a voter');
+      // Kubernetes may stop the next pod now.
+      const list = await operator.run(`dkvs member list ${client}`);
+      assert.match(list, /dkvs-1 .*voter/);
     } finally {
       await operator.close();
     }

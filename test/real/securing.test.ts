@@ -1,51 +1,126 @@
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
-import { GuidePage } from './guide-page.ts';
+import { Cluster, Redis } from 'ioredis';
+import { createClient, createCluster } from 'redis';
+import { page as readPage } from '../structure/documents.ts';
+import { missingTool } from '../tools.ts';
+import { GuidePage, type Step } from './guide-page.ts';
 import { OPERATOR, Site } from './site.ts';
 
-const page = new GuidePage('docs/operating/production.md');
-const HOSTS = '--hosts 10.0.0.1,10.0.0.2,10.0.0.3';
+// Follows the page on production. In the place of systemctl, it runs the commands of the units.
 
-const skip = process.platform === 'win32';
+const PATH = 'docs/operating/production.md';
+const page = new GuidePage(PATH);
+
+const skip = process.platform === 'win32' || missingTool('curl');
 let site: Site;
 before(async () => {
   site = await Site.create(page, { '/var/lib/dkvs': 'data', '/etc/dkvs': 'secrets' });
 });
 after(() => site.close());
 
-it('the page "Securing a cluster" leads to a cluster with TLS and users', { skip }, async () => {
-  const [secrets] = page.stepsOf('Create the secrets', 1);
-  await site.run({ ...secrets!, script: secrets!.script.replace(HOSTS, '--hosts 127.0.0.1') });
-  const machines = ['n1', 'n2', 'n3'];
-  for (const machine of machines) {
-    cpSync(site.file(OPERATOR, 'secrets'), site.file(machine, 'secrets'), { recursive: true });
-    rmSync(site.file(machine, 'secrets/ca-key.pem'));
-  }
-  const [serve] = page.stepsOf('Start the nodes', 1);
-  await site.runOnEach(serve!, ...machines);
-  for (const section of [
-    'Log in as the administrator',
-    'Create users',
-    'Connect the applications',
-  ]) {
-    for (const step of page.stepsOf(section, 1)) await site.run(step);
-  }
-  const [renew, join] = page.stepsOf('Add a node', 2);
-  const local = renew!.script.replace(/--hosts \S+/, '--hosts 127.0.0.1');
-  await site.run({ ...renew!, script: local });
-  cpSync(site.file(OPERATOR, 'secrets'), site.file('n4', 'secrets'), { recursive: true });
-  await site.run(join!);
-  assert.deepEqual(page.left, []);
+/** A line of a unit, as a script. */
+function commandOf(unit: string, key: string): Step {
+  const [, line] = new RegExp(`^${key}=(.*)$`, 'm').exec(readPage(`examples/${unit}`).text)!;
+  const script = line!.replace('/usr/local/bin/', '').replaceAll(/([$%])\1/g, '$1');
+  return { script, shown: null };
+}
 
+const changed = (step: Step, from: RegExp, to: string): Step => ({
+  ...step,
+  script: step.script.replace(from, to),
+});
+
+const onLoopback = (step: Step) => changed(step, /--hosts \S+/, '--hosts 127.0.0.1');
+
+/** Gives a machine the secrets and its configuration file. */
+function setUp(number: number): string {
+  const machine = `n${number}`;
+  cpSync(site.file(OPERATOR, 'secrets'), site.file(machine, 'secrets'), { recursive: true });
+  rmSync(site.file(machine, 'secrets/ca-key.pem'));
+  const { lines } = readPage(PATH).blocks.find(({ language }) => language === 'json')!;
+  const config = lines
+    .join('\n')
+    .replace('"n1"', `"${machine}"`)
+    .replace('0.0.0.0', `10.0.0.${number}`);
+  writeFileSync(site.file(machine, 'secrets.json'), site.toLocal(config, machine));
+  return machine;
+}
+
+async function follow(section: string, count: number): Promise<void> {
+  for (const step of page.stepsOf(section, count)) await site.run(step);
+}
+
+/** What a user reads with the plain and the cluster clients of ioredis and node-redis. */
+async function readsOf(username: string): Promise<readonly unknown[]> {
+  const password = readFileSync(site.file(OPERATOR, `${username}-password`), 'utf8').trim();
+  const ca = readFileSync(site.file(OPERATOR, 'secrets/ca.pem'));
+  const [host, port] = site.toLocal('10.0.0.1:7001', OPERATOR).split(':') as [string, string];
+  const node = { host, port: Number(port) };
+  const options = { username, password, tls: { ca } };
+  const defaults = { username, password, socket: { tls: true, ca } } as const;
+  const plain = new Redis({ ...node, ...options });
+  const cluster = new Cluster([node], { redisOptions: options, clusterRetryStrategy: () => null });
+  const client = createClient({ ...defaults, socket: { ...node, tls: true, ca } });
+  const nodes = createCluster({ rootNodes: [{ url: `rediss://${host}:${port}` }], defaults });
+  try {
+    await Promise.all([client.connect(), nodes.connect()]);
+    const key = 'app:greeting';
+    return await Promise.all([plain.get(key), cluster.get(key), client.get(key), nodes.get(key)]);
+  } finally {
+    plain.disconnect();
+    cluster.disconnect();
+    if (client.isOpen) client.destroy();
+    nodes.destroy();
+  }
+}
+
+it('the page "Production" leads to a secured cluster with a tested backup', { skip }, async () => {
+  await site.run(onLoopback(page.stepsOf('Create the secrets', 1)[0]!));
+  await site.runOnEach(commandOf('dkvs.service', 'ExecStart'), ...[1, 2, 3].map(setUp));
+  const admin = '--user admin --password-file /etc/dkvs/admin-password';
+  await follow('Start the nodes', 1);
+  await follow('Create users', 2);
+  await follow('Monitor it', 1);
+
+  await site.run({ script: `dkvs transfer n1 ${admin}`, shown: null });
+  for (const user of ['app', 'report']) {
+    assert.deepEqual(await readsOf(user), Array(4).fill('hello'), user);
+  }
   const refused = async (command: string, reason: string) => {
     await site.run({ script: `${command} 2>&1 | grep -q '${reason}'`, shown: null });
   };
   await refused('dkvs get app:greeting', 'NOAUTH');
   await refused('dkvs get other --user app --password-file app-password', 'NOPERM');
   await refused('dkvs del app:greeting --user report --password-file report-password', 'NOPERM');
+  await refused('dkvs client kill id 1 --user report --password-file report-password', 'NOPERM');
   await refused(
     'dkvs get app:greeting --tls=off --timeout 5s',
     'only accepts connections with TLS',
   );
+
+  await follow('Schedule backups', 1);
+  mkdirSync(site.file(OPERATOR, 'data-backups'));
+  const environment = `set -a; . ${commandOf('dkvs-backup.service', 'EnvironmentFile').script}\n`;
+  for (const key of ['ExecStart', 'ExecStartPost']) {
+    const { script } = commandOf('dkvs-backup.service', key);
+    await site.run({ script: environment + script, shown: null });
+  }
+
+  // The port of the fourth machine is still free.
+  const [drill, read] = page
+    .stepsOf('Restore one', 2)
+    .map((step) => changed(step, /127\.0\.0\.1:7301/g, '10.0.0.4:7001'));
+  cpSync(site.file(OPERATOR, 'data-backups'), site.file('drill', 'data-backups'), {
+    recursive: true,
+  });
+  await site.run(drill!);
+  await site.run(read!);
+  await site.stop('drill');
+
+  const [renew, join] = page.stepsOf('Add a node', 2);
+  await site.run(onLoopback(renew!));
+  await site.run(join!, setUp(4));
+  assert.deepEqual(page.left, []);
 });

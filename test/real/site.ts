@@ -20,6 +20,9 @@ const comparable = (output: string): string =>
     .replaceAll(/ +/g, ' ')
     .trim();
 
+/** From the client port of a machine to its port for HTTP. */
+const HTTP_OFFSET = 9;
+
 /** The machine for commands that don't start a node. */
 export const OPERATOR = 'operator';
 
@@ -65,13 +68,15 @@ export class Site {
       ...this.hosts.flatMap((host, i) => {
         const port = this.ports.first + i;
         const peer = [`${host}:7001@17001`, `127.0.0.1:${port}@${port + 10_000}`] as const;
-        return [peer, [`${host}:7001`, `127.0.0.1:${port}`] as const];
+        const http = [`${host}:7100`, `127.0.0.1:${port + HTTP_OFFSET}`] as const;
+        return [peer, http, [`${host}:7001`, `127.0.0.1:${port}`] as const];
       }),
       ...this.paths.map(([there, file]) => [there, this.file(machine, file)] as const),
     ];
   }
 
-  private toLocal(script: string, machine: string): string {
+  /** The text with the addresses and paths that stand for those of the page. */
+  toLocal(script: string, machine: string): string {
     return this.places(machine).reduce((all, [there, here]) => all.replaceAll(there, here), script);
   }
 

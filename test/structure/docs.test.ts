@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { ExitCode } from '../../src/cli/exit.ts';
 import { main } from '../../src/cli/main.ts';
-import { serveOptions } from '../../src/cli/serve/serve-settings.ts';
 import { errorCode, NOT_APPLIED_CODES, unknownOutcome } from '../../src/protocol/errors.ts';
 import { FakeIo } from '../cli/fake-io.ts';
-import { allPages, page, userPages } from './documents.ts';
+import { allPages, page } from './documents.ts';
+import { OWN_TESTS, testOf } from './examples.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
-/** Compares what the documentation names with the code. test/real/basic/readme.test.ts runs its examples.
- *  */
+/** Compares what the documentation names with the code. test/real/basic/readme.test.ts runs its examples. */
 
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const readme = page('README.md').text;
@@ -71,7 +71,7 @@ describe('the documentation', () => {
   });
 
   it('shows only commands and flags that exist', async () => {
-    const lines = userPages()
+    const lines = allPages()
       .flatMap(({ blocks }) => blocks)
       .filter(({ language }) => ['sh', 'console'].includes(language))
       .flatMap((block) => block.lines.join('\n').replaceAll('\\\n', '').split(/[\n|]/));
@@ -85,17 +85,52 @@ describe('the documentation', () => {
         assert.ok(help.includes(`  ${flag}`), `dkvs ${command} ${flag}`);
       }
     }
-    for (const [, name] of readme.matchAll(/^npm (?:run )?(start|test|demo)/gm)) {
-      assert.ok(name! in manifest.scripts, name);
+  });
+
+  it('has a test for every example', () => {
+    for (const { path, blocks } of allPages()) {
+      for (const block of blocks) {
+        assert.notEqual(testOf(path, block), null, `${path}: no test runs ${block.lines[0]}`);
+      }
+    }
+    for (const [path, test] of Object.entries(OWN_TESTS)) {
+      assert.ok(readFileSync(join(ROOT, test), 'utf8').includes(`'${path}'`), test);
     }
   });
 
-  it('shows a configuration file with settings that exist', () => {
-    const { blocks } = page('docs/operating/cluster.md');
-    const { lines } = blocks.find(({ language }) => language === 'json')!;
-    const names = serveOptions.map(({ name }) => name);
-    for (const name of Object.keys(JSON.parse(lines.join('\n'))))
-      assert.ok(names.includes(name), name);
+  it('has valid shell, npm scripts and example files where a test cannot run an example', () => {
+    for (const { path, blocks } of allPages()) {
+      for (const block of blocks.filter((one) => testOf(path, one) === 'checked')) {
+        const script = block.lines.join('\n');
+        assert.equal(spawnSync('sh', ['-n', '-c', script]).status, 0, script);
+        for (const [, name] of script.matchAll(/\bnpm run ([\w-]+)/g)) {
+          assert.ok(name! in manifest.scripts, `${path}: npm run ${name}`);
+        }
+        for (const [, file] of script.matchAll(/\$examples\/([\w.-]+)(?=\s)/g)) {
+          assert.ok(existsSync(join(ROOT, 'examples', file!)), `${path}: ${file}`);
+        }
+      }
+    }
+  });
+
+  it('lists every page of the manual in its index', () => {
+    const { text } = page('docs/README.md');
+    for (const { path } of allPages().filter((one) => /^docs\/.*\//.test(one.path))) {
+      assert.ok(text.includes(`](${path.slice('docs/'.length)})`), path);
+    }
+  });
+
+  it('is named correctly by the source and the examples', () => {
+    const examples = readdirSync(join(ROOT, 'examples')).map((file) => page(`examples/${file}`));
+    for (const { text } of [...sourcesBelow('src'), ...examples]) {
+      for (const [path] of text.matchAll(/\bdocs\/[\w/-]+\.md/g)) {
+        assert.ok(existsSync(join(ROOT, path)), path);
+      }
+    }
+  });
+
+  it('has a short README', () => {
+    assert.ok(readme.split(/\s+/).length < 700);
   });
 
   it('explains every error that says what happened to a command, and every exit code', () => {
@@ -120,9 +155,16 @@ describe('the documentation', () => {
     const { keyBytesMax, valueBytesMax } = defaultLimits;
     const limits = `1 byte to ${keyBytesMax / 1024} KiB, a value up to ${valueBytesMax / 1024 ** 2} MiB`;
     assert.ok(readme.includes(limits), limits);
-    const node = `Node.js ${manifest.engines.node.replace('>=', '')} or newer`;
+    const [oldest, next] = manifest.engines.node.match(/\d+\.\d+(?=\.0)/g);
+    const node = `Node.js ${oldest}, or ${next} and newer`;
     for (const path of ['README.md', 'docs/start/getting-started.md']) {
       assert.ok(page(path).text.replaceAll(/\s+/g, ' ').includes(node), path);
+    }
+    assert.ok(page('.github/workflows/ci.yml').text.includes(`"${oldest}.0"`));
+    for (const { path, text } of allPages()) {
+      for (const [, version] of text.matchAll(/dkvs-([\d.]+)\.tgz/g)) {
+        assert.equal(version, manifest.version, path);
+      }
     }
   });
 });

@@ -17,28 +17,25 @@ export interface Page {
 
 export function page(path: string): Page {
   const text = readFileSync(join(ROOT, path), 'utf8');
-  const blocks = [...text.matchAll(/^```(\w*)\n([\s\S]*?)\n```$/gm)].map(([, language, body]) => ({
+  const found = text.matchAll(/^( *)```(.*)\n([\s\S]*?)\n\1```$/gm);
+  const blocks = [...found].map(([, indent, language, body]) => ({
     language: language!,
-    lines: body!.split('\n'),
+    lines: body!.split('\n').map((line) => line.slice(indent!.length)),
   }));
   return { path, text, blocks };
 }
 
-const USER_PARTS = ['start', 'building', 'from-redis', 'operating', 'reference'];
-
-/** The README and the manual without its internals: what users read. */
-export function userPages(): readonly Page[] {
-  return [page('README.md'), ...USER_PARTS.flatMap((part) => pagesIn(`docs/${part}`))];
-}
-
+/** The front of the repository, and the manual. */
 export function allPages(): readonly Page[] {
-  const others = ['ARCHITECTURE.md', 'SPEC.md', 'bench/results/experiments.md'];
-  return [...userPages(), ...pagesIn('docs/internals'), ...others.map(page)];
-}
-
-function pagesIn(folder: string): readonly Page[] {
-  return readdirSync(join(ROOT, folder))
-    .filter((file) => file.endsWith('.md'))
+  const isPage = (file: string) => file.endsWith('.md');
+  const manual = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' });
+  return [
+    ...readdirSync(ROOT).filter(isPage),
+    ...manual.filter(isPage).map((file) => `docs/${file}`),
+    'bench/results/experiments.md',
+    'test/README.md',
+    'test/mutants/results.md',
+  ]
     .sort()
-    .map((file) => page(`${folder}/${file}`));
+    .map(page);
 }

@@ -1,24 +1,27 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { after, before, beforeEach, describe, it } from 'node:test';
 import { TypedLine } from '../../../src/cli/demo/typed-line.ts';
 import { main } from '../../../src/cli/main.ts';
+import { runsAll } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { Terminal } from '../../cli/terminal.ts';
-import { type Page, userPages } from '../../structure/documents.ts';
+import { World } from '../../replica/world.ts';
+import { allPages } from '../../structure/documents.ts';
+import { type CommonLanguage, testOf } from '../../structure/examples.ts';
 import { ROOT } from '../../structure/sources.ts';
+import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
-import { PATIENT } from '../program.ts';
+import { reservePorts } from '../ports.ts';
+import { DKVS, PATIENT, Program } from '../program.ts';
 
 /**
- * Runs the examples of the README and the guide, each page with an empty cluster, and compares
- * their output. The language of a block decides how it runs: `console` has commands with their
- * output, `prompt` lines typed at the prompt of `dkvs`, `nc` lines sent over a connection, and `js`
- * a program whose expected output follows `// ` on the line that prints it.
+ * Runs the examples of the documentation, each page with an empty cluster, and compares their output.
+ * The language of a block decides how it runs (test/README.md).
  */
 
 interface Step {
@@ -47,6 +50,7 @@ describe('the examples in the documentation', () => {
     await cluster.makeLeader('n1');
     addresses = cluster.addresses;
     process.chdir(directory);
+    symlinkSync(DKVS[1], 'dkvs');
   });
   after(async () => {
     process.chdir(startedIn);
@@ -79,7 +83,81 @@ describe('the examples in the documentation', () => {
     return { leader: cluster.member(leader), other: cluster.member(other!) };
   }
 
-  const run: Record<string, (lines: readonly string[]) => Promise<void>> = {
+  const withPorts = (text: string) =>
+    text.replace(/\b700([123])\b/g, (_, node) => String(cluster.members[node - 1]!.port));
+
+  function shell(script: string, more: NodeJS.ProcessEnv = {}): Program {
+    const PATH = directory + delimiter + process.env['PATH'];
+    const env = { ...process.env, PATH, DKVS_CONNECT: addresses.join(','), ...more };
+    return new Program(['sh', '-ec', script], { env });
+  }
+
+  async function hasSubscriber(): Promise<boolean> {
+    const lists = await Promise.all(
+      addresses.map((address) => cluster.client.commandTo(address, ['CLIENT', 'LIST'])),
+    );
+    return lists.some((list) => 'bytes' in list && / p?sub=1/.test(`${Buffer.from(list.bytes)}`));
+  }
+
+  /** Runs a command that only Ctrl-C ends, until it works. */
+  async function runLasting(line: string): Promise<void> {
+    const ports = await reservePorts();
+    const local = {
+      DKVS_NODES: '1',
+      DKVS_PORT: `${ports.first}`,
+      DKVS_DATA: `data-${ports.first}`,
+    };
+    const isCluster = line.startsWith('dkvs cluster');
+    const program = shell(`exec ${line}`, isCluster ? local : {});
+    try {
+      if (isCluster) await program.prints(/Ctrl-C/);
+      else
+        await until(
+          async () => program.hasEnded || (await hasSubscriber()),
+          () => line,
+        );
+    } finally {
+      const code = await program.end('SIGINT');
+      ports.release();
+      assert.equal(code, 0, program.output);
+    }
+  }
+
+  const run: Record<CommonLanguage, (lines: readonly string[]) => Promise<void>> = {
+    async sh(block) {
+      const lines = block.map((line) => withPorts(line).replace(/^npx /, ''));
+      const isLasting = (line: string) => /^dkvs (cluster|subscribe)\b/.test(line);
+      const script = lines.filter((line) => !isLasting(line)).join('\n');
+      if (script.includes('redis-cli') && missingTool('redis-cli')) return;
+      const program = shell(script);
+      assert.equal(await program.ended(), 0, program.output);
+      // redis-cli exits with 0 after an error reply.
+      assert.doesNotMatch(program.stdout, /^(ERR|MOVED|NO[A-Z]+) /m);
+      for (const line of lines.filter(isLasting)) await runLasting(line);
+    },
+
+    async lua(lines) {
+      const io = terminal();
+      const code = await main(['eval', '--', lines.join('\n'), '1', 'key', 'argument'], io);
+      assert.equal(code, 0, io.stderr.text);
+    },
+
+    /** In a cluster of their own, because they may lock others out. */
+    async acl(lines) {
+      const world = new World(1, 1);
+      world.startAll();
+      world.elect();
+      world.upgraded();
+      const client = world.client(world.elect());
+      for (const line of lines) assert.equal(client.ask(...line.split(' ')), '+OK', line);
+    },
+
+    async jsonl(lines) {
+      writeFileSync('example.jsonl', lines.join('\n'));
+      const { code, problem } = await dkvs('import example.jsonl');
+      assert.equal(code, 0, problem);
+    },
+
     async console(lines) {
       for (const { typed, shown } of stepsOf(lines, /^\$ (npx )?dkvs /)) {
         const { code, shown: printed, problem } = await dkvs(typed);
@@ -120,8 +198,7 @@ describe('the examples in the documentation', () => {
     },
 
     async js(lines) {
-      const quoted = addresses.map((address) => `'${address}'`).join(', ');
-      const program = lines.join('\n').replace(/(?<=connect\(\[)[^\]]*/, quoted);
+      const program = withPorts(lines.join('\n'));
       // Inside the package, where the program can import it by name.
       const file = join(ROOT, 'build', `example-${process.pid}.mjs`);
       writeFileSync(file, program);
@@ -138,10 +215,14 @@ describe('the examples in the documentation', () => {
     },
   };
 
-  const hasExamples = ({ blocks }: Page) => blocks.some(({ language }) => language in run);
-  for (const { path, blocks } of userPages().filter(hasExamples)) {
+  for (const { path, blocks } of allPages()) {
+    // Each line of shell starts a process.
+    const examples = blocks.filter(
+      (block) => testOf(path, block) === 'common' && (block.language !== 'sh' || runsAll),
+    );
+    if (examples.length === 0) continue;
     it(`of ${path} print the output that it shows`, async () => {
-      for (const { language, lines } of blocks) await run[language]?.(lines);
+      for (const { language, lines } of examples) await run[language as CommonLanguage](lines);
     });
   }
 

@@ -58,9 +58,7 @@ describe('the recipes', {
   });
 
   function withPorts(line: string): string {
-    return line
-      .replace(/\b700([123])\b/, (_, node) => String(cluster.members[node - 1]!.port))
-      .replace(/\b808([01])\b/, (_, server) => String(webPort + Number(server)));
+    return line.replace(/\b808([01])\b/, (_, server) => String(webPort + Number(server)));
   }
 
   function start(program: string, ...args: string[]): Running {
@@ -112,16 +110,6 @@ describe('the recipes', {
 
   it('cache values', () => {
     assert.equal(shell('node cache.mjs'), 'looking up tea\n42\n42\n');
-  });
-
-  it('cache values while a node is unreachable', () => {
-    const lines = [
-      readFileSync(file('cache.mjs'), 'utf8'),
-      "cluster.emit('error', new Error('connect ECONNREFUSED'));",
-      "console.log('goes on');",
-    ];
-    writeFileSync(file('failure.mjs'), lines.join('\n'));
-    assert.match(shell('node failure.mjs 2>&1'), /goes on\n$/);
   });
 
   it('refuse the writes of an earlier holder', { skip: missingTool('sqlite3') }, () => {

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { main } from '../../src/cli/main.ts';
+import { page } from '../structure/documents.ts';
+import { FakeIo } from './fake-io.ts';
+import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
+
+it('the commands on the page "Failures" find a corrupt log, and accept it', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'dkvs-failures-'));
+  t.after(() => rmSync(root, { recursive: true }));
+  const member = new MemberDirectory(1);
+  for (const entry of logOf(clusterOf(3), '1:a=intact 1:b=rotten 1:c=later')) member.write([entry]);
+  const directory = member.saveBelow(root, 'n1');
+  const segment = join(directory, 'wal-0000000001');
+  const bytes = readFileSync(segment);
+  bytes[bytes.indexOf('rotten')]! ^= 1;
+  writeFileSync(segment, bytes);
+
+  const scripts = page('docs/operating/failures.md').blocks.filter((one) => one.language === 'sh');
+  const results: string[] = [];
+  for (const line of scripts.flatMap(({ lines }) => lines)) {
+    const io = new FakeIo();
+    const code = await main(line.replace('/var/lib/dkvs', directory).split(' ').slice(1), io);
+    results.push(`${code} ${io.stdout.text}${io.stderr.text}`);
+  }
+  assert.equal(results.length, 2);
+  assert.match(results[0]!, /^1 .*corrupt: wal-0000000001/s);
+  assert.match(results[1]!, /^0 accepted: n1 is a full member again, with its log up to entry 2/);
+});

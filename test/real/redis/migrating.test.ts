@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { it } from 'node:test';
+import { missingTool } from '../../tools.ts';
+import { Cluster } from '../cluster.ts';
+import { GuidePage } from '../guide-page.ts';
+import { reservePorts } from '../ports.ts';
+import { DKVS, Program } from '../program.ts';
+import { RedisServer } from './redis-server.ts';
+
+const page = new GuidePage('docs/from-redis/migrating.md');
+
+const words = (lines: readonly string[]) => lines.map((line) => line.split(' '));
+const WRITES = words([
+  'SET string hello PXAT 4000000000000',
+  'HSET hash field value',
+  'SADD set member',
+  'ZADD zset 1.5 member',
+  'RPUSH list a b',
+  'XADD stream 1-1 field value',
+  'XGROUP CREATE stream group 0',
+]);
+const READS = words([
+  'GET string',
+  'PEXPIRETIME string',
+  'HGETALL hash',
+  'SMEMBERS set',
+  'ZRANGE zset 0 -1 WITHSCORES',
+  'LRANGE list 0 -1',
+  'XRANGE stream - +',
+  'XPENDING stream group',
+]);
+
+it('the page "Migrating" brings data from Redis, and back', {
+  skip: missingTool('redis-server'),
+}, async (t) => {
+  const cwd = mkdtempSync(join(tmpdir(), 'dkvs-migrating-'));
+  symlinkSync(DKVS[1], join(cwd, 'dkvs'));
+  const ports = await reservePorts();
+  const redis = await RedisServer.start({ port: `${ports.first}`, bind: '127.0.0.1', dir: cwd });
+  t.after(async () => {
+    await redis.stop();
+    ports.release();
+    rmSync(cwd, { recursive: true });
+  });
+  const cluster = await Cluster.start({ size: 1, flags: () => ['--allow-flushall'] });
+  t.after(() => cluster.close());
+  const PATH = cwd + delimiter + process.env['PATH'];
+  const env = { ...process.env, PATH, DKVS_CONNECT: cluster.addresses.join(',') };
+  const follow = async (section: string) => {
+    const [step] = page.stepsOf(section, 1);
+    const script = step!.script.replace('10.0.0.5:6379', `127.0.0.1:${ports.first}`);
+    const shell = new Program(['sh', '-ec', script], { cwd, env });
+    assert.equal(await shell.ended(), 0, shell.output);
+  };
+
+  await redis.ask([...WRITES, ...words(['SAVE', 'ACL SETUSER copier on >PASSWORD ~* +@all'])]);
+  const before = await redis.ask(READS);
+  await follow('From a running server');
+  const exists = await cluster.client.command(['EXISTS', ...READS.map(([, key]) => key!)]);
+  assert.deepEqual(exists, { kind: 'integer', value: READS.length });
+  // A server tells the time that is left. Only a file has the expiry times exactly.
+  await cluster.client.command(['FLUSHALL']);
+  await follow('From a file');
+  await redis.ask([['FLUSHALL']]);
+  await follow('The way back');
+  assert.deepEqual((await redis.ask(READS)).map(String), before.map(String));
+  assert.deepEqual(page.left, []);
+});

@@ -1,0 +1,51 @@
+import type { Block } from './documents.ts';
+
+// Decides how each fenced block of the documentation is tested. test/README.md explains it for writers.
+
+/** Output, syntax and diagrams. */
+const NO_EXAMPLES = ['text', ''];
+
+/** test/real/basic/readme.test.ts runs these on every page, each page with an empty cluster. */
+export const COMMON_LANGUAGES = [
+  'console',
+  'prompt',
+  'nc',
+  'js',
+  'lua',
+  'acl',
+  'jsonl',
+  'sh',
+] as const;
+export type CommonLanguage = (typeof COMMON_LANGUAGES)[number];
+
+/** These pages need several machines, other servers or visitors. Their tests run their `sh`, `mjs` and
+ *  `json` blocks. */
+export const OWN_TESTS: Readonly<Record<string, string>> = {
+  'docs/building/change-feed.md': 'test/real/changes.test.ts',
+  'docs/building/embedded.md': 'test/real/embedded.test.ts',
+  'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
+  'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
+  'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
+  'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
+  'docs/operating/cluster.md': 'test/real/operating.test.ts',
+  'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
+  'docs/operating/production.md': 'test/real/securing.test.ts',
+};
+
+/** Commands that change the machine or the checkout, take hours, or need Kubernetes. */
+const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|dkvs sim .*--minutes)\b/m;
+
+/** Whether a test can run the script. The others are only checked (docs.test.ts). */
+export const canRun = (script: string): boolean => !NOT_RUN.test(script);
+
+/** Null: nothing would test the block. */
+export function testOf(
+  path: string,
+  block: Block,
+): 'common' | 'own' | 'checked' | 'no example' | null {
+  const { language, lines } = block;
+  if (NO_EXAMPLES.includes(language)) return 'no example';
+  if (language === 'sh' && !canRun(lines.join('\n'))) return 'checked';
+  if (path in OWN_TESTS && ['sh', 'mjs', 'json'].includes(language)) return 'own';
+  return COMMON_LANGUAGES.some((common) => common === language) ? 'common' : null;
+}
