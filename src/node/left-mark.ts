@@ -6,8 +6,7 @@ import { NodeDisk } from './disk.ts';
 /**
  * An empty file that says: this node has left its cluster by its own wish, and the removal is committed.
  * Its next start joins the cluster as a new member. A node that an operator has removed
- * lacks the mark, so
- * that a restart can't undo the removal.
+ * lacks the mark, so that a restart can't undo the removal.
  *
  * The directory isn't emptied when the node leaves, because an empty one could begin a second cluster.
  */

@@ -26,8 +26,7 @@ export interface NodeOptions {
   /** If the data directory is empty: the lost member whose place this node takes, such as
    *  its own name. */
   readonly replace?: string;
-  /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret', 'max-
-   *  clients': 100 }`. */
+  /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret' }`. */
   readonly settings?: Readonly<Record<string, string | number | boolean | undefined>>;
   /** Gets each line of the node's log. Default: warnings and errors go to standard error. */
   readonly log?: (line: NodeLogLine) => void;
@@ -88,8 +87,7 @@ export class EmbeddedNode {
   }
 
   /** A client of the whole cluster. It goes on if another node leads, or this one has
-   *  stopped. It uses TLS
-   *  as the node does, unless the options say otherwise. */
+   *  stopped. It uses TLS as the node does, unless the options say otherwise. */
   connect(options: DatabaseOptions = {}): Database {
     const { nodes, tls } = this.ready;
     return connect(nodes, { ...options, tls: options.tls ?? clientTls(tls) });

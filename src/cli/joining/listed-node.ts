@@ -125,8 +125,8 @@ async function findCluster(
 
 /**
  * Starts a node that has data, unless a listed node runs another cluster: then the
- * instances of the service
- * would have different data. It listens first, so that of two such nodes at least one sees the other.
+ * instances of the service would have different data. It listens first, so that of two such
+ * nodes at least one sees the other.
  */
 async function startMember(serve: ServeSettings): Promise<StartedServer> {
   const server = await startServer(serve);
