@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +26,31 @@ class Service {
       .replace(/:700(\d)/g, (_, n) => `:${firstPort + Number(n)}`);
     mkdirSync(join(this.directory, 'node_modules'));
     symlinkSync(ROOT, join(this.directory, 'node_modules', 'dkvs'));
-    writeFileSync(join(this.directory, 'service.mjs'), text);
+    symlinkSync(
+      join(ROOT, 'node_modules', '@types'),
+      join(this.directory, 'node_modules', '@types'),
+    );
+    for (const file of ['service.mjs', 'typed.mts'])
+      writeFileSync(join(this.directory, file), text);
+  }
+
+  checkTypes(): void {
+    const compiler = join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc');
+    const flags = '--noEmit --strict --noUncheckedIndexedAccess --module nodenext --types node';
+    execFileSync(process.execPath, [compiler, ...flags.split(' '), 'typed.mts'], {
+      cwd: this.directory,
+      encoding: 'utf8',
+    });
+  }
+
+  /** Sends requests until the instance refuses them. @param statuses gets those of the answers */
+  async load(name: string, statuses: number[]): Promise<void> {
+    for (;;) {
+      const response = await fetch(`http://127.0.0.1:${this.portOf(name)}/`).catch(() => null);
+      if (response === null) return;
+      await response.text();
+      statuses.push(response.status);
+    }
   }
 
   private portOf(name: string): number {
@@ -68,10 +93,11 @@ class Service {
 }
 
 describe('the service with embedded nodes', () => {
-  it('keeps its sessions when an instance is killed', async () => {
+  it('keeps its sessions when an instance is killed, and stops cleanly under load', async () => {
     const ports = await reservePorts();
     const service = new Service(ports.first);
     try {
+      service.checkTypes();
       for (const name of ['n1', 'n2', 'n3']) service.start(name);
       const first = await service.visit('n1', '');
       assert.match(first.text, /^visit 1, answered by n1/);
@@ -90,7 +116,15 @@ describe('the service with embedded nodes', () => {
       );
       service.start(housekeeper);
       assert.match((await service.visit(housekeeper, first.cookie)).text, /^visit 4/);
+      const statuses: number[] = [];
+      const loads = Array.from({ length: 16 }, () => service.load(third!, statuses));
+      await until(
+        () => statuses.length > 50,
+        () => 'load',
+      );
       assert.equal(await service.end(third!, 'SIGTERM'), 0);
+      await Promise.all(loads);
+      assert.deepEqual([...new Set(statuses)], [200]);
     } finally {
       await service.close();
       ports.release();
