@@ -54,6 +54,22 @@ describe('a field with a time to live', () => {
     ]);
   });
 
+  it('is deleted by the time 0, from level 8', () => {
+    const lines = [
+      ...['HEXPIREAT h 0 FIELDS 1 f', 'HPEXPIREAT h 0 LT FIELDS 1 f'],
+      ...['HGETEX h EXAT 0 FIELDS 1 f', 'HSETEX h PXAT 0 FIELDS 1 f v'],
+    ];
+    for (const line of lines) {
+      const isLeft = [7, FEATURE_LEVEL].map((level) => {
+        const told = new Told({}, machineOfLevel(level));
+        told.tell('HSETEX h EX 100 FIELDS 1 f v');
+        told.tell(line);
+        return told.plain('EXISTS h');
+      });
+      assert.deepEqual(isLeft, [1, 0], line);
+    }
+  });
+
   it('has the errors of Redis 8', () => {
     const told = newTold();
     told.tell('HSET h f 1');

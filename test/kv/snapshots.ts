@@ -2,6 +2,7 @@ import { byteString } from '../../src/base/bytes.ts';
 import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
 import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
+import type { StateLimits } from '../../src/base/limits.ts';
 import type { Reply } from '../../src/base/reply.ts';
 import type { Command } from '../../src/kv/commands/command.ts';
 import { StateItemReader } from '../../src/kv/snapshot/state-item-reader.ts';
@@ -74,8 +75,12 @@ export function restoreState(pieces: Iterable<Uint8Array>, workMax = 1e9): Resto
 }
 
 /** A new machine with the state of a snapshot. */
-export function restoreMachine(pieces: Iterable<Uint8Array>, lastApplied = 1000): StateMachine {
-  const machine = new StateMachine(OTHER_HASH_KEY);
+export function restoreMachine(
+  pieces: Iterable<Uint8Array>,
+  lastApplied = 1000,
+  limits?: StateLimits,
+): StateMachine {
+  const machine = new StateMachine(OTHER_HASH_KEY, limits);
   machine.restore(restoreState(pieces), index(lastApplied));
   return machine;
 }

@@ -1,0 +1,42 @@
+// The thread of small-heap.test.ts. It names each command before it runs it.
+
+import assert from 'node:assert/strict';
+import { parentPort } from 'node:worker_threads';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { installNodeNative } from '../../src/node/native.ts';
+import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
+import { machineOfLevel } from './snapshots.ts';
+import { Told } from './told.ts';
+
+installNodeNative();
+
+const COUNT = 150_000;
+const BATCH = 1000;
+const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
+
+for (let from = 0; from < COUNT; from += BATCH) {
+  const numbers = Array.from({ length: BATCH }, (_, i) => `${(from + i) * 7919}`);
+  told.tellWords(['RPUSH', 'list', ...numbers]);
+  told.tellWords(['RPUSH', 'same', ...numbers.map(() => 'x')]);
+  told.tellWords(['HSET', 'hash', ...numbers.flatMap((number) => [number, 'value'])]);
+  told.tellWords(['SADD', 'set', ...numbers]);
+  for (const number of numbers.slice(0, BATCH / 3)) told.tell(`XADD stream * n ${number}`);
+}
+
+const lines = [
+  ...['HGETALL hash', `HRANDFIELD hash ${COUNT} WITHVALUES`, 'LRANGE list 0 -1'],
+  ...['SORT list LIMIT 0 10', 'SORT list DESC GET # GET none', 'LPOS same x COUNT 0'],
+  ...['LREM same 0 x', `SRANDMEMBER set ${COUNT}`, 'SINTERSTORE both set set'],
+  ...['ZUNIONSTORE zset 1 set', 'ZRANGE zset 0 -1 WITHSCORES', 'ZINTERCARD 2 zset set'],
+  ...['ZRANDMEMBER zset -200000 WITHSCORES', `ZMPOP 1 zset MIN COUNT ${COUNT}`],
+  ...['XRANGE stream - +', 'XGROUP CREATE stream g 0', 'XREADGROUP GROUP g c STREAMS stream >'],
+  ...[`XPENDING stream g - + ${COUNT}`, 'XINFO STREAM stream FULL COUNT 0'],
+  ...['XTRIM stream MAXLEN 0 DELREF', `SPOP set ${COUNT}`, `LPOP list ${COUNT}`],
+];
+for (const line of lines) {
+  parentPort!.postMessage(line);
+  const reply = told.tell(line);
+  assert.notEqual(reply.kind, 'error');
+  new RespWriter().write(reply);
+}
+parentPort!.postMessage('done');
