@@ -23,12 +23,9 @@ import type { ExpiryFields } from './keys/deadlines.ts';
 /** How a command is stored in the log, and what it does. `K` is its name, `T` its fields. */
 export interface Operation<K extends string, T> {
   readonly name: K;
-  /** The code in the log. Released codes never change their meaning. */
+  /** The code in the log. Released codes and encodings never change (test/kv/released-commands.txt). */
   readonly opcode: number;
   readonly encoding: Encoding<T>;
-  /** What `encoding` makes of the first example: hexadecimal digits, and text in double quotes. Released
-   *  encodings are permanent, and a test compares them. */
-  readonly stored: string;
   /** What a client sends, without quotes where it sends none. */
   readonly examples: readonly string[];
   /** The cluster's feature level from which on the command may be in the log. An older build stops at a
@@ -45,8 +42,8 @@ export interface Operation<K extends string, T> {
   readonly needsEntry: boolean;
   /** The reply can have whole values, so a transaction whose replies are very long doesn't run it. */
   readonly returnsValues: boolean;
-  /** The command changes users, settings or scripts. `State.attempt` doesn't undo that, so it can't be in a
-   *  transaction that may have to be undone. */
+  /** The command changes users, settings or scripts. `State.attempt` doesn't undo that, so it can't be in
+   *  a transaction that may have to be undone. */
   readonly changesSettings: boolean;
   /** Keys with a value of another type are refused. Null: the command decides itself. */
   readonly valueType: ValueType | null;
@@ -160,7 +157,6 @@ interface NewCommand<K extends string, T> extends Description {
   readonly exits: readonly ExitRule[];
   readonly featureLevel: FeatureLevel;
   readonly opcode: number;
-  readonly stored: string;
   readonly encoding: Encoding<T>;
   readonly parse: Parse<Parsed<NoInfer<K>, NoInfer<T>>>;
   readonly events?: EventNames;

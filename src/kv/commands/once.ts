@@ -27,7 +27,6 @@ export const outcome = defineCommand({
   needsMemory: false,
   featureLevel: 2,
   opcode: 80,
-  stored: '',
   encoding: fields({}),
   parse: () => ({ kind: 'outcome' }),
   apply: () => cancelled,

@@ -96,8 +96,6 @@ export const evaluate = defineCommand({
   remark: DIFFERENCES,
   featureLevel: SCRIPT_LEVEL,
   opcode: 110,
-  stored:
-    '0001002000000000100000003000000400000100000021000000 "return redis.call(" 27 "GET" 272c20 "KEYS[1])" 0100000008000000 "greeting"',
   encoding: fields(callFields),
   parse(args, limits) {
     const call = parseCall(args, limits, false);
@@ -125,8 +123,6 @@ export const evaluateSha = defineCommand({
   remark: DIFFERENCES,
   featureLevel: SCRIPT_LEVEL,
   opcode: 111,
-  stored:
-    '000100200000000010000000300000040000000000002800000031 "b936e3fe509bcbc9cd0664897bbe8fd0cac101b" 00000000',
   encoding: fields(callFields),
   parse: (args, limits) => parseShaCall(args, limits, false),
   apply(state, command) {
@@ -188,7 +184,6 @@ export const scriptLoad = defineCommand({
     'The cluster keeps up to 10,000 loaded scripts, in all 16 MiB, and the last 500 of EVAL. They ' +
     'survive restarts.',
   opcode: 112,
-  stored: '"return 1"',
   encoding: fields({ script: 'rest' }),
   parse([, , script], { entryBytesMax }) {
     const bytes = script!.length + COMMAND_OVERHEAD;
@@ -215,7 +210,6 @@ export const scriptExists = defineCommand({
   isRead: true,
   complexity: 'O(N) with N being the number of scripts to check.',
   opcode: 113,
-  stored: '010000002800000031 "b936e3fe509bcbc9cd0664897bbe8fd0cac101b"',
   encoding: fields({ hashes: 'keys' }),
   parse: (args) => ({ kind: 'script|exists', hashes: args.slice(2) }),
   apply: (state, { hashes }) => array(hashes.map((sha) => integer(isKnown(state, sha)))),
@@ -234,7 +228,6 @@ export const scriptFlush = defineCommand({
   access: 'none',
   complexity: 'O(N) with N being the number of scripts in cache',
   opcode: 114,
-  stored: '',
   encoding: fields({}),
   parse(args) {
     const word = args[2];

@@ -118,7 +118,6 @@ export const atomic = defineOperation({
   name: 'atomic',
   opcode: 255,
   encoding: fieldsOf({}),
-  stored: '',
   examples: [],
   featureLevel: 8,
   apply: () => OK,
@@ -150,7 +149,6 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   featureLevel: 2,
   needsMemory: false,
   opcode: 70,
-  stored: '000000000e00000005ffffffffffffffff "stock" 0d000000050100000000000000 "sold"',
   encoding,
   parse(args, limits) {
     const guards: Guard[] = [];
@@ -344,7 +342,6 @@ export const getrev = defineCommand({
   featureLevel: 2,
   returnsValues: true,
   opcode: 71,
-  stored: '"stock"',
   apply(state, { key }) {
     const value = state.keyspace.value(key);
     const revision = integer(state.revisionOf(key));
@@ -365,7 +362,6 @@ export const keyrev = defineCommand({
   complexity: 'O(N) where N is the number of keys.',
   featureLevel: 2,
   opcode: 72,
-  stored: '0200000005000000 "stock" 04000000 "sold"',
   apply(state, { keys }) {
     state.spend(keys.length);
     return array(keys.map((key) => integer(state.revisionOf(key))));

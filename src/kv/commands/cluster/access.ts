@@ -52,7 +52,6 @@ export const setUser = defineCommand({
     'Passwords are stored as slow salted hashes. There are no selectors. The last user who can change ' +
     'users keeps that right.',
   opcode: 130,
-  stored: '03000000 "ann" 0300000002000000 "on" 060000007e "app:*" 060000002b40 "read"',
   encoding: fields({ name: 'bytes', rules: 'keys' }),
   parse(args) {
     const [, , name, ...words] = args as [Uint8Array, Uint8Array, Uint8Array];
@@ -82,7 +81,6 @@ export const deleteUsers = defineCommand({
   access: 'none',
   complexity: 'O(1) amortized time considering the typical user.',
   opcode: 131,
-  stored: '0100000003000000 "ann"',
   encoding: fields({ names: 'keys' }),
   parse: (args) => ({ kind: 'acl|deluser', names: args.slice(2) }),
   apply(state, { names }) {
@@ -103,7 +101,6 @@ export const getUser = defineCommand({
   complexity:
     'O(N). Where N is the number of password, command and pattern rules that the user has.',
   opcode: 132,
-  stored: '"ann"',
   encoding: fields({ name: 'rest' }),
   parse: ([, , name]) => ({ kind: 'acl|getuser', name: name! }),
   apply(state, { name }) {
@@ -133,7 +130,6 @@ export const list = defineCommand({
   isRead: true,
   complexity: 'O(N). Where N is the number of configured users.',
   opcode: 133,
-  stored: '',
   encoding: fields({}),
   parse: () => ({ kind: 'acl|list' }),
   apply: ({ users }) =>
@@ -153,7 +149,6 @@ export const users = defineCommand({
   isRead: true,
   complexity: 'O(N). Where N is the number of configured users.',
   opcode: 134,
-  stored: '',
   encoding: fields({}),
   parse: () => ({ kind: 'acl|users' }),
   apply: ({ users }) => array(users.all().map(({ name }) => bulk(name))),

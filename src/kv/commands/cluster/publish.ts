@@ -33,7 +33,6 @@ export const publish = defineCommand({
     'Messages arrive in the order of the log.',
   featureLevel: 3,
   opcode: 120,
-  stored: '0004000000 "newshello"',
   encoding: fields({ isSharded: 'flag', channel: 'bytes', message: 'rest' }),
   parse: (args, limits) => parsePublish(args, limits, false),
   apply(state, { isSharded, channel, message }) {

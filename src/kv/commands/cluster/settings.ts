@@ -54,7 +54,6 @@ export const configSet = defineCommand({
     'would add data return an OOM error; all others work, and nothing is evicted.',
   featureLevel: 2,
   opcode: 90,
-  stored: '0000008000000000',
   encoding: fields({ dataBytesMax: 'u64' }),
   parse(args) {
     if (args.length % 2 === 1) return wrongArity('config|set');
@@ -103,7 +102,6 @@ export const settings = defineOperation({
   name: 'settings',
   examples: ['config set notify-keyspace-events KEA'],
   opcode: 91,
-  stored: '000000000000000000ff0f0000',
   encoding: fields({ changesLimit: 'flag', dataBytesMax: 'u64', keyEvents: 'u32' }),
   featureLevel: 3,
   changesSettings: true,
@@ -119,7 +117,6 @@ export const newerSettings = defineOperation({
   name: 'newersettings',
   examples: ['config set notify-keyspace-events KEAo'],
   opcode: 92,
-  stored: '000000000000000000ff "O" 000001',
   encoding: fields({
     ...{ changesLimit: 'flag', dataBytesMax: 'u64', keyEvents: 'u32' },
     changesEvents: 'flag',

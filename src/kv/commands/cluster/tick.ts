@@ -9,7 +9,6 @@ export const tick = defineOperation({
   examples: [],
   featureLevel: 2,
   opcode: 100,
-  stored: '',
   encoding: fields({}),
   apply: () => OK,
 });
@@ -21,7 +20,6 @@ export const stateCheck = defineOperation({
   examples: [],
   featureLevel: 7,
   opcode: 101,
-  stored: '0900000000000000 01000000 02000000 "n1" 08000000 "0000000a"',
   encoding: fields({ checked: 'u64', hashes: 'pairs' }),
   apply: () => OK,
 });

@@ -54,7 +54,6 @@ export const hgetall = defineCommand({
   complexity: 'O(N) where N is the number of fields.',
   remark: ORDER,
   opcode: 145,
-  stored: '"user:7"',
   apply: (state, { key }) => allOf(state, key, 'map', addField),
 });
 
@@ -66,7 +65,6 @@ export const hkeys = defineCommand({
   examples: ['hkeys user:7'],
   complexity: 'O(N) where N is the number of fields.',
   opcode: 146,
-  stored: '"user:7"',
   apply: (state, { key }) => allOf(state, key, 'array', addName),
 });
 
@@ -78,7 +76,6 @@ export const hvals = defineCommand({
   examples: ['hvals user:7'],
   complexity: 'O(N) where N is the number of fields.',
   opcode: 147,
-  stored: '"user:7"',
   apply: (state, { key }) => allOf(state, key, 'array', addValue),
 });
 
@@ -91,7 +88,6 @@ export const hlen = defineCommand({
   exits: [],
   access: METADATA,
   opcode: 148,
-  stored: '"user:7"',
   apply: (state, { key }) => integer(hashOf(state, key).count),
 });
 
@@ -107,7 +103,6 @@ export const hrandfield = defineCommand({
   complexity: 'O(N) where N is the number of fields returned.',
   needsEntry: true,
   opcode: 153,
-  stored: '00 00 0000000000000000 "user:7"',
   encoding: fields({ hasCount: 'flag', withValues: 'flag', count: 'i64', key: 'rest' }),
   parse(args, limits) {
     const [, key, countText, option] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];
@@ -155,7 +150,6 @@ export const hscan = defineCommand({
   complexity: 'O(1) for every call, O(N) for a whole iteration, N the number of fields.',
   remark: SCAN_REMARK,
   opcode: 154,
-  stored: '01 0000000000000000 0a000000 06000000 "user:7" "n*"',
   encoding: fields({
     withValues: 'flag',
     cursor: 'u64',

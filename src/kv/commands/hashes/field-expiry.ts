@@ -156,7 +156,6 @@ export const hexpire = defineCommand({
   complexity: 'O(N) where N is the number of fields.',
   access: WRITE,
   opcode: 155,
-  stored: '00 00 00 00 02 80ee360000000000 06000000 "user:7" 01000000 05000000 "token"',
   encoding: fields({ ...newDeadline, key: 'bytes', names: 'keys' }),
   parse: (args, limits) => parseExpire('hexpire', EX, args, limits),
   apply(state, command) {
@@ -210,7 +209,6 @@ export const hpersist = defineCommand({
   complexity: 'O(N) where N is the number of fields.',
   needsMemory: false,
   opcode: 156,
-  stored: '06000000 "user:7" 01000000 05000000 "token"',
   encoding: fields({ key: 'bytes', names: 'keys' }),
   parse(args, limits) {
     const names = parseNames(args, 2, limits);
@@ -251,7 +249,6 @@ export const httl = defineCommand({
   exits: [],
   access: METADATA,
   opcode: 157,
-  stored: '01 00 06000000 "user:7" 01000000 05000000 "token"',
   encoding: fields({ inSeconds: 'flag', isAbsolute: 'flag', key: 'bytes', names: 'keys' }),
   parse: (args, limits) => parseTimes(args, limits, true, false),
   apply(state, { key, names, inSeconds, isAbsolute }) {
@@ -303,7 +300,6 @@ export const hgetex = defineCommand({
   access: READ_WRITE,
   complexity: 'O(N) where N is the number of fields.',
   opcode: 158,
-  stored: '02 80ee360000000000 06000000 "user:7" 01000000 05000000 "token"',
   encoding: fields({ expiry: 'expiry', ms: 'u64', key: 'bytes', names: 'keys' }),
   parse(args, limits) {
     const option = timeOptionOf(args[2]!);
@@ -346,7 +342,6 @@ export const hgetdel = defineCommand({
   complexity: 'O(N) where N is the number of fields.',
   needsMemory: false,
   opcode: 159,
-  stored: '06000000 "user:7" 01000000 05000000 "token"',
   encoding: fields({ key: 'bytes', names: 'keys' }),
   parse(args, limits) {
     const names = parseNames(args, 2, limits);
@@ -422,7 +417,6 @@ export const hsetex = defineCommand({
   access: WRITE,
   complexity: 'O(N) where N is the number of fields.',
   opcode: 160,
-  stored: '00 02 80ee360000000000 06000000 "user:7" 01000000 05000000 "token" 03000000 "abc"',
   encoding: fields({
     condition: 'condition',
     expiry: 'expiry',

@@ -45,8 +45,6 @@ export const hset = defineCommand({
   access: WRITE,
   complexity: 'O(N) where N is the number of fields to set.',
   opcode: 140,
-  stored:
-    '01 06000000 "user:7" 02000000 04000000 "name" 03000000 "Ann" 04000000 "city" 04000000 "Rome"',
   encoding: fields({ returnsCount: 'flag', key: 'bytes', pairs: 'pairs' }),
   events: { set: 'hset', del: 'del' },
   parse(args, limits) {
@@ -83,7 +81,6 @@ export const hsetnx = defineCommand({
   exits: [UNLESS_DONE],
   access: WRITE,
   opcode: 141,
-  stored: '06000000 "user:7" 04000000 "name" "Ann"',
   encoding: fields({ key: 'bytes', field: 'bytes', value: 'rest' }),
   events: { set: 'hset', del: 'del' },
   parse(args, limits) {
@@ -116,7 +113,6 @@ export const hget = defineCommand({
   examples: ['hget user:7 name'],
   exits: [unlessFound(null, "Exits with 3 if the field doesn't exist.")],
   opcode: 142,
-  stored: '06000000 "user:7" "name"',
   apply: (state, { key, field }) => valueReply(fieldOf(state, hashOf(state, key), field)),
 });
 
@@ -129,7 +125,6 @@ export const hmget = defineCommand({
   exits: [],
   complexity: 'O(N) where N is the number of fields to return.',
   opcode: 143,
-  stored: '06000000 "user:7" 02000000 04000000 "name" 04000000 "city"',
   encoding: fields({ key: 'bytes', names: 'keys' }),
   parse: (args, limits) =>
     elementsError(args, limits) ?? { kind: 'hmget', key: args[1]!, names: args.slice(2) },
@@ -150,7 +145,6 @@ export const hdel = defineCommand({
   complexity: 'O(N) where N is the number of fields to delete.',
   needsMemory: false,
   opcode: 144,
-  stored: '06000000 "user:7" 01000000 04000000 "city"',
   encoding: fields({ key: 'bytes', names: 'keys' }),
   events: { set: 'hdel', del: 'del' },
   parse: (args, limits) =>
@@ -179,7 +173,6 @@ export const hexists = defineCommand({
   exits: [unlessFound(0, "Exits with 3 if the field doesn't exist.")],
   access: METADATA,
   opcode: 149,
-  stored: '06000000 "user:7" "name"',
   apply: (state, { key, field }) =>
     integer(fieldOf(state, hashOf(state, key), field) === undefined ? 0 : 1),
 });
@@ -193,7 +186,6 @@ export const hstrlen = defineCommand({
   exits: [],
   access: METADATA,
   opcode: 150,
-  stored: '06000000 "user:7" "name"',
   apply: (state, { key, field }) =>
     integer(fieldOf(state, hashOf(state, key), field)?.valueLength ?? 0),
 });

@@ -26,7 +26,6 @@ export const hincrby = defineCommand({
   exits: [],
   access: READ_WRITE,
   opcode: 151,
-  stored: '0100000000000000 06000000 "user:7" "visits"',
   encoding: fields({ delta: 'i64', key: 'bytes', field: 'rest' }),
   events: { set: 'hincrby', del: 'del' },
   parse(args, limits) {
@@ -58,7 +57,6 @@ export const hincrbyfloat = defineCommand({
   access: READ_WRITE,
   remark: 'As exact as INCRBYFLOAT.',
   opcode: 152,
-  stored: '00001000 06000000 "user:7" 07000000 "balance" "0.25"',
   encoding: fields({ valueBytesMax: 'u32', key: 'bytes', field: 'bytes', increment: 'rest' }),
   events: { set: 'hincrbyfloat', del: 'del' },
   parse(args, limits) {

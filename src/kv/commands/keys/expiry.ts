@@ -46,7 +46,6 @@ export const expire = defineCommand({
   featureLevel: 2,
   needsMemory: false,
   opcode: 51,
-  stored: '000000000280ee360000000000 "session"',
   encoding: fields({ ...newDeadline, key: 'rest' }),
   parse: (args, limits) => parseExpire('expire', EX, args, limits),
   apply(state, command) {
@@ -124,7 +123,6 @@ export const persist = defineCommand({
   featureLevel: 2,
   needsMemory: false,
   opcode: 52,
-  stored: '"session"',
   apply(state, { key }) {
     if (state.deadlineOf(key) === null) return integer(0);
     state.spendOnCell(key);
@@ -147,7 +145,6 @@ export const getex = defineCommand({
   needsMemory: false,
   returnsValues: true,
   opcode: 53,
-  stored: '0280ee360000000000 "session"',
   encoding: fields({ expiry: 'expiry', ms: 'u64', key: 'rest' }),
   parse(args, limits) {
     const key = args[1]!;
@@ -180,7 +177,6 @@ const returnsDeadline = {
   access: READ,
   flags: ['readonly', 'fast'],
   group: 'generic',
-  stored: '"lock"',
 } as const;
 
 /** Before feature level 2, no key has a deadline, and TTL has the same reply as the others. */

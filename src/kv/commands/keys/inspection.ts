@@ -42,7 +42,6 @@ export const objectEncoding = defineCommand({
   examples: ['object encoding greeting'],
   remark: 'A collection counts as small up to 1 KiB.',
   opcode: 42,
-  stored: '"greeting"',
   encoding: onlyKey,
   parse: ([, , key], limits) => keyError(key!, limits) ?? { kind: 'object|encoding', key: key! },
   apply(state, { key }) {
@@ -62,7 +61,6 @@ export const objectRefcount = defineCommand({
   summary: 'Returns 1 for a key that exists.',
   examples: ['object refcount greeting'],
   opcode: 43,
-  stored: '"greeting"',
   encoding: onlyKey,
   parse: ([, , key], limits) => keyError(key!, limits) ?? { kind: 'object|refcount', key: key! },
   apply: (state, { key }) => (state.keyspace.has(key) ? integer(1) : NULL),
@@ -77,7 +75,6 @@ export const memoryUsage = defineCommand({
   group: 'server',
   remark: 'The lengths of the key and its value, and 64 bytes: what `maxmemory` limits.',
   opcode: 44,
-  stored: '"greeting"',
   encoding: onlyKey,
   parse(args, limits) {
     const [, , key, option, count] = args as [Uint8Array, Uint8Array, Uint8Array, ...Uint8Array[]];

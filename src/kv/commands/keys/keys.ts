@@ -37,7 +37,6 @@ export const type = defineCommand({
   group: 'generic',
   featureLevel: 1,
   opcode: 32,
-  stored: '"greeting"',
   apply(state, { key }) {
     const type = state.keyspace.typeOf(key);
     return type === undefined ? NONE : simple(typeName(type));
@@ -56,7 +55,6 @@ const renaming = {
   ...twoKeys,
   access: [READ_WRITE, WRITE],
   needsMemory: false,
-  stored: '05000000 "draftfinal"',
 } as const;
 
 export const rename = defineCommand({
@@ -116,7 +114,6 @@ export const copy = defineCommand({
   flags: ['write'],
   remark: 'The only database is 0.',
   opcode: 36,
-  stored: '0106000000 "configbackup"',
   encoding: fields({ replace: 'flag', source: 'bytes', destination: 'rest' }),
   parse(args, limits) {
     const [, source, destination] = args as [Uint8Array, Uint8Array, Uint8Array];
@@ -160,7 +157,6 @@ export const dbsize = defineCommand({
   group: 'server',
   featureLevel: 1,
   opcode: 40,
-  stored: '',
   encoding: fields({}),
   parse: () => ({ kind: 'dbsize' }),
   apply: (state) => integer(state.keyspace.size),
@@ -181,7 +177,6 @@ export const flushall = defineCommand({
   needsMemory: false,
   featureLevel: 1,
   opcode: 41,
-  stored: '',
   encoding: fields({}),
   parse(args, limits) {
     if (!limits.allowFlushall) return flushNotAllowed;

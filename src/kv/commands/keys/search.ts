@@ -69,7 +69,6 @@ export const keys = defineCommand({
   featureLevel: 1,
   returnsValues: true,
   opcode: 37,
-  stored: '"user:*"',
   encoding: fields({ pattern: 'rest' }),
   parse: ([, pattern], limits) =>
     patternError(pattern!, limits) ?? { kind: 'keys', pattern: pattern! },
@@ -128,7 +127,6 @@ export const scan = defineCommand({
   featureLevel: 1,
   returnsValues: true,
   opcode: 38,
-  stored: '00000000000000000a00000001000000 "*string"',
   encoding: fields({ cursor: 'u64', count: 'u32', pattern: 'bytes', type: 'rest' }),
   parse(args, limits) {
     let type = ANY_TYPE;
@@ -203,7 +201,6 @@ export const randomkey = defineCommand({
   needsEntry: true,
   featureLevel: 1,
   opcode: 39,
-  stored: '',
   encoding: fields({}),
   parse: () => ({ kind: 'randomkey' }),
   /** The log index is the seed, so every node draws the same key. */

@@ -49,7 +49,6 @@ export const mget = defineCommand({
   featureLevel: 1,
   returnsValues: true,
   opcode: 16,
-  stored: '0300000001000000 "a" 01000000 "b" 01000000 "c"',
   apply(state, { keys }) {
     const items: Reply[] = [];
     let bytes = 0;
@@ -73,7 +72,6 @@ const settingSeveral = {
   group: 'string',
   complexity: 'O(N) where N is the number of keys to set.',
   featureLevel: 1,
-  stored: '0200000001000000 "a" 010000003101000000 "b" 0100000032',
   encoding: fields({ pairs: 'pairs' }),
 } as const;
 
@@ -149,7 +147,6 @@ export const del = defineCommand({
   needsMemory: false,
   featureLevel: 1,
   opcode: 3,
-  stored: '0100000008000000 "greeting"',
   apply(state, { keys }) {
     let deleted = 0;
     state.spend(WRITE_UNITS * keys.length);
@@ -177,7 +174,6 @@ export const exists = defineCommand({
   flags: ['readonly', 'fast'],
   featureLevel: 1,
   opcode: 4,
-  stored: '0100000008000000 "greeting"',
   /** A key that is named twice counts twice, as in Redis. */
   apply(state, { keys }) {
     let found = 0;

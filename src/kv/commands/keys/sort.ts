@@ -245,7 +245,6 @@ export const sortCommand = defineCommand({
   keys: KEYS,
   remark: 'Text is sorted by its bytes.',
   opcode: 67,
-  stored: '04000000 "ages" 04000000 04000000 "DESC" 05000000 "LIMIT" 01000000 "0" 02000000 "10"',
   events: { set: 'sortstore', del: 'del' },
   parse(args, limits) {
     const [, key, ...words] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];
@@ -271,7 +270,6 @@ export const sortReadOnly = defineCommand({
   access: READ,
   flags: ['readonly'],
   opcode: 68,
-  stored: '04000000 "ages" 01000000 04000000 "DESC"',
   parse(args, limits) {
     const [, key, ...words] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];
     const options = parseOptions(words);

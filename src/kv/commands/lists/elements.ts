@@ -46,7 +46,6 @@ export const llen = defineCommand({
   access: METADATA,
   flags: ['readonly', 'fast'],
   opcode: 222,
-  stored: '"jobs"',
   apply: (state, { key }) => integer(listOf(state, key).count),
 });
 
@@ -68,7 +67,6 @@ export const lrange = defineCommand({
   examples: ['lrange jobs 0 -1'],
   complexity: 'O(log N + M) for M returned elements of a list of N.',
   opcode: 223,
-  stored: '0000000000000000 ffffffffffffffff "jobs"',
   encoding: positions,
   parse(args, limits) {
     const range = parsePositions(args);
@@ -94,7 +92,6 @@ export const ltrim = defineCommand({
   needsMemory: false,
   complexity: 'O(N) where N is the number of removed elements, or of the others if they are fewer.',
   opcode: 224,
-  stored: '18fcffffffffffff ffffffffffffffff "log"',
   encoding: positions,
   events: { set: 'ltrim', del: 'del' },
   parse(args, limits) {
@@ -130,7 +127,6 @@ export const lindex = defineCommand({
   complexity: 'O(log N) where N is the length of the list.',
   remark: "An invalid index is an error even if the key doesn't exist.",
   opcode: 225,
-  stored: '0000000000000000 "jobs"',
   encoding: fields({ index: 'i64', key: 'rest' }),
   parse(args, limits) {
     const index = parseInt64(byteString(args[2]!));
@@ -156,7 +152,6 @@ export const lset = defineCommand({
   complexity: 'O(log N) where N is the length of the list.',
   remark: "An invalid index is an error even if the key doesn't exist.",
   opcode: 226,
-  stored: '0000000000000000 04000000 "jobs" "build"',
   encoding: fields({ index: 'i64', key: 'bytes', element: 'rest' }),
   events: { set: 'lset', del: 'del' },
   parse(args, limits) {
@@ -204,7 +199,6 @@ export const linsert = defineCommand({
   flags: ['write'],
   complexity: 'O(N) where N is the number of elements before the other one.',
   opcode: 227,
-  stored: '00 04000000 "jobs" 04000000 "test" "lint"',
   encoding: fields({ isAfter: 'flag', key: 'bytes', pivot: 'bytes', element: 'rest' }),
   events: { set: 'linsert', del: 'del' },
   parse(args, limits) {
@@ -240,7 +234,6 @@ export const lrem = defineCommand({
   needsMemory: false,
   complexity: 'O(N) where N is the length of the list.',
   opcode: 228,
-  stored: '0100000000000000 04000000 "jobs" "test"',
   encoding: fields({ count: 'i64', key: 'bytes', element: 'rest' }),
   events: { set: 'lrem', del: 'del' },
   parse(args, limits) {
@@ -276,7 +269,6 @@ export const lpos = defineCommand({
   exits: [unlessFound(null, "Exits with 3 if the list doesn't have the element.")],
   complexity: 'O(N) where N is the length of the list.',
   opcode: 229,
-  stored: '0100000000000000 00 0100000000000000 0000000000000000 04000000 "jobs" "test"',
   encoding: fields({
     rank: 'i64',
     hasCount: 'flag',

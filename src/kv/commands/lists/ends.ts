@@ -41,7 +41,6 @@ export const lpush = defineCommand({
   access: WRITE,
   complexity: 'O(N) where N is the number of elements to add.',
   opcode: 220,
-  stored: '00 00 04000000 "jobs" 02000000 05000000 "build" 04000000 "test"',
   encoding: fields({ atEnd: 'flag', mustExist: 'flag', key: 'bytes', elements: 'keys' }),
   parse: parsePush(false, false),
   apply(state, { atEnd, mustExist, key, elements }) {
@@ -125,7 +124,6 @@ export const lpop = defineCommand({
   summary: 'Removes the first elements of a list and returns them.',
   examples: ['lpop jobs', 'lpop jobs 10'],
   opcode: 221,
-  stored: '00 00 0100000000000000 "jobs"',
   encoding: fields({ atEnd: 'flag', hasCount: 'flag', count: 'u64', key: 'rest' }),
   parse: parseEndPop(false),
   apply(state, { atEnd, hasCount, count, key }) {
@@ -165,7 +163,6 @@ export const lmove = defineCommand({
   summary: 'Moves an element from one end of a list to an end of the same or another list.',
   examples: ['lmove waiting running LEFT RIGHT'],
   opcode: 230,
-  stored: '00 01 07000000 "waiting" "running"',
   encoding: fields({ fromEnd: 'flag', toEnd: 'flag', source: 'bytes', destination: 'rest' }),
   events: OWN_EVENTS,
   parse(args, limits) {
@@ -231,7 +228,6 @@ export const lmpop = defineCommand({
   needsMemory: false,
   complexity: 'O(N + M) for N keys and M returned elements.',
   opcode: 231,
-  stored: '00 0a00000000000000 02000000 06000000 "urgent" 06000000 "normal"',
   encoding: fields({ atEnd: 'flag', count: 'u64', keys: 'keys' }),
   parse(args, limits) {
     const popped = parseFirstPop(args, ['left', 'right'], limits);

@@ -133,7 +133,6 @@ export const sinter = defineCommand({
   examples: ['sinter tags:1 tags:2'],
   complexity: 'O(N*M) where N is the size of the smallest set and M the number of sets.',
   opcode: 180,
-  stored: '02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply(state, { keys }) {
     const sets = setsOf(state, keys);
     return 'kind' in sets ? sets : reply(state, common(sets));
@@ -160,7 +159,6 @@ export const sinterstore = defineCommand({
   examples: ['sinterstore both tags:1 tags:2'],
   complexity: 'O(N*M) where N is the size of the smallest set and M the number of sets.',
   opcode: 181,
-  stored: '04000000 "both" 02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply: (state, { destination, keys }) => store(state, destination, keys, intersection),
 });
 
@@ -172,7 +170,6 @@ export const sunion = defineCommand({
   examples: ['sunion tags:1 tags:2'],
   complexity: 'O(N) where N is the number of members in all sets.',
   opcode: 182,
-  stored: '02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply: (state, { keys }) => combine(state, keys, union),
 });
 
@@ -184,7 +181,6 @@ export const sunionstore = defineCommand({
   examples: ['sunionstore all tags:1 tags:2'],
   complexity: 'O(N) where N is the number of members in all sets.',
   opcode: 183,
-  stored: '03000000 "all" 02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply: (state, { destination, keys }) => store(state, destination, keys, union),
 });
 
@@ -196,7 +192,6 @@ export const sdiff = defineCommand({
   examples: ['sdiff tags:1 tags:2'],
   complexity: 'O(N) where N is the number of members in all sets.',
   opcode: 184,
-  stored: '02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply: (state, { keys }) => combine(state, keys, difference),
 });
 
@@ -208,7 +203,6 @@ export const sdiffstore = defineCommand({
   examples: ['sdiffstore only tags:1 tags:2'],
   complexity: 'O(N) where N is the number of members in all sets.',
   opcode: 185,
-  stored: '04000000 "only" 02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply: (state, { destination, keys }) => store(state, destination, keys, difference),
 });
 
@@ -220,7 +214,6 @@ export const sintercard = defineCommand({
   examples: ['sintercard 2 tags:1 tags:2'],
   complexity: 'O(N*M) where N is the size of the smallest set and M the number of sets.',
   opcode: 186,
-  stored: '0000000000000000 02000000 06000000 "tags:1" 06000000 "tags:2"',
   apply(state, { keys, limit }) {
     const sets = setsOf(state, keys);
     if ('kind' in sets) return sets;

@@ -50,7 +50,6 @@ export const sadd = defineCommand({
   access: WRITE,
   complexity: 'O(N) where N is the number of members to add.',
   opcode: 170,
-  stored: '04000000 "tags" 02000000 03000000 "red" 05000000 "green"',
   encoding: fields({ key: 'bytes', members: 'keys' }),
   events: { set: 'sadd', del: 'del' },
   parse: (args, limits) =>
@@ -76,7 +75,6 @@ export const srem = defineCommand({
   needsMemory: false,
   complexity: 'O(N) where N is the number of members to remove.',
   opcode: 171,
-  stored: '04000000 "tags" 01000000 03000000 "red"',
   encoding: fields({ key: 'bytes', members: 'keys' }),
   events: { set: 'srem', del: 'del' },
   parse: (args, limits) =>
@@ -102,7 +100,6 @@ export const smove = defineCommand({
   access: [READ_WRITE, WRITE],
   keys: TWO_KEYS,
   opcode: 172,
-  stored: '07000000 "waiting" 07000000 "running" "job-1"',
   encoding: fields({ source: 'bytes', destination: 'bytes', member: 'rest' }),
   events: OWN_EVENTS,
   parse(args, limits) {
@@ -142,7 +139,6 @@ export const scard = defineCommand({
   examples: ['scard tags'],
   access: METADATA,
   opcode: 173,
-  stored: '"tags"',
   apply: (state, { key }) => integer(setOf(state, key).count),
 });
 
@@ -154,7 +150,6 @@ export const sismember = defineCommand({
   examples: ['sismember tags red'],
   exits: [unlessFound(0, "Exits with 3 if the set doesn't have the member.")],
   opcode: 174,
-  stored: '04000000 "tags" "red"',
   encoding: fields({ key: 'bytes', member: 'rest' }),
   parse: (args, limits) =>
     elementsError(args, limits) ?? { kind: 'sismember', key: args[1]!, member: args[2]! },
@@ -169,7 +164,6 @@ export const smismember = defineCommand({
   examples: ['smismember tags red blue'],
   complexity: 'O(N) where N is the number of members to look for.',
   opcode: 175,
-  stored: '04000000 "tags" 02000000 03000000 "red" 04000000 "blue"',
   encoding: fields({ key: 'bytes', members: 'keys' }),
   parse: (args, limits) =>
     elementsError(args, limits) ?? { kind: 'smismember', key: args[1]!, members: args.slice(2) },
@@ -194,7 +188,6 @@ export const spop = defineCommand({
   complexity: 'O(N) where N is the number of returned members.',
   remark: 'Every member is equally likely.',
   opcode: 176,
-  stored: '01 0100000000000000 "tags"',
   encoding: fields({ isSingle: 'flag', count: 'u64', key: 'rest' }),
   events: { set: 'spop', del: 'del' },
   parse(args, limits) {
@@ -236,7 +229,6 @@ export const srandmember = defineCommand({
   complexity: 'O(N) where N is the number of returned members.',
   remark: 'Every member is equally likely.',
   opcode: 177,
-  stored: '01 0100000000000000 "tags"',
   encoding: fields({ isSingle: 'flag', count: 'i64', key: 'rest' }),
   parse(args, limits) {
     const [, key, countText] = args as [Uint8Array, Uint8Array, Uint8Array?];
@@ -266,7 +258,6 @@ export const sscan = defineCommand({
   complexity: 'O(1) for every call, O(N) for a whole iteration, N the number of members.',
   remark: SCAN_REMARK,
   opcode: 178,
-  stored: '0000000000000000 0a000000 04000000 "tags" "*"',
   encoding: scanEncoding,
   parse(args, limits) {
     const scan = parseScan(args, limits);

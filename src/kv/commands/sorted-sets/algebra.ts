@@ -210,8 +210,6 @@ export const zunion = defineCommand({
   summary: 'Returns the members that any of these sorted sets has. Their scores are added.',
   examples: ['zunion 2 week:1 week:2 WITHSCORES'],
   opcode: 210,
-  stored:
-    '00000000 00000000 01 02000000 06000000 "week:1" 01000000 "1" 06000000 "week:2" 01000000 "1"',
   encoding: fields(combineFields),
   parse: parseReading(UNION),
   apply(state, command) {
@@ -259,8 +257,6 @@ export const zunionstore = defineCommand({
   keys: { first: 1, last: 1, step: 1, countAt: 2 },
   complexity: 'O(N log N) where N is the number of members in all sets.',
   opcode: 211,
-  stored:
-    '05000000 "month" 00000000 00000000 00 02000000 06000000 "week:1" 01000000 "1" 06000000 "week:2" 01000000 "1"',
   encoding: fields({ destination: 'bytes', ...combineFields }),
   parse: parseStoring(UNION),
   apply(state, { destination, ...command }) {
@@ -296,7 +292,6 @@ export const zintercard = defineCommand({
   summary: 'Returns how many members all of these sorted sets have, at most the limit.',
   examples: ['zintercard 2 week:1 week:2'],
   opcode: 212,
-  stored: '0000000000000000 02000000 06000000 "week:1" 06000000 "week:2"',
   parse: (args, limits) => countError(args, 1) ?? commonKeys.parse(args, limits),
   apply(state, { keys, limit }) {
     const sources = sourcesOf(
@@ -322,7 +317,6 @@ export const zmpop = defineCommand({
   needsMemory: false,
   complexity: 'O(K + M log N) for K keys and M members of a sorted set of N.',
   opcode: 213,
-  stored: '00 0a00000000000000 02000000 06000000 "urgent" 06000000 "normal"',
   encoding: fields({ isMax: 'flag', count: 'u64', keys: 'keys' }),
   parse(args, limits) {
     const popped = parseFirstPop(args, ['min', 'max'], limits);

@@ -124,8 +124,6 @@ export const zadd = defineCommand({
   access: WRITE,
   complexity: 'O(log N) for each member, N the size of the sorted set.',
   opcode: 190,
-  stored:
-    '00000000 06000000 "scores" 02000000 02000000 "10" 03000000 "ann" 01000000 "7" 03000000 "bob"',
   encoding: fields({ options: 'u32', key: 'bytes', pairs: 'pairs' }),
   parse: parseZadd(0),
   apply(state, { options, key, pairs }) {
@@ -183,7 +181,6 @@ export const zrem = defineCommand({
   needsMemory: false,
   complexity: 'O(log N) for each member, N the size of the sorted set.',
   opcode: 191,
-  stored: '06000000 "scores" 01000000 03000000 "bob"',
   encoding: fields({ key: 'bytes', members: 'keys' }),
   events: { set: 'zrem', del: 'del' },
   parse: (args, limits) =>
@@ -207,7 +204,6 @@ export const zcard = defineCommand({
   examples: ['zcard scores'],
   access: METADATA,
   opcode: 192,
-  stored: '"scores"',
   apply: (state, { key }) => integer(sortedSetOf(state, key).count),
 });
 
@@ -223,7 +219,6 @@ export const zscore = defineCommand({
   exits: [unlessFound(null, "Exits with 3 if the sorted set doesn't have the member.")],
   complexity: 'O(log N) where N is the size of the sorted set.',
   opcode: 193,
-  stored: '06000000 "scores" "ann"',
   encoding: fields({ key: 'bytes', member: 'rest' }),
   parse: (args, limits) =>
     elementsError(args, limits) ?? { kind: 'zscore', key: args[1]!, member: args[2]! },
@@ -238,7 +233,6 @@ export const zmscore = defineCommand({
   examples: ['zmscore scores ann bob'],
   complexity: 'O(log N) for each member, N the size of the sorted set.',
   opcode: 194,
-  stored: '06000000 "scores" 02000000 03000000 "ann" 03000000 "bob"',
   encoding: fields({ key: 'bytes', members: 'keys' }),
   parse: (args, limits) =>
     elementsError(args, limits) ?? { kind: 'zmscore', key: args[1]!, members: args.slice(2) },
@@ -275,7 +269,6 @@ export const zrank = defineCommand({
   argumentsMax: 4,
   complexity: 'O(log N) where N is the size of the sorted set.',
   opcode: 195,
-  stored: '00 00 06000000 "scores" "ann"',
   encoding: fields({ isReversed: 'flag', withScore: 'flag', key: 'bytes', member: 'rest' }),
   parse: parseRank(false),
   apply(state, { isReversed, withScore, key, member }) {
@@ -342,7 +335,6 @@ export const zpopmin = defineCommand({
   needsMemory: false,
   complexity: 'O(M log N) for M members of a sorted set of N.',
   opcode: 196,
-  stored: '00 00 0100000000000000 "queue"',
   encoding: fields({ isMax: 'flag', hasCount: 'flag', count: 'u64', key: 'rest' }),
   parse: parseEndPop(false),
   apply: (state, { isMax, hasCount, count, key }) =>
@@ -369,7 +361,6 @@ export const zrandmember = defineCommand({
   complexity: 'O(M log N) for M members of a sorted set of N.',
   remark: 'Every member is equally likely.',
   opcode: 197,
-  stored: '01 00 0100000000000000 "scores"',
   encoding: fields({ isSingle: 'flag', withScores: 'flag', count: 'i64', key: 'rest' }),
   parse(args, limits) {
     const [, key, countText, option] = args as [Uint8Array, Uint8Array, Uint8Array?, Uint8Array?];
@@ -401,7 +392,6 @@ export const zscan = defineCommand({
   complexity: 'O(1) for every call, O(N) for a whole iteration, N the number of members.',
   remark: SCAN_REMARK,
   opcode: 198,
-  stored: '0000000000000000 0a000000 06000000 "scores" "*"',
   encoding: scanEncoding,
   parse(args, limits) {
     const scan = parseScan(args, limits);

@@ -162,8 +162,6 @@ export const zrange = defineCommand({
   flags: ['readonly'],
   complexity: 'O(log N + M) for M returned members of a sorted set of N.',
   opcode: 200,
-  stored:
-    '00000000 00 01 0000000000000000 ffffffffffffffff 06000000 "scores" 01000000 "0" 02000000 "-1"',
   encoding: fields(rangeFields),
   parse: parseZrange({}),
   apply(state, range) {
@@ -228,8 +226,6 @@ export const zrangestore = defineCommand({
   keys: TWO_KEYS,
   complexity: 'O(log N + M log M) for M members of a sorted set of N.',
   opcode: 201,
-  stored:
-    '03000000 "top" 00000000 01 00 0000000000000000 ffffffffffffffff 06000000 "scores" 01000000 "0" 01000000 "9"',
   encoding: fields({ destination: 'bytes', ...rangeFields }),
   events: { set: 'zrangestore', del: 'del' },
   valueType: null,
@@ -278,7 +274,6 @@ export const zcount = defineCommand({
   examples: ['zcount scores 5 +inf'],
   complexity: 'O(log N) where N is the size of the sorted set.',
   opcode: 202,
-  stored: '01000000 06000000 "scores" 01000000 "5" 04000000 "+inf"',
   encoding: fields(countFields),
   parse: parseCount(SCORE),
   apply(state, { by, key, min, max }) {
@@ -319,7 +314,6 @@ export const zremrangebyscore = defineCommand({
   needsMemory: false,
   complexity: 'O(M log N) for M removed members of a sorted set of N.',
   opcode: 203,
-  stored: '01000000 06000000 "scores" 04000000 "-inf" 02000000 "(5"',
   encoding: fields(countFields),
   parse: parseRemove(SCORE),
   apply(state, { by, key, min, max }) {

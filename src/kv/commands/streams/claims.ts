@@ -68,7 +68,6 @@ export const xpending = defineCommand({
   access: READ,
   complexity: 'O(log N + M) for M returned entries of N.',
   opcode: 249,
-  stored: '0000000000000000 06000000 "events" 07000000 "workers" 00000000',
   /** The range is start, end and count, perhaps with a consumer; empty: only a summary is wanted. */
   encoding: fields({ idleMinMs: 'u64', key: 'bytes', group: 'bytes', range: 'keys' }),
   parse(args, limits) {
@@ -215,9 +214,6 @@ export const xclaim = defineCommand({
   flags: ['write', 'fast'],
   complexity: 'O(N log M) for N IDs and M pending entries.',
   opcode: 250,
-  stored:
-    '60ea000000000000 00 00 0000000000000000 ffffffffffffffff 00 00 00000000 06000000 "events" ' +
-    '07000000 "workers" 02000000 "w2" 01000000 0f000000 "1700000000000-0"',
   encoding: fields({
     idleMinMs: 'u64',
     hasTime: 'flag',
@@ -300,8 +296,6 @@ export const xautoclaim = defineCommand({
   flags: ['write', 'fast'],
   complexity: 'O(log N) for each returned entry and for at most nine others.',
   opcode: 251,
-  stored:
-    '60ea000000000000 1900000000000000 00 06000000 "events" 07000000 "workers" 02000000 "w2" "0"',
   encoding: fields({
     idleMinMs: 'u64',
     countMax: 'u64',

@@ -97,7 +97,6 @@ export const xdelex = defineCommand({
   notes: ['Returns 1 for each entry, -1 if it is missing, or 2 if a group still needs it (ACKED).'],
   examples: ['xdelex events ACKED IDS 1 1700000000000-0'],
   opcode: 233,
-  stored: '00 01 06000000 "events" 01000000 0f000000 "1700000000000-0"',
   encoding: fields({ ...referenceFields, key: 'bytes', ids: 'keys' }),
   parse(args, limits) {
     const options = parseOptions(args.slice(2));
@@ -125,7 +124,6 @@ export const xackdel = defineCommand({
   notes: ['Returns -1 for entries that were not pending.'],
   examples: ['xackdel events workers ACKED IDS 1 1700000000000-0'],
   opcode: 234,
-  stored: '00 01 06000000 "events" 07000000 "workers" 01000000 0f000000 "1700000000000-0"',
   encoding: fields({ ...referenceFields, key: 'bytes', group: 'bytes', ids: 'keys' }),
   parse(args, limits) {
     const options = parseOptions(args.slice(3));

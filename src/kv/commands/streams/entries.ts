@@ -157,9 +157,6 @@ export const xadd = defineCommand({
     'With ~, exactly as many entries are removed as without it, but at most 10000 at once or LIMIT. ' +
     'With ~ and ACKED, that is how many entries are looked at.',
   opcode: 235,
-  stored:
-    '01 ffffffffffffffff 00000000 0000000000000000 00 00 06000000 "events" 0f000000 "1700000000000-0" ' +
-    '02000000 04000000 "type" 05000000 "login"',
   encoding: fields({
     mayCreate: 'flag',
     ...trimmingFields,
@@ -212,7 +209,6 @@ export const xlen = defineCommand({
   flags: ['readonly', 'fast'],
   access: METADATA,
   opcode: 236,
-  stored: '"events"',
   apply: (state, { key }) => integer(streamOf(state, key).length),
 });
 
@@ -253,7 +249,6 @@ export const xrange = defineCommand({
   access: READ,
   complexity: 'O(log N + M) for M returned entries of a stream of N.',
   opcode: 237,
-  stored: '00 ffffffffffffffff 01000000 "-" 01000000 "+" "events"',
   encoding: fields({
     isReversed: 'flag',
     countMax: 'i64',
@@ -294,7 +289,6 @@ export const xdel = defineCommand({
   needsMemory: false,
   complexity: 'O(N log M) for N IDs in a stream of M entries.',
   opcode: 238,
-  stored: '06000000 "events" 01000000 0f000000 "1700000000000-0"',
   encoding: fields({ key: 'bytes', ids: 'keys' }),
   events: { set: 'xdel', del: 'del' },
   parse(args, limits) {
@@ -327,7 +321,6 @@ export const xtrim = defineCommand({
     'With ~, exactly as many entries are removed as without it, but at most 10000 at once or LIMIT. ' +
     'With ~ and ACKED, that is how many entries are looked at.',
   opcode: 239,
-  stored: 'e803000000000000 00000000 0000000000000000 00 00 "events"',
   encoding: fields({ ...trimmingFields, key: 'rest' }),
   events: { set: 'xtrim', del: 'del' },
   parse(args, limits) {
@@ -354,7 +347,6 @@ export const xsetid = defineCommand({
   summary: 'Sets the highest ID that a stream has had. Later entries get higher ones.',
   examples: ['xsetid events 1700000000000-0'],
   opcode: 240,
-  stored: 'ffffffffffffffff 00000000 0f000000 "1700000000000-0" "events"',
   encoding: fields({ entriesAdded: 'i64', maxDeletedId: 'bytes', lastId: 'bytes', key: 'rest' }),
   events: { set: 'xsetid', del: 'del' },
   parse(args, limits) {

@@ -106,7 +106,6 @@ export const xgroupCreate = defineCommand({
   summary: 'Creates a group of consumers that get the entries after an ID.',
   examples: ["xgroup create events workers '$' MKSTREAM"],
   opcode: 243,
-  stored: '01 ffffffffffffffff 06000000 "events" 07000000 "workers" "$"',
   encoding: fields({
     mkstream: 'flag',
     entriesRead: 'i64',
@@ -140,7 +139,6 @@ export const xgroupSetid = defineCommand({
   examples: ['xgroup setid events workers 0'],
   needsMemory: false,
   opcode: 244,
-  stored: 'ffffffffffffffff 06000000 "events" 07000000 "workers" "0"',
   encoding: fields({ entriesRead: 'i64', key: 'bytes', group: 'bytes', id: 'rest' }),
   parse(args, limits) {
     const place = parsePlace(args, limits, false);
@@ -170,7 +168,6 @@ export const xgroupDestroy = defineCommand({
   needsMemory: false,
   complexity: 'O(N) where N is the number of pending entries.',
   opcode: 245,
-  stored: '06000000 "events" "workers"',
   encoding: fields({ key: 'bytes', group: 'rest' }),
   parse: (args, limits) =>
     elementsError(args.slice(1), limits) ?? {
@@ -195,7 +192,6 @@ export const xgroupDestroy = defineCommand({
 const ofConsumer = <const K extends string>(kind: K) => ({
   ...managing,
   name: kind,
-  stored: '06000000 "events" 07000000 "workers" "w1"',
   encoding: fields({ key: 'bytes', group: 'bytes', consumer: 'rest' }),
   parse(args: readonly Uint8Array[], limits: CommandLimits) {
     const [key, group, consumer] = args.slice(2) as [Uint8Array, Uint8Array, Uint8Array];
@@ -247,7 +243,6 @@ export const xack = defineCommand({
   needsMemory: false,
   complexity: 'O(N log M) for N IDs and M pending entries.',
   opcode: 248,
-  stored: '06000000 "events" 07000000 "workers" 01000000 0f000000 "1700000000000-0"',
   encoding: fields({ key: 'bytes', group: 'bytes', ids: 'keys' }),
   events: OWN_EVENTS,
   parse(args, limits) {

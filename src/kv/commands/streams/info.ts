@@ -100,7 +100,6 @@ export const xinfoStream = defineCommand({
   complexity: 'O(log N), with FULL O(M) for M returned items.',
   remark: 'The figures of the radix tree, which DKVS does not have, are always the same.',
   opcode: 252,
-  stored: '00 0a00000000000000 "events"',
   encoding: fields({ isFull: 'flag', countMax: 'u64', key: 'rest' }),
   parse(args, limits) {
     const [full, word, countText] = args.slice(3) as [Uint8Array?, Uint8Array?, Uint8Array?];
@@ -146,7 +145,6 @@ export const xinfoGroups = defineCommand({
   examples: ['xinfo groups events'],
   complexity: 'O(N) where N is the number of groups.',
   opcode: 253,
-  stored: '"events"',
   encoding: onlyKey,
   parse: ([, , key], limits) => keyError(key!, limits) ?? { kind: 'xinfo|groups', key: key! },
   apply(state, { key }) {
@@ -173,7 +171,6 @@ export const xinfoConsumers = defineCommand({
   examples: ['xinfo consumers events workers'],
   complexity: 'O(N) where N is the number of consumers.',
   opcode: 254,
-  stored: '06000000 "events" "workers"',
   encoding: fields({ key: 'bytes', group: 'rest' }),
   parse([, , key, group], limits) {
     const wrong = elementsError([key!, key!, group!], limits);

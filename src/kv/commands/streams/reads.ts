@@ -180,7 +180,6 @@ export const xread = defineCommand({
   remark:
     'As in Redis 8, the ID + stands for the last entry itself, and $ for what comes after it.',
   opcode: 241,
-  stored: '6400000000000000 01000000 06000000 "events" 01000000 "0"',
   encoding: fields({ countMax: 'u64', streams: 'pairs' }),
   parse(args, limits) {
     const read = parseRead('xread', args, limits);
@@ -238,8 +237,6 @@ export const xreadgroup = defineCommand({
   needsMemory: false,
   complexity: 'O(N log M + K log M) for K returned entries of N streams with M entries.',
   opcode: 242,
-  stored:
-    '00 0a00000000000000 07000000 "workers" 02000000 "w1" 01000000 06000000 "events" 01000000 ">"',
   encoding: fields({
     noAck: 'flag',
     countMax: 'u64',

@@ -135,8 +135,6 @@ export const bitfield = defineCommand({
   complexity: 'O(1) for each subcommand.',
   remark: 'Limited to --value-bytes-max.',
   opcode: 65,
-  stored:
-    '00001000 08000000 "counters" 04000000 06000000 "INCRBY" 02000000 "u8" 01000000 "0" 01000000 "1"',
   encoding,
   events: { set: 'setbit', del: 'del' },
   parse(args, limits) {
@@ -162,7 +160,6 @@ export const bitfieldReadOnly = defineCommand({
   flags: ['readonly', 'fast'],
   complexity: 'O(1) for each subcommand.',
   opcode: 66,
-  stored: '00001000 08000000 "counters" 03000000 03000000 "GET" 02000000 "u8" 01000000 "0"',
   encoding,
   parse(args, limits) {
     const [, key, ...steps] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];

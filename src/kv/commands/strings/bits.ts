@@ -64,7 +64,6 @@ export const setbit = defineCommand({
   flags: ['write'],
   remark: 'Limited to --value-bytes-max.',
   opcode: 60,
-  stored: '00001000 01 2a00000000000000 "visitors"',
   encoding: fields({ valueBytesMax: 'u32', isSet: 'flag', offset: 'i64', key: 'rest' }),
   events: { set: 'setbit', del: 'del' },
   parse(args, limits) {
@@ -101,7 +100,6 @@ export const getbit = defineCommand({
   access: READ,
   flags: ['readonly', 'fast'],
   opcode: 61,
-  stored: '2a00000000000000 "visitors"',
   encoding: fields({ offset: 'i64', key: 'rest' }),
   parse([, key, offsetText], limits) {
     const offset = parseBitOffset(offsetText!, 0, 1, limits.valueBytesMax);
@@ -180,7 +178,6 @@ export const bitcount = defineCommand({
   complexity: 'O(N) where N is the length of the value.',
   remark: "An invalid argument is an error even if the key doesn't exist.",
   opcode: 62,
-  stored: '00 0000000000000000 ffffffffffffffff "visitors"',
   encoding: fields({ ...partFields, key: 'rest' }),
   parse(args, limits) {
     const part = args.length === 3 ? syntaxError : parsePart(args.slice(2));
@@ -216,7 +213,6 @@ export const bitpos = defineCommand({
   complexity: 'O(N) where N is the length of the value.',
   remark: "An invalid argument is an error even if the key doesn't exist.",
   opcode: 63,
-  stored: '01 00 00 0000000000000000 ffffffffffffffff "visitors"',
   encoding: fields({ isSet: 'flag', hasEnd: 'flag', ...partFields, key: 'rest' }),
   parse(args, limits) {
     const [, key, text] = args as [Uint8Array, Uint8Array, Uint8Array];
@@ -308,7 +304,6 @@ export const bitop = defineCommand({
   keys: { first: 2, last: -1, step: 1 },
   complexity: 'O(N) where N is the length of all values.',
   opcode: 64,
-  stored: '00000000 04000000 "both" 02000000 06000000 "monday" 07000000 "tuesday"',
   encoding: fields({ operator: 'u32', destination: 'bytes', keys: 'keys' }),
   events: { set: 'set', del: 'del' },
   parse(args, limits) {

@@ -44,7 +44,6 @@ export const lcs = defineCommand({
   remark: `The product of the two lengths may be ${CELLS_MAX}, as of twice 4096 bytes.`,
   featureLevel: 7,
   opcode: 28,
-  stored: '00 00 00 0000000000000000 02000000 03000000 "old" 03000000 "new"',
   encoding: fields({
     onlyLength: 'flag',
     hasPlaces: 'flag',

@@ -30,7 +30,6 @@ export const incrby = defineCommand({
   group: 'string',
   featureLevel: 1,
   opcode: 5,
-  stored: '0c00000000000000 "stock"',
   encoding: fields({ delta: 'i64', key: 'rest' }),
   events: { set: 'incrby', del: 'del' },
   parse(args, limits) {
@@ -102,7 +101,6 @@ export const incrbyfloat = defineCommand({
     'Hexadecimal floats and numbers of 1e4932 or more are errors.',
   featureLevel: 1,
   opcode: 22,
-  stored: '0000100007000000 "balance0.25"',
   encoding: fields({ valueBytesMax: 'u32', key: 'bytes', increment: 'rest' }),
   events: { set: 'incrbyfloat', del: 'del' },
   parse(args, limits) {

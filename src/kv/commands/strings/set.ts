@@ -138,7 +138,6 @@ export const set = defineCommand({
   featureLevel: 1,
   valueType: null,
   opcode: SET_OPCODE,
-  stored: '00000800000005000000 "greetinghello"',
   encoding,
   parse(args, limits) {
     const key = args[1]!;
@@ -198,7 +197,6 @@ export const setex = defineCommand({
   featureLevel: 2,
   valueType: null,
   opcode: 50,
-  stored: '00000280ee36000000000007000000 "session" 05000000 "alice"',
   encoding: fields({
     condition: 'condition',
     get: 'flag',

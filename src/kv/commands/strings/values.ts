@@ -36,7 +36,6 @@ export const get = defineCommand({
   featureLevel: 1,
   returnsValues: true,
   opcode: 2,
-  stored: '"greeting"',
   apply(state, { key }) {
     const value = state.keyspace.value(key);
     return value === undefined ? NULL : bulk(value);
@@ -55,7 +54,6 @@ export const setnx = defineCommand({
   featureLevel: 1,
   valueType: null,
   opcode: 19,
-  stored: '04000000 "lockme"',
   encoding: fields({ key: 'bytes', value: 'rest' }),
   parse(args, limits) {
     const [, key, value] = args as [Uint8Array, Uint8Array, Uint8Array];
@@ -82,7 +80,6 @@ export const getdel = defineCommand({
   featureLevel: 1,
   returnsValues: true,
   opcode: 20,
-  stored: '"job:next"',
   apply(state, { key }) {
     const before = state.keyspace.value(key);
     state.delete(key);
@@ -104,7 +101,6 @@ export const delex = defineCommand({
   needsMemory: false,
   featureLevel: 1,
   opcode: 21,
-  stored: '0004000000 "lockme"',
   encoding: fields({ comparison: 'comparison', key: 'bytes', comparand: 'rest' }),
   parse(args, limits) {
     const key = args[1]!;
@@ -135,7 +131,6 @@ export const delrev = defineOperation({
   examples: ['delex lock IFREV 9'],
   featureLevel: 2,
   opcode: 73,
-  stored: '0900000000000000 "lock"',
   encoding: fields({ revision: 'u64', key: 'rest' }),
   apply(state, { key, revision }) {
     return integer(state.revisionOf(key) === revision && state.delete(key) ? 1 : 0);
@@ -176,7 +171,6 @@ export const digest = defineCommand({
   complexity: 'O(N) where N is the length of the value.',
   featureLevel: 1,
   opcode: 27,
-  stored: '"config"',
   apply(state, { key }) {
     const value = state.keyspace.value(key);
     if (value === undefined) return NULL;
@@ -198,7 +192,6 @@ export const append = defineCommand({
   remark: LIMITED,
   featureLevel: 1,
   opcode: 23,
-  stored: '0000100003000000 "logline"',
   encoding: fields({ valueBytesMax: 'u32', key: 'bytes', value: 'rest' }),
   events: { set: 'append', del: 'del' },
   parse(args, limits) {
@@ -236,7 +229,6 @@ export const strlen = defineCommand({
   group: 'string',
   featureLevel: 1,
   opcode: 26,
-  stored: '"greeting"',
   apply: (state, { key }) => integer(state.keyspace.get(key)?.valueLength ?? 0),
 });
 
@@ -253,7 +245,6 @@ export const getrange = defineCommand({
   featureLevel: 1,
   returnsValues: true,
   opcode: 25,
-  stored: '00000000000000000300000000000000 "greeting"',
   encoding: fields({ start: 'i64', end: 'i64', key: 'rest' }),
   parse(args, limits) {
     const key = args[1]!;
@@ -294,7 +285,6 @@ export const setrange = defineCommand({
   remark: LIMITED,
   featureLevel: 1,
   opcode: 24,
-  stored: '00001000010000000000000008000000 "greetingey"',
   encoding: fields({ valueBytesMax: 'u32', offset: 'i64', key: 'bytes', value: 'rest' }),
   events: { set: 'setrange', del: 'del' },
   parse(args, limits) {
