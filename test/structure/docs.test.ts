@@ -121,7 +121,9 @@ describe('the documentation', () => {
   });
 
   it('is named correctly by the source and the examples', () => {
-    const examples = readdirSync(join(ROOT, 'examples')).map((file) => page(`examples/${file}`));
+    const examples = readdirSync(join(ROOT, 'examples'), { withFileTypes: true })
+      .filter((entry) => entry.isFile())
+      .map(({ name }) => page(`examples/${name}`));
     for (const { text } of [...sourcesBelow('src'), ...examples]) {
       for (const [path] of text.matchAll(/\bdocs\/[\w/-]+\.md/g)) {
         assert.ok(existsSync(join(ROOT, path)), path);
