@@ -229,8 +229,11 @@ export class Store {
     const { count } = publications;
     const updated = this.updated.mark();
     const undo = new Undo(this.currentKeyspace, parts);
+    const outerBytes = outer?.heapBytes ?? 0;
     this.undo = undo;
+    this.held += outerBytes;
     const isDone = action();
+    this.held -= outerBytes;
     this.undo = outer;
     if (isDone) {
       outer?.absorb(undo);
