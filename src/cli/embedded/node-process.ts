@@ -8,8 +8,11 @@ import type { FromNode, NodeLogLine, NodeSettings, ReadyNode, ToNode } from './m
 /** Enough for what Node.js prints when it crashes. */
 const CRASH_TEXT_MAX = 8192;
 /** The flags of Node.js that the node shares with the program: the size of the heap, TLS and DNS. */
-const SHARED_FLAG =
-  /^--(max[-_]old[-_]space[-_]size(-percentage)?=|use-\w+-ca$|tls-m(in|ax)-|(tls-cipher-list|openssl-config|dns-result-order)=|(enable|force)-fips$)/;
+const SHARED_FLAGS: readonly RegExp[] = [
+  /^--max[-_]old[-_]space[-_]size(-percentage)?=/,
+  /^--(use-\w+-ca|tls-m(in|ax)-v[\d.]+|(enable|force)-fips)$/,
+  /^--(tls-cipher-list|openssl-config|dns-result-order)=/,
+];
 /** Variables that would load the program's code or tools into the node, or weaken it. */
 const PROGRAM_VARIABLE =
   /^(NODE_(?!EXTRA_CA_CERTS$|USE_SYSTEM_CA$)|UV_THREADPOOL_SIZE$|WATCH_REPORT_DEPENDENCIES$)/;
@@ -39,7 +42,7 @@ export class NodeProcess {
     const flags = [...(env['NODE_OPTIONS']?.split(/\s+/) ?? []), ...execArgv];
     // Standard input stays open and unused. Its end tells the node that the program is gone.
     const child = fork(mainScript(), [], {
-      execArgv: flags.filter((flag) => SHARED_FLAG.test(flag)),
+      execArgv: flags.filter((flag) => SHARED_FLAGS.some((shared) => shared.test(flag))),
       env: Object.fromEntries(Object.entries(env).filter(([name]) => !PROGRAM_VARIABLE.test(name))),
       stdio: ['pipe', 'ignore', 'pipe', 'ipc'],
     });
