@@ -39,7 +39,7 @@ export class Durability {
   /** The latest request. It covers all earlier ones. */
   lastSequence: WalSequence = NO_SEQUENCE;
   private readonly pending = new Queue<Pending>();
-  /** When the disk last completed a request. */
+  /** When the disk last completed a request, or a part of one. */
   private answeredMs = 0;
   private handed: HardState;
   /** Entries up to here have been handed to the disk. Invariant: stableIndex <= handedIndex. */
@@ -78,10 +78,14 @@ export class Durability {
   }
 
   /** How long the disk has completed nothing although it has work to do; 0 if it has none. A disk
-   *  that completes requests is slow, not broken, however long the last one has to wait. */
+   *  that completes syncs is slow, not broken, however many of them a request needs. */
   silentMs(nowMs: number): number {
     const oldest = this.pending.peek();
     return oldest === undefined ? 0 : nowMs - Math.max(oldest.sinceMs, this.answeredMs);
+  }
+
+  progressed(nowMs: number): void {
+    this.answeredMs = nowMs;
   }
 
   /** The log was truncated. Entries from `from` on are no longer stable, even if the disk is still

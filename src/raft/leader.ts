@@ -60,7 +60,7 @@ export function leaderTick(state: RaftState, nowMs: number, judges: boolean): vo
     becomeFollower(state, nowMs, state.currentTerm, 'its disk makes no progress');
     return;
   }
-  if (judges && quorumHeardMs(state, nowMs) < nowMs - state.timing.electionTimeoutMinMs) {
+  if (judges && hasLostQuorum(state, nowMs)) {
     // Dissertation §6.2: a leader that can't reach a majority steps down, so that its clients look
     // for another one (L5).
     becomeFollower(state, nowMs, state.currentTerm, 'lost contact with the quorum');
@@ -77,6 +77,11 @@ export function leaderTick(state: RaftState, nowMs: number, judges: boolean): vo
  *  own term, which proves that it leads and that its log has every committed entry (§5.4.3). */
 export function mayReinstate(state: RaftState): boolean {
   return state.log.termAt(state.commitIndex) === state.currentTerm;
+}
+
+function hasLostQuorum(state: RaftState, nowMs: number): boolean {
+  if (nowMs < state.patience.firstAnswersDueMs) return false;
+  return quorumHeardMs(state, nowMs) < nowMs - state.timing.electionTimeoutMinMs;
 }
 
 /** Since when a majority, including this node, has been heard. A suspect counts only while this

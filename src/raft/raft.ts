@@ -234,10 +234,16 @@ export class Raft {
     if (wasSuspect && !state.isSuspect) {
       state.trace?.({ kind: 'reinstated', node: state.id, term: state.currentTerm });
     }
+    state.patience.persisted(nowMs);
     countOwnVote(state, nowMs);
     if (state.role === 'leader') advanceCommit(state);
     state.trimWindow();
     this.search.update(nowMs);
+  }
+
+  /** The disk has completed a sync, so it isn't stalled. A request may need several. */
+  diskProgressed(nowMs: number): void {
+    this.state.durability.progressed(nowMs);
   }
 
   /**

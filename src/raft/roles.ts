@@ -4,10 +4,11 @@ import type { RaftState } from './state.ts';
 import type { Role } from './trace.ts';
 
 /** The transitions of Figure 4, with the pre-vote before the election (dissertation §9.6). A
- *  follower becomes a candidate directly only if its leader asks it to (§3.10). */
+ *  follower becomes a candidate directly only if its leader asks it to (§3.10). A pre-candidate
+ *  leads only if it was a candidate in this term, and its votes have arrived late. */
 const legalEdges: Record<Role, Record<Role, boolean>> = {
   follower: { follower: true, precandidate: true, candidate: true, leader: false },
-  precandidate: { follower: true, precandidate: true, candidate: true, leader: false },
+  precandidate: { follower: true, precandidate: true, candidate: true, leader: true },
   candidate: { follower: true, precandidate: true, candidate: false, leader: true },
   leader: { follower: true, precandidate: false, candidate: false, leader: false },
 };
@@ -36,7 +37,8 @@ export function becomeFollower(
 export function becomePreCandidate(state: RaftState, nowMs: number, reason: string): void {
   setRole(state, 'precandidate', reason);
   state.leaderId = NOBODY;
-  state.votes.clear();
+  state.preVotes.clear();
+  state.preVoteAnswers.clear();
   state.preVoteSinceMs = nowMs;
   state.armElectionTimer(nowMs);
 }
@@ -47,6 +49,7 @@ export function becomeCandidate(state: RaftState, nowMs: number, reason: string)
   setRole(state, 'candidate', reason);
   state.votes.clear();
   state.hardState = { ...state.hardState, votedFor: state.id };
+  state.patience.voted(nowMs);
   state.trace?.({
     kind: 'vote',
     node: state.id,
@@ -76,6 +79,7 @@ export function becomeLeader(state: RaftState, nowMs: number): void {
   state.heartbeatDeadlineMs = nowMs + state.timing.heartbeatMs;
   state.heartbeatDue = false;
   state.feedDueMs = Number.POSITIVE_INFINITY;
+  state.patience.won(nowMs);
   for (const progress of state.peers) {
     progress.startAnew(state.log.lastIndex);
     progress.readFailed = false;
@@ -93,6 +97,7 @@ function enterTerm(state: RaftState, newTerm: Term): void {
   state.leaderOfTerm = NOBODY;
   state.leaderProcessGone = false;
   state.earlyPreVote = null;
+  state.patience.termBegan();
   state.trace?.({ kind: 'term', node: state.id, term: newTerm });
 }
 

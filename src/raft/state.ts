@@ -17,6 +17,7 @@ import type { TermRun } from '../base/term-runs.ts';
 import { VOTERS_MAX } from './configuration.ts';
 import { Durability } from './durability.ts';
 import type { ReadSnapshot } from './effects.ts';
+import { Patience } from './election/patience.ts';
 import { Loading } from './loading.ts';
 import { RaftLog } from './log.ts';
 import { ConfigurationHistory, isVoter, type Membership } from './membership.ts';
@@ -125,13 +126,18 @@ export class RaftState {
   earlyPreVote: { readonly request: PreVote; readonly atMs: number } | null = null;
   /** When a follower or candidate starts its next campaign. */
   electionDeadlineMs = 0;
+  readonly patience: Patience = new Patience(this);
   readonly outbox = new Outbox();
   readonly reads = new ReadRounds();
 
   // Volatile state on candidates.
-  /** The nodes that have granted their vote, or pre-vote. The candidate's own vote counts once it
-   *  is durable. */
+  /** The nodes that have voted for this one in `currentTerm`. Its own vote counts once it is durable.
+   *  They stay while it asks for pre-votes again. Empty on followers and leaders. */
   readonly votes = new Set<NodeId>();
+  /** The nodes that have granted a pre-vote since `preVoteSinceMs`, and those that have answered at
+   *  all. */
+  readonly preVotes = new Set<NodeId>();
+  readonly preVoteAnswers = new Set<NodeId>();
   /** When this node last asked for pre-votes. */
   preVoteSinceMs = 0;
 

@@ -17,7 +17,7 @@ export interface RaftTiming {
   readonly processGoneDelayMaxMs: number;
   /** A tick that is later than this shows that the process was held up. */
   readonly lateTickMs: number;
-  /** A disk that completes nothing for this long, although it has work to do, counts as broken. */
+  /** A disk that completes no sync for this long, although it has work to do, counts as broken. */
   readonly storageStallMs: number;
 }
 
@@ -29,6 +29,9 @@ export const defaultTiming: RaftTiming = {
   lateTickMs: 25,
   storageStallMs: 1500,
 };
+
+/** A step of an election that takes longer is slow: a few of them exceed the election timeout. */
+export const slowMsOf = (timing: RaftTiming): number => timing.electionTimeoutMinMs / 3;
 
 /** @throws AssertionError that names the violated relation. */
 export function checkTiming(timing: RaftTiming): void {

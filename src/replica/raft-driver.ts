@@ -12,6 +12,7 @@ import { type Configuration, decodeConfiguration } from '../raft/configuration.t
 import type { Effects, ReadEntries } from '../raft/effects.ts';
 import type { AppendEntriesResponse, Message } from '../raft/messages.ts';
 import type { Raft } from '../raft/raft.ts';
+import { slowMsOf } from '../raft/timing.ts';
 import { Applier, type CommittedLog } from './applier.ts';
 import { DiskCheck } from './checks/disk-check.ts';
 import { StateChecks } from './checks/state-checks.ts';
@@ -21,11 +22,13 @@ import type { Peers } from './peers/peers.ts';
 import type { Probe } from './probe.ts';
 import { PromisedMessages } from './promised-messages.ts';
 import type { ReplicaContext } from './replica-context.ts';
+import { diskSpeedOf } from './reports/disk-speed.ts';
 import type { ReplicaLog, Service } from './service.ts';
 import { SnapshotSchedule } from './snapshots/snapshot-schedule.ts';
 import { GrowthLimit } from './space/growth-limit.ts';
 import { recoveredLevel } from './start/recovered-level.ts';
 import { recoveredRaft } from './start/recovered-raft.ts';
+import type { DiskSpeed } from './status.ts';
 import { CurrentState } from './time/current-state.ts';
 import { ExpiryTicks } from './time/expiry-ticks.ts';
 import { LogTime } from './time/log-time.ts';
@@ -77,6 +80,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const trace = operatorLog.following(options.trace);
     const levelRises = recoveredLevel(storage, machine).copy();
     this.raft = recoveredRaft(options, view.self, storage, levelRises, trace);
+    context.syncs.onSynced = (isInOrder) => this.synced(isInOrder);
     this.currentState = new CurrentState(this.raft);
     this.knownLevel = this.raft.clusterLevel;
     this.knownConfiguration = this.raft.configuration;
@@ -162,10 +166,32 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (this.currentState.awaitsDisk) this.context.turns.soon();
   }
 
+  /** Syncs of other files don't count while an older one hangs, or the log waits for space (L10). */
+  private synced(isInOrder: boolean): void {
+    if (this.closed) return;
+    const { operatorLog, storage } = this.context;
+    if (isInOrder && storage.space === 'ok' && !storage.isBlocked) {
+      this.raft.diskProgressed(this.clock.now());
+    }
+    operatorLog.diskSpeed(this.diskSpeed);
+  }
+
+  get diskSpeed(): DiskSpeed {
+    return diskSpeedOf(this.context.syncs, this.raft.state, this.clock.now());
+  }
+
+  /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
+  get slowVotesMs(): number | null {
+    const { patience, role, timing } = this.raft.state;
+    const isSlow = role === 'leader' && patience.votesTookMs > slowMsOf(timing);
+    return isSlow ? Math.round(patience.votesTookMs) : null;
+  }
+
   tick(nowMs: number): void {
     if (this.raft.nextTickMs <= nowMs) {
       this.raft.tick(nowMs);
       if (this.raft.role === 'leader') this.logTime.correct(nowMs);
+      else this.context.operatorLog.diskSpeed(this.diskSpeed);
     }
     if (this.expiryTicks.nextMs <= nowMs) this.expiryTicks.append(nowMs);
     if (this.checks.nextDeadlineMs <= nowMs) this.checks.run(nowMs);
@@ -193,6 +219,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const hasLed = this.knownLeader === this.context.view.self.id;
     if (hasLed) this.currentState.leadFreshness(this.clock.now());
     this.knownLeader = leaderId;
+    const { slowVotesMs } = this;
+    if (slowVotesMs !== null) this.context.operatorLog.slowVotes(slowVotesMs);
     this.service.leaderMayHaveChanged();
   }
 

@@ -7,6 +7,7 @@ import type { FatalEntries } from './fatal-entries.ts';
 import type { ReplicaOptions } from './options.ts';
 import type { ReplicaView } from './reports/node-view.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
+import type { SyncWatch } from './reports/sync-watch.ts';
 import type { DiskRoom } from './space/disk-room.ts';
 import type { Turns } from './turns.ts';
 
@@ -15,6 +16,7 @@ export interface ReplicaContext {
   readonly options: ReplicaOptions;
   readonly view: ReplicaView;
   readonly storage: Storage;
+  readonly syncs: SyncWatch;
   readonly machine: StateMachine;
   readonly hashKey: HashKey;
   readonly operatorLog: OperatorLog;

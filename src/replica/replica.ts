@@ -28,6 +28,7 @@ import { RaftDriver } from './raft-driver.ts';
 import type { ReplicaContext } from './replica-context.ts';
 import { ReplicaView } from './reports/node-view.ts';
 import { OperatorLog } from './reports/operator-log.ts';
+import { SyncWatch } from './reports/sync-watch.ts';
 import type { Service } from './service.ts';
 import { StartingState } from './snapshots/restore-at-start.ts';
 import { DiskRoom } from './space/disk-room.ts';
@@ -78,7 +79,8 @@ export class Replica {
     checkLimits(options.limits);
     const hashKey = { low: options.random.u32() | 0, high: options.random.u32() | 0 };
     const state = new StartingState(hashKey);
-    const storage = openStorage(options, state);
+    const syncs = new SyncWatch(options.disk, options.clock);
+    const storage = openStorage({ ...options, disk: syncs }, state);
     if (!(storage instanceof Storage)) return storage;
     const machine = new StateMachine(hashKey, options.limits);
     machine.postponeOrder();
@@ -91,7 +93,7 @@ export class Replica {
     const isSelf = ({ id }: Member) => id === storage.state.nodeId;
     const self = members.find(isSelf) ?? firstMembersOf(storage).find(isSelf);
     assert(self !== undefined, () => `${options.name} is not a member`);
-    return new Replica(options, self, members, storage, machine, hashKey, level, serve);
+    return new Replica(options, self, members, storage, syncs, machine, hashKey, level, serve);
   }
 
   private constructor(
@@ -99,6 +101,7 @@ export class Replica {
     self: Member,
     members: readonly Member[],
     storage: Storage,
+    syncs: SyncWatch,
     machine: StateMachine,
     hashKey: HashKey,
     recoveredLevel: LevelHistory,
@@ -124,7 +127,7 @@ export class Replica {
     const { operatorLog, turns, view } = this;
     const fail = (failure: Failure) => this.fail(failure);
     const distrust = (proven: Index, failure: Failure) => this.distrustState(proven, failure);
-    const parts = { storage, machine, hashKey, operatorLog, turns, room };
+    const parts = { storage, syncs, machine, hashKey, operatorLog, turns, room };
     const notes = new ApplyNoteFile(options.disk);
     const fatalEntries =
       options.host === undefined

@@ -1,6 +1,7 @@
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
+import { VERSION } from '../base/version.ts';
 import type { Item } from '../kv/memory/item.ts';
 import type { ExpiryFigures } from '../kv/state-machine.ts';
 import { formatAddress } from '../platform/network.ts';
@@ -66,6 +67,9 @@ export interface NodeView {
   readonly clients: number;
   /** `full`: the log has no room for its next file. */
   readonly storageSpace: 'ok' | 'full';
+  readonly diskSpeed: DiskSpeed;
+  /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
+  readonly slowVotesMs: number | null;
   /** The free space on the disk of this node; Infinity: unknown. */
   readonly diskFreeBytes: number;
   /** By how much the data of this node may grow before its disk is too small; Infinity: unknown. */
@@ -123,6 +127,13 @@ export interface NodeView {
   /** The keys in the state of this node with a lower serial, newest first. The state must not change
    *  while they are read. */
   keysBefore(serial: number): Iterable<Pick<Item, 'key' | 'serial'>>;
+}
+
+export interface DiskSpeed {
+  /** `slow`: elections take longer than usual. `stalled`: this node can't vote or lead (L10). */
+  readonly condition: 'ok' | 'slow' | 'stalled';
+  /** The shortest of the latest syncs, or the age of one that hangs. */
+  readonly syncMs: number;
 }
 
 /** Elections since the start of this node. */
@@ -203,6 +214,7 @@ export function statusJson(view: NodeView): string {
     agreedIndex: view.checks.agreedIndex,
     differing: view.checks.differing,
     diskCheckedAtMs: view.diskCheckedAtMs,
+    version: VERSION,
     featureLevel: view.featureLevel,
     clusterLevel: view.clusterLevel,
     members: view.members.map((member) => ({
@@ -223,5 +235,8 @@ export function statusJson(view: NodeView): string {
     latency: view.latencies.lastSecond,
     fsyncs: syncs,
     fsyncMs: Math.round(syncMs * 1000) / 1000,
+    diskSpeed: view.diskSpeed.condition,
+    recentFsyncMs: Math.round(view.diskSpeed.syncMs),
+    slowVotesMs: view.slowVotesMs,
   });
 }

@@ -59,6 +59,8 @@ export const MUST_HAPPEN = [
   'connections broken off',
   'connections refused',
   'slow disk',
+  'all disks and links slow',
+  'leader lost while all disks and links are slow',
   'hung disk',
   'full disk',
   'disk error: read',

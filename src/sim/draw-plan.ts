@@ -11,7 +11,7 @@ import {
   drawTiming,
   drawTurnLimits,
 } from './environment.ts';
-import { drawFaults } from './faults/schedule.ts';
+import { drawFaults, withSlowTimes } from './faults/schedule.ts';
 import {
   ADDED_SERIES,
   drawPlots,
@@ -20,6 +20,7 @@ import {
   HIDDEN_SERIES,
   LATE_SERIES,
   READ_SERIES,
+  SLOW_SERIES,
   SPACE_SERIES,
 } from './faults/series.ts';
 import { pick } from './pick.ts';
@@ -48,6 +49,7 @@ const MEMBERS_CHANCE = 0.5;
  */
 const SPACE_SEED = -568 * 2 ** 32;
 const HIDDEN_SEED = -569 * 2 ** 32;
+const SLOW_SEED = -570 * 2 ** 32;
 
 /** Added to the seed, so that no other draws change. With this number, the seeds that tests name
  *  (test/sim/) have no new features, and keep their runs. */
@@ -97,9 +99,14 @@ export function drawPlan(settings: RunSettings): Plan {
   if (reads !== null && nodes >= 3) series ??= drawSeries(new Prng(reads.seed), [READ_SERIES]);
   const hidden = new Prng(HIDDEN_SEED - settings.seed);
   if (hasFeatures && nodes >= 3) series ??= drawSeries(hidden, [HIDDEN_SERIES]);
+  const slow = new Prng(SLOW_SEED - settings.seed);
+  series ??= nodes >= 3 ? drawSeries(slow, [SLOW_SERIES]) : null;
   const mayChangeMembers = hasFeatures && !anythingGoes;
   const changesMembers = mayChangeMembers && own.chance(MEMBERS_CHANCE);
-  const faults = series === null ? drawnFaults : drawPlots(random.fork(), series, healAtMs);
+  const faults =
+    series === null
+      ? withSlowTimes(slow, drawnFaults, healAtMs)
+      : drawPlots(random.fork(), series, healAtMs);
   const only = settings.onlyFaults;
   const general: Plan = {
     seed: settings.seed,

@@ -27,6 +27,7 @@ describe('dkvs status', () => {
             phase: 'running',
             storage: name === 'n2' ? 'full' : 'ok',
             suspect: name === 'n10',
+            ...(name === 'n2' ? { version: '0.8.1' } : { featureLevel: 6 }),
             dataBytes: 1000,
             dataBytesMax: 0,
             startsAlone: name === 'n1',
@@ -89,12 +90,18 @@ describe('dkvs status', () => {
       dataBytes: 1000,
       dataBytesMax: 0,
       diskCheckedAtMs: null,
+      diskSpeed: null,
+      recentFsyncMs: null,
+      version: '0.8.1',
     });
     assert.deepEqual(objects[2], {
       name: 'n3',
       address: dead,
       role: 'unreachable',
       term: null,
+      diskSpeed: null,
+      recentFsyncMs: null,
+      version: null,
       commitIndex: null,
       lastApplied: null,
       lastIndex: null,
@@ -161,11 +168,14 @@ describe('dkvs status', () => {
 
   it('prints a table with the lag of each member', async () => {
     const lines = (await status()).out.split('\n');
-    assert.match(lines[0]!, /^NAME +ADDRESS +ROLE +TERM +COMMIT +APPLIED +LAST +LAG +HEALTH$/);
-    assert.match(lines[1]!, /^n1 .* follower +4 +100 +99 +120 +21 +ok$/);
-    assert.match(lines[2]!, /^n2 .* leader +4 +120 +120 +120 +0 +disk full$/);
-    assert.match(lines[4]!, /^n10 .* follower +4 +100 +99 +120 +21 +suspect$/);
-    assert.match(lines[3]!, /^n3 .* unreachable +- +- +- +- +- +connection refused$/);
+    assert.match(
+      lines[0]!,
+      /^NAME +ADDRESS +ROLE +TERM +COMMIT +APPLIED +LAST +LAG +VERSION +HEALTH$/,
+    );
+    assert.match(lines[1]!, /^n1 .* follower +4 +100 +99 +120 +21 +0\.6\.0 +ok$/);
+    assert.match(lines[2]!, /^n2 .* leader +4 +120 +120 +120 +0 +0\.8\.1 +disk full$/);
+    assert.match(lines[4]!, /^n10 .* follower +4 +100 +99 +120 +21 +0\.6\.0 +suspect$/);
+    assert.match(lines[3]!, /^n3 .* unreachable +- +- +- +- +- +- +connection refused$/);
   });
 
   it('exits with 5 if there is no leader', async () => {

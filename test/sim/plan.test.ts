@@ -8,6 +8,8 @@ import {
   HIDDEN_PLOT_KINDS,
   LOADING_PLOT_KINDS,
   READ_PLOT_KINDS,
+  SLOW_FAULT_KINDS,
+  SLOW_PLOT_KINDS,
   SNAPSHOT_PLOT_KINDS,
   SNAPSHOT_SOURCE_PLOT_KINDS,
   SPACE_PLOT_KINDS,
@@ -43,6 +45,8 @@ test('200 seeds have clusters of every size and every kind of fault, and at leas
     ...READ_PLOT_KINDS,
     ...SPACE_PLOT_KINDS,
     ...HIDDEN_PLOT_KINDS,
+    ...SLOW_FAULT_KINDS,
+    ...SLOW_PLOT_KINDS,
   ];
   assert.deepEqual([...kinds].sort(), all.sort());
 });

@@ -92,8 +92,12 @@ describe('a simulated world', () => {
         if (raftState !== null) raftState.isLoyal = () => raftState.role === 'leader';
       }
     }
-    // With this seed, the core has a node to spare, which then receives nothing.
-    assert.throws(() => run(() => {}, [new Disloyal()], 1), violates('L3'));
+    // In few runs, the core has a node to spare, and a grant reaches it when it can hear again. The first
+    // of these seeds is one.
+    const runAll = () => {
+      for (let seed = 24; seed < 200; seed++) run(() => {}, [new Disloyal()], seed);
+    };
+    assert.throws(runAll, violates('L3'));
   });
 
   test('breaks D2 if a log becomes corrupt without a planned fault', () => {

@@ -14,6 +14,7 @@ import {
   whyNoLeader,
 } from '../monitor/node-status.ts';
 import type { View } from '../monitor/observer.ts';
+import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import { watchMembers } from '../monitor/watch-members.ts';
 import { jsonOption } from '../output/reply-format.ts';
@@ -31,8 +32,10 @@ export const command: CliCommand = {
     '"candidate" or "unreachable"), term, commitIndex, lastApplied, lastIndex, leader, phase, storage,',
     'suspect (true: its log was corrupt, and it has no vote until the leader has repaired it),',
     'differs (true: it has other data than the rest),',
-    'dataBytes (the size of the data) and dataBytesMax (its limit, "dkvs config set maxmemory").',
-    'diskCheckedAtMs (when it last finished to verify its files, in ms since 1970).',
+    'diskSpeed ("ok", "slow" or "stalled") and recentFsyncMs (how long an fsync takes at present),',
+    'dataBytes (the size of the data) and dataBytesMax (its limit, "dkvs config set maxmemory"),',
+    'diskCheckedAtMs (when it last finished to verify its files, in ms since 1970),',
+    'version (of DKVS).',
     'vote is false for a new member until it has the data. Unknown values are null. The exit code is 5',
     'when no reachable member leads.',
     '--watch repeats this. On a terminal, it is the same as "dkvs monitor".',
@@ -68,7 +71,7 @@ export const command: CliCommand = {
         io.stdout.write(linesText(linesOf({ reports })));
       }
       if (!settings.flag('json')) {
-        io.stderr.write(linesText(joinHints(reports)));
+        io.stderr.write(linesText([...slownessHints(reports), ...joinHints(reports)]));
       }
       if (leaderAmong(reports) !== null) return ExitCode.Ok;
       const refusal = refusalIn(reports);

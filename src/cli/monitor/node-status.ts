@@ -25,6 +25,10 @@ export interface MemberStatus {
   readonly phase: string | null;
   /** "ok", or "full" while the disk is full. */
   readonly storage: string | null;
+  /** "ok"; "slow": elections take longer than usual; "stalled": it can't vote or lead. */
+  readonly diskSpeed: string | null;
+  /** How long an fsync takes at present. */
+  readonly recentFsyncMs: number | null;
   /** Its log was corrupt, and it has no vote until the leader has repaired it. */
   readonly suspect: boolean | null;
   /** Its data differs from that of other members. */
@@ -37,6 +41,8 @@ export interface MemberStatus {
   readonly dataBytesMax: number | null;
   /** When it has last finished to verify its files, in ms since 1970; null: not since its start. */
   readonly diskCheckedAtMs: number | null;
+  /** Builds before 0.8.0 don't say it: it follows from their feature level. */
+  readonly version: string | null;
 }
 
 /** More facts about a member. Unknown values are null. */
@@ -47,6 +53,8 @@ export interface MemberFacts {
   readonly memoryBytes: number | null;
   /** By how much its disk lets the data grow. Older builds don't say it. */
   readonly growthBytes?: number | null;
+  /** How long the leader had to wait for its votes, if that was long. */
+  readonly slowVotesMs?: number | null;
   readonly peerPort: number | null;
   /** It was started as if it were alone, although the cluster has other members. */
   readonly startsAlone: boolean;
@@ -61,10 +69,11 @@ export interface StatusReply {
 
 export function unreachable(address: string, name: string | null = null): MemberStatus {
   const { status } = statusIn(address, new NodeStatus({}));
-  return { ...status, name, role: 'unreachable', suspect: null, differs: null };
+  return { ...status, name, role: 'unreachable', suspect: null, differs: null, version: null };
 }
 
-/** Asks one node for its status. Null if it doesn't answer within the deadline, by default the client's. */
+/** Asks one node for its status. Null if it doesn't answer within the deadline, by default the
+ *  client's. */
 export async function askStatus(
   client: Client,
   address: string,
@@ -128,8 +137,8 @@ export async function askAll(
 }
 
 /**
- * A node that is down can't be told from a distant one. So if others answer soon, it gets only half of the
- * time. Otherwise it is asked once more: the connection to it goes on opening meanwhile.
+ * A node that is down can't be told from a distant one. So if others answer soon, it gets only half of
+ * the time. Otherwise it is asked once more: the connection to it goes on opening meanwhile.
  */
 async function askEach(
   client: Client,
@@ -281,12 +290,15 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       leader: fields.text('leader'),
       phase: fields.text('phase'),
       storage: fields.text('storage'),
+      diskSpeed: fields.text('diskSpeed'),
+      recentFsyncMs: count('recentFsyncMs'),
       suspect: fields.flag('suspect') === true,
       differs: fields.texts('differing')?.includes(fields.text('name') ?? '') ?? false,
       vote: null,
       dataBytes: count('dataBytes'),
       dataBytesMax: count('dataBytesMax'),
       diskCheckedAtMs: count('diskCheckedAtMs'),
+      version: fields.text('version') ?? `0.${count('featureLevel') ?? 1}.0`,
     },
     facts: {
       keys: count('keys'),
@@ -294,6 +306,7 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       clients: count('clients'),
       memoryBytes: count('memoryBytes'),
       growthBytes: count('growthBytes'),
+      slowVotesMs: count('slowVotesMs'),
       peerPort: count('peerPort'),
       startsAlone: fields.flag('startsAlone') === true,
     },

@@ -16,8 +16,15 @@ export interface TableOptions {
 }
 
 /** Columns that are left out, in this order, if the table is too wide. */
-const DISPENSABLE = ['VERIFIED', 'LAST', 'APPLIED', 'ADDRESS', 'COMMIT'];
-const TEXTS: ReadonlySet<string> = new Set(['NAME', 'ADDRESS', 'ROLE', 'VERIFIED', 'HEALTH']);
+const DISPENSABLE = ['VERIFIED', 'VERSION', 'LAST', 'APPLIED', 'ADDRESS', 'COMMIT'];
+const TEXTS: ReadonlySet<string> = new Set([
+  'NAME',
+  'ADDRESS',
+  'ROLE',
+  'VERSION',
+  'VERIFIED',
+  'HEALTH',
+]);
 
 /** A table of the members, with a header line, in colour on a terminal. */
 export function statusTable(
@@ -56,6 +63,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
     { head: 'APPLIED', cell: ({ status }) => cell(status.lastApplied) },
     { head: 'LAST', cell: ({ status }) => cell(status.lastIndex) },
     { head: 'LAG', cell: ({ status }) => cell(lagOf(status)) },
+    { head: 'VERSION', cell: ({ status }) => status.version ?? '-' },
     ...(reports.some(({ status }) => status.diskCheckedAtMs !== null) ? [VERIFIED] : []),
   ];
 }
@@ -95,14 +103,16 @@ export function lagBehind(
 
 /** `ok`, or what is wrong with the member. */
 function healthOf({ facts, status, trouble }: MemberReport): string {
-  const { differs, role, phase, storage, suspect, vote } = status;
+  const { differs, diskSpeed, role, phase, storage, suspect, vote } = status;
   if (role === 'unreachable') return accessProblem(trouble ?? 'no answer');
   if (differs === true) return 'other data';
   if (suspect === true) return 'suspect';
   if (storage === 'full') return 'disk full';
+  if (diskSpeed === 'stalled') return 'disk stalled';
   if (isDiskLow(status, facts)) return 'disk low';
   if (vote === false) return 'no vote yet';
-  return phase === null || phase === 'running' ? 'ok' : phase;
+  if (phase !== null && phase !== 'running') return phase;
+  return diskSpeed === 'slow' ? 'disk slow' : 'ok';
 }
 
 /** Whether the disk lets the data grow only by a quarter, or less. */

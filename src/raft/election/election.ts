@@ -6,7 +6,8 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { RaftState } from '../state.ts';
 import { answerAsSuspect } from '../suspects/suspect.ts';
 
-// Leader election (§5.2, §5.4.1), with a pre-vote before it (dissertation §9.6).
+// Leader election (§5.2, §5.4.1), with a pre-vote before it (dissertation §9.6). patience.ts adapts it
+// to slow disks and distant members.
 
 /** §5.2: the election timer has run out without a leader being heard or elected. */
 export function electionTimeout(state: RaftState, nowMs: number): void {
@@ -14,6 +15,10 @@ export function electionTimeout(state: RaftState, nowMs: number): void {
   // (L10). So neither can lead, nor can a learner, but it no longer has a leader either.
   if (!state.mayCampaign || state.isSuspect || state.isStorageStalled(nowMs)) {
     state.leaderId = NOBODY;
+    state.armElectionTimer(nowMs);
+    return;
+  }
+  if (state.patience.awaitsElection(nowMs)) {
     state.armElectionTimer(nowMs);
     return;
   }
@@ -76,9 +81,9 @@ function startPreVote(state: RaftState, nowMs: number, reason: string): void {
     const { heartbeatMs, processGoneDelayMaxMs } = state.timing;
     state.electionDeadlineMs = nowMs + heartbeatMs + state.random.below(processGoneDelayMaxMs + 1);
   }
-  state.votes.add(state.id);
+  state.preVotes.add(state.id);
   for (const progress of state.peers) sendPreVote(state, progress.peer);
-  if (state.quorum.hasAll(state.votes)) startElection(state, nowMs, false);
+  if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
 }
 
 /**
@@ -93,14 +98,19 @@ export function startElection(state: RaftState, nowMs: number, leadershipTransfe
 
 /** The connection to a peer is open again. The request may have been lost with the old one. */
 export function repeatCampaign(state: RaftState, peer: NodeId): void {
-  if (state.votes.has(peer)) return;
-  if (state.role === 'precandidate') sendPreVote(state, peer);
-  else if (state.role === 'candidate') promiseRequestVote(state, peer, false);
+  if (state.role === 'precandidate' && !state.preVotes.has(peer)) sendPreVote(state, peer);
+  if (state.role === 'candidate' && !state.votes.has(peer)) promiseRequestVote(state, peer, false);
 }
 
 export function handlePreVote(state: RaftState, nowMs: number, request: PreVote): void {
   if (state.isSuspect) {
     answerAsSuspect(state, request.from);
+    return;
+  }
+  if (state.patience.awaitsElection(nowMs)) {
+    // It names the durable term, so it needn't wait for the slow disk. Without an answer, the sender
+    // would tell its clients that this node can't be reached.
+    state.outbox.send(preVoteResponse(state, request, state.durability.durable.currentTerm, false));
     return;
   }
   // §9.6: grant only if there was no heartbeat "for at least a baseline election timeout".
@@ -121,26 +131,34 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
     const untilMs = nowMs + state.timing.processGoneDelayMaxMs;
     if (state.electionDeadlineMs < untilMs) state.electionDeadlineMs = untilMs;
   }
-  const response: PreVoteResponse = {
-    kind: 'PreVoteResponse',
-    from: state.id,
-    to: request.from,
-    term: granted ? request.term : state.currentTerm,
-    voteGranted: granted,
-  };
+  const named = granted ? request.term : state.currentTerm;
+  const response = preVoteResponse(state, request, named, granted);
   // A refusal names our term, which must be durable first (S3). No node is in the term of a grant.
   if (granted || state.durability.isTermDurable(state.currentTerm)) state.outbox.send(response);
   else state.outbox.promise(response);
 }
 
+function preVoteResponse(
+  state: RaftState,
+  request: PreVote,
+  named: Term,
+  voteGranted: boolean,
+): PreVoteResponse {
+  return { kind: 'PreVoteResponse', from: state.id, to: request.from, term: named, voteGranted };
+}
+
 /**
  * Two nodes that grant each other pre-votes would then split the vote. So the one with the better
  * log goes first, or the one with the higher id if the logs are equal. This applies only for a
- * moment, because that node may be unable to win.
+ * moment, because that node may be unable to win. With a distant rival, the moment lasts until its
+ * answer arrives.
  */
 function goesFirst(state: RaftState, nowMs: number, rival: PreVote): boolean {
   if (state.role !== 'precandidate' || rival.term !== state.currentTerm + 1) return false;
-  if (nowMs >= state.preVoteSinceMs + state.timing.processGoneDelayMaxMs) return false;
+  const { electionTimeoutMaxMs, processGoneDelayMaxMs } = state.timing;
+  const awaitsRival = state.peer(rival.from) !== null && !state.preVoteAnswers.has(rival.from);
+  const momentMs = awaitsRival ? electionTimeoutMaxMs : processGoneDelayMaxMs;
+  if (nowMs >= state.preVoteSinceMs + momentMs) return false;
   // The caller has checked that the rival's log is at least as up-to-date as ours.
   const sameLog =
     rival.lastLogTerm === state.log.lastTerm && rival.lastLogIndex === state.log.lastIndex;
@@ -152,13 +170,14 @@ export function handlePreVoteResponse(
   nowMs: number,
   response: PreVoteResponse,
 ): void {
+  state.preVoteAnswers.add(response.from);
   // If the refusal named a later term, step.ts has adopted it.
   if (!response.voteGranted) return;
   // A late answer: the node is no longer a pre-candidate, or asked in another term.
   if (state.role !== 'precandidate' || response.term !== state.currentTerm + 1) return;
 
-  state.votes.add(response.from);
-  if (state.quorum.hasAll(state.votes)) startElection(state, nowMs, false);
+  state.preVotes.add(response.from);
+  if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
 }
 
 /** Figure 2, RequestVote RPC. The term is the current one, and step.ts has called
@@ -176,7 +195,7 @@ export function handleRequestVote(state: RaftState, nowMs: number, request: Requ
     !state.isStorageStalled(nowMs);
 
   if (granted) {
-    if (state.votedFor === NOBODY) castVote(state, request.from);
+    if (state.votedFor === NOBODY) castVote(state, nowMs, request.from);
     becomeFollower(state, nowMs, state.currentTerm, 'voted for another');
     // Figure 2: a follower that grants its vote restarts its election timer.
     state.armElectionTimer(nowMs);
@@ -196,9 +215,15 @@ export function handleRequestVoteResponse(
   response: RequestVoteResponse,
 ): void {
   // step.ts has dropped answers to an earlier candidacy, which have an earlier term.
-  if (state.role !== 'candidate' || !response.voteGranted) return;
+  if (!isStanding(state) || !response.voteGranted) return;
   state.votes.add(response.from);
   becomeLeaderIfWon(state, nowMs);
+}
+
+/** Whether this node can still win its term. After its timeout, a candidate asks for pre-votes, which
+ *  change neither its term nor its log. So a vote that arrives then counts like an earlier one. */
+function isStanding({ id, role, votes }: RaftState): boolean {
+  return role === 'candidate' || (role === 'precandidate' && votes.has(id));
 }
 
 /** A candidate's own vote counts once it is durable, like any other. */
@@ -237,8 +262,9 @@ function answerRequestVote(state: RaftState, to: NodeId, voteGranted: boolean): 
   else state.outbox.promise(response);
 }
 
-function castVote(state: RaftState, candidate: NodeId): void {
+function castVote(state: RaftState, nowMs: number, candidate: NodeId): void {
   state.hardState = { ...state.hardState, votedFor: candidate };
+  state.patience.voted(nowMs);
   state.trace?.({ kind: 'vote', node: state.id, term: state.currentTerm, candidate });
 }
 

@@ -26,6 +26,7 @@ import type { Peers } from '../peers/peers.ts';
 import type { ReplicaLog, Service } from '../service.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import {
+  type DiskSpeed,
   type ElectionCounts,
   type FollowerView,
   type LevelBlocker,
@@ -47,6 +48,8 @@ export class ReplicaView implements NodeView {
         readonly checks: CheckFigures;
         readonly diskCheck: { readonly finishedAtMs: number | null };
         readonly currentState: CurrentState;
+        readonly diskSpeed: DiskSpeed;
+        readonly slowVotesMs: number | null;
       })
     | null = null;
   /** The parts of the replica that need this view themselves. */
@@ -255,6 +258,14 @@ export class ReplicaView implements NodeView {
 
   get storageSpace(): 'ok' | 'full' {
     return this.storage.space;
+  }
+
+  get diskSpeed(): DiskSpeed {
+    return this.log?.diskSpeed ?? { condition: 'ok', syncMs: 0 };
+  }
+
+  get slowVotesMs(): number | null {
+    return this.log?.slowVotesMs ?? null;
   }
 
   get diskFreeBytes(): number {

@@ -13,7 +13,7 @@ import type { RemovedCorruption } from '../../storage/recovery/recovered-log.ts'
 import type { Storage } from '../../storage/storage.ts';
 import type { DiskSpace } from '../disk-upkeep.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
-import type { ElectionCounts } from '../status.ts';
+import type { DiskSpeed, ElectionCounts } from '../status.ts';
 
 /** The time after which the log warns that there is no leader, or no connection to a peer. */
 const MISSING_MS = 5000;
@@ -36,6 +36,7 @@ export class OperatorLog {
   private readonly strangers = new Set<string>();
   /** The term of the last known leader; 0: none since the start. */
   private ledTerm = 0;
+  private diskCondition: DiskSpeed['condition'] = 'ok';
   /** The last comparison of the data has found a difference. */
   private differed = false;
   /** The index of the last snapshot taken since the start; 0: none. */
@@ -161,6 +162,34 @@ export class OperatorLog {
       'This node has no vote until the leader has repaired its log: corruption was found at an ' +
       'earlier start';
     this.log({ level: 'warn', event: 'suspect', message, fields: { lastIndex } });
+  }
+
+  /** Logs changes only. */
+  diskSpeed({ condition, syncMs }: DiskSpeed): void {
+    if (condition === this.diskCondition) return;
+    this.diskCondition = condition;
+    const fsyncMs = Math.round(syncMs);
+    const texts = {
+      ok: 'The data disk is fast again',
+      slow: `The data disk is slow: an fsync takes ${fsyncMs} ms. Writes and elections wait for it`,
+      stalled:
+        `The data disk has stalled: an fsync takes ${fsyncMs} ms or more, so this node can't vote or lead. If ` +
+        'the disk is always this slow, raise --election-timeout to the time of one fsync',
+    };
+    this.log({
+      level: ({ ok: 'info', slow: 'warn', stalled: 'error' } as const)[condition],
+      event: condition === 'ok' ? 'disk-fast' : `disk-${condition}`,
+      message: texts[condition],
+      fields: { fsyncMs },
+      news: { about: 'disk speed', state: condition },
+    });
+  }
+
+  /** This node has won an election, after a long wait. */
+  slowVotes(tookMs: number): void {
+    const message = `The votes took ${tookMs} ms to arrive: the other members are distant, or their disks are slow`;
+    const news = { about: 'votes', state: 'slow' };
+    this.log({ level: 'warn', event: 'slow-votes', message, fields: { tookMs }, news });
   }
 
   /** @param segmentBytes what the next file of the log needs */
@@ -371,10 +400,11 @@ export class OperatorLog {
     const missing = this.missing(self).map(({ name }) => name);
     const needed = majorityOf(length);
     const reachable = length - missing.length;
+    const disk = this.diskCondition === 'ok' ? '' : `, and the data disk is ${this.diskCondition}`;
     const reason =
       reachable < needed
         ? `${reachableText(reachable, length)} (missing: ${missing.join(', ')})`
-        : 'no member has won an election';
+        : `no member has won an election${disk}`;
     this.log({
       level: 'warn',
       event: 'no-leader',

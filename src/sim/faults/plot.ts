@@ -101,6 +101,21 @@ export function demandServingLeader(
   });
 }
 
+/** Requires L15: one of these nodes leads, and has committed an entry of its term. */
+export function demandSuccessor(
+  world: FaultWorld,
+  among: readonly SimServer[],
+  withinMs: number,
+  when: string,
+): void {
+  const serves = ({ raftState: state }: SimServer) =>
+    state?.role === 'leader' && state.commitIndex >= state.termStart;
+  whileMembersStay(world, among, withinMs, () => {
+    if (among.some(serves)) return;
+    throw new Violation('L15', `no leader has committed an entry ${withinMs} ms after ${when}`);
+  });
+}
+
 /** Calls `judge` after this time, unless the members have changed by then, or an operator has stopped one
  *  of those that are needed. */
 function whileMembersStay(

@@ -1,13 +1,33 @@
 import type { Prng } from '../../base/prng.ts';
 import { pick } from '../pick.ts';
 import type { PlannedFault } from '../plan.ts';
-import { FAULT_KINDS, type FaultKind } from './kinds.ts';
+import { FAULT_KINDS, type FaultKind, SLOW_FAULT_KINDS } from './kinds.ts';
 
 const FAULTS_MIN = 5;
 /** How many kinds of faults a run leaves out. */
 const OFF_CHANCE = 0.4;
 /** Most power cuts find nothing to tear, so they are three times as likely as other faults. */
 const FREQUENT: readonly FaultKind[] = ['power', 'power-when', 'power-at-operation'];
+
+/** How many runs are slow everywhere for a while, and how often. */
+const SLOW_CHANCE = 0.15;
+const SLOW_TIMES = 2;
+
+/** In some runs, the faults also strike while all disks and links are slow. */
+export function withSlowTimes(
+  random: Prng,
+  faults: readonly PlannedFault[],
+  untilMs: number,
+): readonly PlannedFault[] {
+  if (!random.chance(SLOW_CHANCE)) return faults;
+  const added = Array.from({ length: SLOW_TIMES }, (_, at) => ({
+    number: faults.length + at,
+    atMs: random.float() * untilMs,
+    kind: pick(random, SLOW_FAULT_KINDS),
+    seed: random.u32(),
+  }));
+  return [...faults, ...added];
+}
 
 /** Single faults at random times, each kind with its own weight. */
 export function drawFaults(random: Prng, untilMs: number): readonly PlannedFault[] {

@@ -9,10 +9,12 @@ import {
   LOADING_PLOT_KINDS,
   type PlotKind,
   READ_PLOT_KINDS,
+  SLOW_PLOT_KINDS,
   SNAPSHOT_PLOT_KINDS,
   SNAPSHOT_SOURCE_PLOT_KINDS,
   SPACE_PLOT_KINDS,
 } from './kinds.ts';
+import { SLOW_PLOT_MAX_MS } from './slow-plots.ts';
 
 /** Some runs have plots of one kind instead of single faults, and an environment in which the plots
  *  succeed. */
@@ -85,6 +87,15 @@ export const READ_SERIES: PlotSeries = {
   environment: withManyReads,
 };
 
+/** Drawn from a generator of its own. */
+export const SLOW_SERIES: PlotSeries = {
+  chance: 0.06,
+  // The lost leader has time to return.
+  everyMs: SLOW_PLOT_MAX_MS + 2000,
+  kinds: SLOW_PLOT_KINDS,
+  environment: withUsualWrites,
+};
+
 // Drawn one after the other. `drawPlan` draws `ADDED_SERIES` from a generator of its own: a series at
 // its end changes only the runs that it takes over.
 export const EARLY_SERIES: readonly PlotSeries[] = [ELECTION_SERIES, DISK_SERIES];
@@ -122,6 +133,24 @@ function fast({ limits, pipe }: Plan): Partial<Plan> {
       heartbeatMs: 30,
       electionTimeoutMinMs: 90,
       electionTimeoutMaxMs: 180,
+    },
+  };
+}
+
+/** Only the plot delays anything. As on real nodes, one batch takes everything that waits and
+ *  segments last, so a vote doesn't queue behind many writes. */
+function withUsualWrites(plan: Plan): Partial<Plan> {
+  return {
+    ...fast(plan),
+    raftTiming: defaultTiming,
+    changesMembers: false,
+    limits: {
+      ...plan.limits,
+      appendEntriesBytesMax: 16 * KIB,
+      inflightBytesMax: 64 * KIB,
+      inflightMessagesMax: 64,
+      batchBytesMax: 128 * KIB,
+      segmentBytes: 1024 * KIB,
     },
   };
 }

@@ -35,6 +35,7 @@ export class SimNetwork {
   /** What each process gets. May put something of its own between the process and this network. */
   between: (network: Network, host: string, process: SimProcess) => Network = (network) => network;
   private readonly drawnOptions: { -readonly [K in keyof PipeOptions]: PipeOptions[K] };
+  private readonly usualOptions: PipeOptions;
   private readonly hosts = new Map<string, SimHost>();
   /** For each host, those that its packets don't reach. */
   private readonly cuts = new Map<string, Set<string>>();
@@ -44,12 +45,20 @@ export class SimNetwork {
   constructor(scheduler: Scheduler, options: PipeOptions = defaultPipeOptions) {
     this.scheduler = scheduler;
     this.random = scheduler.random.fork();
+    this.usualOptions = options;
     this.drawnOptions = { ...options };
     this.options = this.drawnOptions;
   }
 
+  /** From now on, all packets take this much longer than usual. */
+  slowDown(byMs: number): void {
+    this.drawnOptions.delayMinMs = this.usualOptions.delayMinMs + byMs;
+    this.drawnOptions.delayMaxMs = this.usualOptions.delayMaxMs + byMs;
+  }
+
   /** From now on, no packet has a long delay. */
   calm(): void {
+    this.slowDown(0);
     this.drawnOptions.longChance = 0;
   }
 

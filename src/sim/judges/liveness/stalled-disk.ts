@@ -1,4 +1,4 @@
-import { type SimNode, Violation } from '../../observer.ts';
+import { type DurableChange, type SimNode, Violation } from '../../observer.ts';
 import { Judge } from '../judge.ts';
 import { ConditionTimer } from './condition-timer.ts';
 
@@ -7,14 +7,24 @@ const SLACK_HEARTBEATS = 3;
 
 /**
  * L10: a leader whose disk makes no progress steps down. Its heartbeats would keep the followers
- * from electing another leader, although it can't write its own log. An only voter stays. While the disk hangs it can't
- * win again either, because a candidate's own vote must be durable before it asks for others (D1).
+ * from electing another leader, although it can't write its own log. An only voter stays. While the disk
+ * hangs it can't win again either, because a candidate's own vote must be durable before it asks for
+ * others (D1).
  *
- * Evidence: the leader's stable index, timed by its own clock while its process runs. A node that
+ * Evidence: the leader's stable index and the syncs of its log, hard state and directory, because one
+ * write may need several. They are timed by its own clock while its process runs. A node that
  * is shutting down no longer sends heartbeats, and is exempt.
  */
 export class StalledDiskJudge extends Judge {
   private readonly timer = new ConditionTimer();
+
+  override durable(node: SimNode, { cause, path }: DurableChange): void {
+    if (cause === 'sync' && !path.startsWith('snapshot-')) this.timer.elapsedMs(node, null, 0);
+  }
+
+  override directory(node: SimNode): void {
+    this.timer.elapsedMs(node, null, 0);
+  }
 
   override stepped(node: SimNode): void {
     const state = node.raftState;

@@ -1,0 +1,72 @@
+import type { Prng } from '../../base/prng.ts';
+import { pick } from '../pick.ts';
+import type { Fault, FaultWorld } from './fault.ts';
+import { cutOff, demandSuccessor, healServers } from './plot.ts';
+
+// All disks and links are slow at once, so no fast majority can help: shared cloud volumes that have
+// used up their credits, or members on different continents. Every sync stays below `storageStallMs`.
+
+const SYNC_MS = [0, 120, 250, 700] as const;
+const ONE_WAY_MS = [0, 0, 40, 100] as const;
+/** L15: a lost leader is replaced within this many syncs, and this much more. */
+const SYNCS_MAX = 10;
+const SLACK_MS = 3000;
+/** The same in messages one after the other, with a split vote. */
+const MESSAGES_MAX = 14;
+/** The disks are busy with slow writes when the leader is lost. */
+const BEFORE_MAX_MS = 1000;
+const SLOW_MAX_MS = 15_000;
+
+export const SLOW_PLOT_MAX_MS: number =
+  BEFORE_MAX_MS + SYNCS_MAX * SYNC_MS[3] + SLACK_MS + MESSAGES_MAX * ONE_WAY_MS[3];
+
+/** @returns the longest sync, and the delay of a message */
+function slowDown(world: FaultWorld, random: Prng): readonly [syncMs: number, oneWayMs: number] {
+  const syncMs = pick(random, SYNC_MS);
+  const oneWayMs = syncMs === 0 ? ONE_WAY_MS[3] : pick(random, ONE_WAY_MS);
+  const minMs = syncMs * pick(random, [0.5, 0.99]);
+  if (syncMs > 0) {
+    for (const server of world.servers) {
+      server.diskDelay = { minMs, maxMs: syncMs, longChance: 0, longMs: 0 };
+    }
+  }
+  world.network.slowDown(oneWayMs);
+  return [syncMs, oneWayMs];
+}
+
+function speedUp({ network, servers }: FaultWorld): void {
+  for (const server of servers) server.diskDelay = server.usualDiskDelay;
+  network.slowDown(0);
+}
+
+/** Among the other faults of a run. Only safety is required meanwhile. */
+function slowEverywhere(world: FaultWorld, random: Prng): void {
+  world.coverage.count('all disks and links slow');
+  slowDown(world, random);
+  world.later(SLOW_MAX_MS * random.float(), () => speedUp(world));
+}
+
+/** The leader is killed or isolated, and the others must replace it while everything is still slow. */
+function slowFailover(world: FaultWorld, random: Prng): void {
+  const [syncMs, oneWayMs] = slowDown(world, random);
+  const withinMs = SYNCS_MAX * syncMs + SLACK_MS + MESSAGES_MAX * oneWayMs;
+  world.later(BEFORE_MAX_MS * random.float(), () => {
+    const { leader, servers } = world;
+    if (leader !== null) {
+      world.coverage.count('leader lost while all disks and links are slow');
+      if (random.chance(0.5)) leader.kill();
+      else cutOff(world, leader);
+      const others = servers.filter((server) => server !== leader);
+      const when = `the loss of the leader, with syncs of ${syncMs} ms and messages of ${oneWayMs} ms`;
+      demandSuccessor(world, others, withinMs, when);
+    }
+    world.later(withinMs + 1, () => {
+      speedUp(world);
+      healServers(world);
+      if (leader?.isUp === false) leader.startLater(1);
+    });
+  });
+}
+
+export const SLOW_FAULTS = { 'slow-everywhere': slowEverywhere } satisfies Record<string, Fault>;
+export const SLOW_PLOTS = { 'slow-failover': slowFailover } satisfies Record<string, Fault>;
