@@ -1,17 +1,25 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { ROOT } from '../structure/sources.ts';
 import { mayMiss, missingTool } from '../tools.ts';
 import type { Command } from './program.ts';
 
-/** The released builds, with which every later one must stay compatible: the first and the second. */
-export const RELEASES = ['cfbfee9', '8721bf6'] as const;
+/** The released builds, with which every later one must stay compatible, oldest first. */
+export const RELEASES = ['cfbfee9', '8721bf6', '6af2db3'] as const;
 type Release = (typeof RELEASES)[number];
 
 const folder = join(ROOT, 'build', 'released');
-/** The module that `bin/dkvs.mjs` of these builds loads, without its extension. */
+/** The module that `bin/dkvs.mjs` of the first two builds loads, without its extension. */
 const MAIN = join('src', 'cli', 'main');
 
 /** Why a released build can't be made here, for the options of a test; false if it can. */
@@ -37,7 +45,8 @@ export async function buildRelease(release: Release): Promise<Command> {
     try {
       const input = git('archive', '--format=tar', release);
       execFileSync('tar', ['-xf', '-'], { cwd: unfinished, input });
-      await bundle(unfinished);
+      const hasBundle = existsSync(join(unfinished, 'bin', 'program.mjs'));
+      await (hasBundle ? bundleAsFunction(unfinished, release) : bundle(unfinished));
       renameSync(unfinished, checkout);
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
@@ -62,6 +71,33 @@ async function bundle(checkout: string): Promise<void> {
     logLevel: 'error',
     plugins: [ownUrls(checkout)],
   });
+}
+
+/** Later builds load one function, which their scripts/bundle.mjs makes together with much else. */
+async function bundleAsFunction(checkout: string, release: Release): Promise<void> {
+  const head = '(function (require, exports, module, BUNDLE_URL, BUILD_ID) {';
+  const { outputFiles } = await build({
+    absWorkingDir: checkout,
+    entryPoints: [join('src', 'cli', 'program.ts')],
+    bundle: true,
+    platform: 'node',
+    format: 'cjs',
+    target: 'node20.19',
+    logLevel: 'error',
+    banner: { js: `/*${release.padEnd(12, '0')}*/${head}` },
+    footer: { js: '})' },
+    define: { 'import.meta.url': 'BUNDLE_URL' },
+    supported: { 'dynamic-import': false },
+    write: false,
+  });
+  // It is read as Latin-1.
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const bundles = join(checkout, 'build', 'bundles');
+  mkdirSync(bundles, { recursive: true });
+  writeFileSync(
+    join(bundles, 'dkvs.cjs'),
+    outputFiles[0]!.text.replace(/[\u0080-\uffff]/g, escaped),
+  );
 }
 
 /** Modules find files of the package by their own URL, which has to be the one before bundling. */
