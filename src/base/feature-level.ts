@@ -14,6 +14,63 @@ export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 /** The level that this build supports. */
 export const FEATURE_LEVEL: FeatureLevel = 8;
 
+/**
+ * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
+ * its own level in its definition. Levels 1, 6 and 7 are released, so their rows never change.
+ */
+export const LEVEL_WITH = {
+  /** Entries carry the leader's time, so keys can expire. */
+  logTime: 2,
+  /** A command in a session takes effect once. */
+  sessions: 2,
+  /** TRANSACTION, GETREV and KEYREV. */
+  transactions: 2,
+  /** A missing key has the revision of the last removal in its hash slot. */
+  removalRevisions: 2,
+  /** The state has a history of changes, for CHANGES. */
+  changeFeed: 3,
+  /** EVAL, with the first edition of Lua. */
+  scripts: 3,
+  /** Configurations have voters and learners, so members can change. */
+  memberChanges: 4,
+  /** Users and their permissions. */
+  users: 5,
+  /** Reads that a majority confirms without a log entry. */
+  readIndex: 6,
+  /** Hashes, sets, sorted sets, lists and streams. */
+  collections: 7,
+  /** Scripts get more of Lua, and higher limits. */
+  secondLuaEdition: 7,
+  /** Nodes compare the hashes of their states. */
+  stateChecks: 7,
+  /** A follower forwards writes in a session of its own. */
+  followerSessions: 7,
+  /** The categories `connection` and `dangerous` have all of Redis's commands. */
+  completeAclCategories: 7,
+  /** Above `maxmemory`, a command is refused only if it adds data. */
+  exactMaxmemory: 7,
+  /** SCAN returns more keys than COUNT while that is cheap. */
+  fullScanPages: 7,
+  /** A transaction may have thousands of commands. */
+  largeTransactions: 7,
+  /** All parts of a transaction's replies count against its limit, not only texts in arrays. */
+  transactionReplySizes: 7,
+  /** A script within a transaction within a script can be undone. */
+  nestedUndo: 7,
+  /** Scripts pay for the work that is measured, and the work of an entry is limited. */
+  measuredWork: 8,
+  /** The heap that a script uses is limited. */
+  scriptMemory: 8,
+  /** Every reply has a limit on its size, also that of a transaction. */
+  limitOnAllReplies: 8,
+  /** An entry says how large the data may become. */
+  dataCeiling: 8,
+  /** A session remembers whether an error is the command's own. */
+  markedResults: 8,
+  /** The expiry time 0 deletes a field, instead of making it permanent. */
+  fieldExpiryAtZero: 8,
+} as const satisfies Readonly<Record<string, FeatureLevel>>;
+
 /** The payload of a FeatureLevel entry: u32, little-endian. */
 export function encodeFeatureLevel(level: FeatureLevel): Uint8Array {
   const payload = new Uint8Array(4);

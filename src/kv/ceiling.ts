@@ -1,4 +1,3 @@
-import type { FeatureLevel } from '../base/feature-level.ts';
 import { asResult, error, type Reply } from '../base/reply.ts';
 import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
 import type { State } from './state.ts';
@@ -6,20 +5,20 @@ import type { State } from './state.ts';
 /*
  * Keeps commands from adding more data than the disks can store.
  *
- * The leader judges a command by its length before it appends it (replica/space/growth-limit.ts). But COPY,
- * SETRANGE or a script can add far more, and how much depends on entries that aren't applied yet. So the
- * leader also writes into each entry how large the data may become. A command that ends above this ceiling
- * is undone. The ceiling is part of the entry, so all nodes decide alike, whatever their own disks have.
+ * The leader judges a command by its length before it appends it (replica/space/growth-limit.ts). But
+ * COPY, SETRANGE or a script can add far more, and how much depends on entries that aren't applied yet.
+ * So the leader also writes into each entry how large the data may become. A command that ends above this
+ * ceiling is undone. The ceiling is part of the entry, so all nodes decide alike, whatever their own
+ * disks have.
  */
-
-export const LEVEL_WITH_CEILING: FeatureLevel = 8;
 
 /** What a new key takes besides its bytes, at most. */
 const OVERHEAD_BYTES = 256;
 
 /**
- * These commands add about as much as their arguments, so they run without the cost of an undo. Every other
- * command that can add data is checked, including new ones. Like the results, the list is permanent.
+ * These commands add about as much as their arguments, so they run without the cost of an undo. Every
+ * other command that can add data is checked, including new ones. Like the results, the list is
+ * permanent.
  */
 const ADD_THEIR_ARGUMENTS: ReadonlySet<string> = new Set<Command['kind']>([
   ...(['set', 'setex', 'setnx', 'mset', 'msetnx', 'append', 'incrby', 'incrbyfloat'] as const),

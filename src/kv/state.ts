@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { EMPTY_BYTES } from '../base/bytes.ts';
-import type { FeatureLevel } from '../base/feature-level.ts';
+import { LEVEL_WITH } from '../base/feature-level.ts';
 import type { Revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
 import type { ErrorReply, Reply } from '../base/reply.ts';
@@ -22,9 +22,6 @@ import type { ScriptEngine } from './scripts/script-call.ts';
 import type { Sessions } from './sessions/sessions.ts';
 import { Store } from './store.ts';
 import { TooMuchWork } from './work.ts';
-
-/** Above the limit on data, older builds refuse every command that can add data. */
-const LEVEL_WITH_EXACT_LIMIT: FeatureLevel = 7;
 
 /** Above the limit on data, a command has to be undone if it adds data. So it is refused if that
  *  would need too much memory. */
@@ -203,7 +200,7 @@ export class State extends Store {
 
   /** Whether commands that can add data are refused above the limit only if they do. */
   get isLimitExact(): boolean {
-    return this.featureLevel >= LEVEL_WITH_EXACT_LIMIT;
+    return this.featureLevel >= LEVEL_WITH.exactMaxmemory;
   }
 
   /** Whether `withinLimit` would have to keep too much to undo this command, so that it must end with
@@ -248,7 +245,7 @@ export class State extends Store {
     else if (deadlineMs <= this.clockMs) this.delete(key);
     else {
       this.setSlices(key, 0, key.length, value, 0, value.length, deadlineMs);
-      if (this.eventNames.set === 'set') this.tell('g', 'expire', key);
+      if (this.eventNames.set === 'set') this.notifyKeyEvent('g', 'expire', key);
     }
   }
 
@@ -321,7 +318,7 @@ export class State extends Store {
       return;
     }
     const { set } = this.eventNames;
-    if (set !== null) this.tell(groupOf(type), set, key);
+    if (set !== null) this.notifyKeyEvent(groupOf(type), set, key);
     this.delete(key);
   }
 

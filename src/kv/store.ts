@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { byteString, bytesOf, EMPTY_BYTES } from '../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
@@ -40,13 +40,6 @@ const CLEARED_UNITS = 20;
 // The heap that a name in `updated` and a message take besides their text.
 const UPDATED_BYTES = 64;
 const MESSAGE_BYTES = 128;
-/** Snapshots of the first release can't hold removals, so all nodes begin to record them together. */
-const LEVEL_WITH_REMOVALS: FeatureLevel = 2;
-const LEVEL_WITH_HISTORY: FeatureLevel = 3;
-/** In older builds, a script that runs another one within a transaction can't be undone completely. */
-const LEVEL_WITH_NESTED_UNDO: FeatureLevel = 7;
-/** In older builds, a command costs what it estimates, and an entry has no limit (work.ts). */
-const LEVEL_WITH_MEASURED_WORK: FeatureLevel = 8;
 
 /**
  * How far the current command has come. While it is `preparing`, it can still fail without a trace. Once
@@ -224,7 +217,7 @@ export class Store {
   /** Runs `action`, and undoes all changes of keys and all messages if it returns false. */
   attempt(action: () => boolean): void {
     const { currentRevision, hasChanged, expired, parts, publications } = this;
-    const outer = this.level >= LEVEL_WITH_NESTED_UNDO ? this.undo : null;
+    const outer = this.level >= LEVEL_WITH.nestedUndo ? this.undo : null;
     const mark = parts.history.mark();
     const { count } = publications;
     const updated = this.updated.mark();
@@ -255,10 +248,10 @@ export class Store {
   raiseFeatureLevel(level: FeatureLevel): void {
     if (level <= this.level) return;
     this.level = level;
-    if (level >= LEVEL_WITH_MEASURED_WORK) this.work.enforce(this.limits.entryWorkMax);
+    if (level >= LEVEL_WITH.measuredWork) this.work.enforce(this.limits.entryWorkMax);
     const { history, users } = this.parts;
     users.raiseFeatureLevel(level);
-    if (level < LEVEL_WITH_HISTORY || history.isRecording) return;
+    if (level < LEVEL_WITH.changeFeed || history.isRecording) return;
     history.begin(revision(this.currentRevision + 1));
   }
 
@@ -309,12 +302,12 @@ export class Store {
         const cleared = keyspace.clear();
         if (undo !== null) this.spend(CLEARED_UNITS);
         undo?.clear(cleared, parts.removals);
-        if (this.level >= LEVEL_WITH_REMOVALS) parts.removals = new Removals(at);
+        if (this.level >= LEVEL_WITH.removalRevisions) parts.removals = new Removals(at);
         break;
       }
       default:
         keyspace.delete(key);
-        if (this.level >= LEVEL_WITH_REMOVALS) parts.removals.removed(key, at);
+        if (this.level >= LEVEL_WITH.removalRevisions) parts.removals.removed(key, at);
         if (code === EXPIRED) this.expired++;
     }
     const { awaitedKeys } = this;
@@ -364,21 +357,22 @@ export class Store {
     deadlineMs: number,
   ): void {
     const { set, del } = this.eventNames;
-    if (code === EXPIRE) this.tell('g', deadlineMs === NO_DEADLINE ? 'persist' : 'expire', key);
-    else if (code === EXPIRED) this.tell('x', 'expired', key);
-    else if (code === DEL && del !== null) this.tell('g', del, key);
+    if (code === EXPIRE)
+      this.notifyKeyEvent('g', deadlineMs === NO_DEADLINE ? 'persist' : 'expire', key);
+    else if (code === EXPIRED) this.notifyKeyEvent('x', 'expired', key);
+    else if (code === DEL && del !== null) this.notifyKeyEvent('g', del, key);
     else if ((code === SET || code === UPDATE) && set !== null) {
-      if (typeBefore === undefined) this.tell('n', 'new', key);
+      if (typeBefore === undefined) this.notifyKeyEvent('n', 'new', key);
       else if (set === 'set') {
-        this.tell('o', 'overwritten', key);
-        if (typeBefore !== type) this.tell('c', 'type_changed', key);
+        this.notifyKeyEvent('o', 'overwritten', key);
+        if (typeBefore !== type) this.notifyKeyEvent('c', 'type_changed', key);
       }
-      this.tell(groupOf(type), set, key);
+      this.notifyKeyEvent(groupOf(type), set, key);
     }
   }
 
   /** Publishes an event of a key, if the cluster is set to do so. */
-  tell(group: EventGroup, event: string, key: Uint8Array): void {
+  notifyKeyEvent(group: EventGroup, event: string, key: Uint8Array): void {
     const { keyEvents } = this.parts;
     if ((keyEvents & EVENT_BITS[group]) === 0) return;
     const name = byteString(key);

@@ -197,7 +197,7 @@ export class Raft {
    * A read begins that needs no log entry (reads.ts).
    * @returns its round: once `confirmedReads.confirmed` has come so far, the read can be answered
    *   when `confirmedReads.index` is applied. Null: this node can't answer it without an entry. The
-   *   host must not call this while the cluster is below LEVEL_WITH_READ_ROUNDS.
+   *   host must not call this while the cluster is below LEVEL_WITH.readIndex.
    */
   beginRead(): number | null {
     if (this.isSuspect) return null;

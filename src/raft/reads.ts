@@ -1,4 +1,3 @@
-import type { FeatureLevel } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Incarnation, type Index, NOBODY } from '../base/ids.ts';
 import { mayReinstate } from './leader.ts';
 import type { ReadIndex, ReadIndexResponse, ReadRound, ReadRoundResponse } from './messages.ts';
@@ -10,9 +9,6 @@ import type { RaftState } from './state.ts';
 // after it arrived: a majority is still in the leader's term, so until then no later leader can have
 // committed anything. The read is answered from a state that has the leader's commitIndex. One round
 // confirms all reads that were waiting when it started.
-
-/** The members of a cluster below this level don't know these messages. */
-export const LEVEL_WITH_READ_ROUNDS: FeatureLevel = 6;
 
 /** The rounds of one node. A leader asks the voters, and a follower asks its leader. */
 export class ReadRounds {

@@ -1,12 +1,15 @@
-import { FEATURE_LEVEL, type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
+import {
+  FEATURE_LEVEL,
+  type FeatureLevel,
+  FIRST_FEATURE_LEVEL,
+  LEVEL_WITH,
+} from '../base/feature-level.ts';
 import type { NodeId } from '../base/ids.ts';
 import { Prng } from '../base/prng.ts';
 import type { Plan } from './plan.ts';
 
 /** This share of the runs starts with different builds, and upgrades them one by one. */
 const MIXED_CHANCE = 0.4;
-/** With an older build, the members can't change. */
-export const LEVEL_WITH_CHANGES: FeatureLevel = 4;
 /** A future build, which announces its level and does the same as this one. */
 const NEWEST_LEVEL: FeatureLevel = FEATURE_LEVEL + 1;
 const UPGRADE_CHANCE = 0.5;
@@ -22,7 +25,7 @@ export class Builds {
     const areEqual = reads?.hasEqualBuilds === true && !changesMembers;
     this.isMixed = !areEqual && new Prng(seed).fork().chance(MIXED_CHANCE);
     this.random = new Prng(seed + server);
-    if (this.isMixed) this.draw(changesMembers ? LEVEL_WITH_CHANGES : FIRST_FEATURE_LEVEL);
+    if (this.isMixed) this.draw(changesMembers ? LEVEL_WITH.memberChanges : FIRST_FEATURE_LEVEL);
     else if (hasFeatures) this.featureLevel = FEATURE_LEVEL;
   }
 

@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { CommandInfo } from '../commands/command-info.ts';
 
 /** All categories of Redis, in its order. Some have no command here. */
@@ -11,8 +11,6 @@ export const CATEGORIES: readonly string[] = (
 const KEYSPACE = new Set(['dbsize', 'flushall', 'flushdb']);
 const DANGEROUS = new Set(['keys', 'flushall', 'flushdb']);
 
-/** Older builds don't count these as members of `connection` and `dangerous`. */
-const LEVEL_WITH_ALL_MEMBERS: FeatureLevel = 7;
 /** With their subcommands. */
 const ALSO_CONNECTION = new Set(['asking', 'command', 'readonly', 'readwrite', 'wait']);
 const ALSO_DANGEROUS = new Set(['info']);
@@ -35,7 +33,7 @@ export function aclCategories(
   { name, group, flags }: RightsInfo,
   level: FeatureLevel = FEATURE_LEVEL,
 ): readonly string[] {
-  const hasAll = level >= LEVEL_WITH_ALL_MEMBERS;
+  const hasAll = level >= LEVEL_WITH.completeAclCategories;
   const isAlso = (members: ReadonlySet<string>) => hasAll && members.has(name.split('|')[0]!);
   const categories: string[] = [];
   if (group === 'generic' || KEYSPACE.has(name)) categories.push('keyspace');

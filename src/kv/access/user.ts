@@ -1,5 +1,3 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
-
 /** What a command does with a key, and what a key pattern allows. READ and WRITE are bits. */
 export type KeyAccess = typeof METADATA | typeof READ | typeof WRITE | typeof READ_WRITE;
 /** Reveals the key's existence, type, length or revision, for which any pattern is enough. */
@@ -43,9 +41,6 @@ export const NEW_USER: User = {
 
 /** In bytes. */
 export const USER_NAME_MAX = 255;
-
-/** Clusters have users from this level on. */
-export const LEVEL_WITH_USERS: FeatureLevel = 5;
 
 /** The user of a connection that hasn't logged in. */
 export const DEFAULT_NAME = 'default';

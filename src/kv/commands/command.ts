@@ -7,7 +7,7 @@ import {
   writeTime,
 } from '../../base/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { CommandSession } from '../sessions/sessions.ts';
 import { publish } from './cluster/publish.ts';
 import {
@@ -36,7 +36,6 @@ export type { Command, SetCommand } from './definitions.ts';
  * never change. Nodes write version 2 once the cluster's feature level is 2, and version 5 for users
  * with limited rights. They always read all. The version of the envelope is the level that it needs.
  */
-const LEVEL_WITH_TIME: FeatureLevel = 2;
 const FLAG_SESSION = 1;
 const FLAGS_AT = 1;
 const SESSION_AT = 10;
@@ -64,7 +63,7 @@ const envelopeBytes = (
   session: CommandSession | null,
   user: CommandUser | null,
 ): number => {
-  if (level < LEVEL_WITH_TIME) return 1;
+  if (level < LEVEL_WITH.logTime) return 1;
   const bytes = session === null ? SESSION_AT : SESSION_AT + SESSION_BYTES;
   return user === null ? bytes : bytes + USER_BYTES + user.name.length;
 };
@@ -88,7 +87,7 @@ export function encodeCommand(
   const operationAt = ENTRY_HEADER_BYTES + envelopeBytes(level, session, user);
   const length = operationAt + 1 + encoding.bytes(command);
   const record = arena === undefined ? new Uint8Array(length) : arena.take(length);
-  if (level < LEVEL_WITH_TIME) record[ENTRY_HEADER_BYTES] = 1;
+  if (level < LEVEL_WITH.logTime) record[ENTRY_HEADER_BYTES] = 1;
   else writeEnvelope(record, ENTRY_HEADER_BYTES, session, user);
   record[operationAt] = opcode;
   encoding.write(record, operationAt + 1, command);

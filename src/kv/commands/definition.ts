@@ -1,4 +1,4 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import type { ErrorReply, Reply } from '../../base/reply.ts';
 import { READ, READ_WRITE } from '../access/user.ts';
@@ -191,9 +191,6 @@ const defaults = {
   waiting: null,
 } as const;
 
-/** The commands of older builds say themselves whether they return values. */
-const LEVEL_WITH_COLLECTIONS: FeatureLevel = 7;
-
 const TYPE_OF_GROUP: { readonly [Group in CommandGroup]?: ValueType } = {
   string: ValueType.String,
   bitmap: ValueType.String,
@@ -213,7 +210,7 @@ export function defineCommand<const K extends string, T>(
   const isRead = definition.flags.includes('readonly');
   const needsMemory = definition.needsMemory ?? definition.flags.includes('write');
   const flags = withDenyoom(definition.flags, needsMemory);
-  const returnsValues = definition.featureLevel >= LEVEL_WITH_COLLECTIONS && reveals(definition);
+  const returnsValues = definition.featureLevel >= LEVEL_WITH.collections && reveals(definition);
   const hasOneKey = 'key' in (definition.encoding.fields ?? {});
   const valueType = hasOneKey ? (TYPE_OF_GROUP[definition.group] ?? null) : null;
   const arity = arityOf(definition.syntax);

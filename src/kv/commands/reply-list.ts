@@ -1,5 +1,5 @@
 import { ByteWriter, byteString } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import {
   type ListKind,
   listOf,
@@ -20,7 +20,6 @@ const OBJECT_BYTES_MAX = 16 * 1024;
 /** What an item costs besides its bytes (kv/work.ts). */
 const ITEM_UNITS = 1 / 32;
 
-const LEVEL_WITH_ALL_LIMITED: FeatureLevel = 8;
 /** Older builds have no limit on some lists, but none could hold more than this. */
 const UNLIMITED_BYTES = 2 ** 31;
 
@@ -51,7 +50,7 @@ export class ReplyList {
 
   /** A list that older builds don't limit. So it has its limit only when all nodes have it. */
   static limitedFromLevel8(state: State, kind: ListKind): ReplyList {
-    const isLimited = state.featureLevel >= LEVEL_WITH_ALL_LIMITED;
+    const isLimited = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
     return new ReplyList(state, kind, isLimited ? undefined : UNLIMITED_BYTES);
   }
 

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { array, bulk, type ErrorReply, error, integer, OK, type Reply } from '../../base/reply.ts';
@@ -13,7 +14,6 @@ import { isWord } from './words.ts';
 
 /** Scripts in Lua (lua/). Texts are those of Redis. */
 
-const SCRIPT_LEVEL = 3;
 const SHA_CHARS = 40;
 const noScript = error('NOSCRIPT No matching script. Please use EVAL.');
 const tooManyKeys = error("ERR Number of keys can't be greater than number of args");
@@ -94,7 +94,7 @@ export const evaluate = defineCommand({
   flags: evalFlags,
   keys: COUNTED_KEYS,
   remark: DIFFERENCES,
-  featureLevel: SCRIPT_LEVEL,
+  featureLevel: LEVEL_WITH.scripts,
   opcode: 110,
   encoding: fields(callFields),
   parse(args, limits) {
@@ -121,7 +121,7 @@ export const evaluateSha = defineCommand({
   flags: evalFlags,
   keys: COUNTED_KEYS,
   remark: DIFFERENCES,
-  featureLevel: SCRIPT_LEVEL,
+  featureLevel: LEVEL_WITH.scripts,
   opcode: 111,
   encoding: fields(callFields),
   parse: (args, limits) => parseShaCall(args, limits, false),
@@ -167,7 +167,7 @@ const cache = {
   flags: ['noscript'],
   group: 'scripting',
   keys: NO_KEYS,
-  featureLevel: SCRIPT_LEVEL,
+  featureLevel: LEVEL_WITH.scripts,
 } as const;
 
 export const scriptLoad = defineCommand({

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { pack } from '../../base/packed-reply.ts';
 import { array, type ErrorReply, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
@@ -243,8 +243,8 @@ const UNPACKED_BYTES_MAX = 256 * 1024;
 
 function* repliesTo(commands: readonly AnyCommand[], state: State): Generator<Reply> {
   state.spend(commands.length);
-  const sizeOf = state.featureLevel < LEVEL_WITH_SIZES ? textBytes : replyBytes;
-  const isBounded = state.featureLevel >= LEVEL_WITH_BOUNDED_REPLIES;
+  const sizeOf = state.featureLevel < LEVEL_WITH.transactionReplySizes ? textBytes : replyBytes;
+  const isBounded = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
   const bytesMax = isBounded ? state.limits.replyBytesMax : Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const command of commands) {
@@ -252,7 +252,7 @@ function* repliesTo(commands: readonly AnyCommand[], state: State): Generator<Re
     const isRefused = bytes > bytesMax || (bytes > REPLY_BYTES_MAX && returnsValues(command));
     const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command);
     bytes += sizeOf(reply);
-    yield bytes > UNPACKED_BYTES_MAX && state.featureLevel >= LEVEL_WITH_SIZES
+    yield bytes > UNPACKED_BYTES_MAX && state.featureLevel >= LEVEL_WITH.transactionReplySizes
       ? pack(reply)
       : reply;
   }
@@ -263,12 +263,6 @@ const TOO_LONG = error(
 );
 const returnsValues = (command: AnyCommand): boolean =>
   operationOf(command).returnsValues || ('get' in command && command.get === true);
-
-/** Nodes of an older build run scripts however long the earlier replies are. */
-const LEVEL_WITH_BOUNDED_REPLIES: FeatureLevel = 8;
-
-/** Nodes of an older build count only texts, and those only in arrays. */
-const LEVEL_WITH_SIZES: FeatureLevel = 7;
 
 /** Checks the number of commands and guards, and the length of the entry. */
 export function transactionError(
@@ -285,12 +279,9 @@ export function transactionError(
   return bytes > entryBytesMax ? tooLong('transaction', bytes, entryBytesMax) : null;
 }
 
-/** From this level on, job queues can add thousands of jobs at once. */
-const LEVEL_WITH_MORE_COMMANDS: FeatureLevel = 7;
-
 /** How many commands a transaction may have. */
 export const commandsMaxOf = ({ commandKeysMax, level = FEATURE_LEVEL }: CommandLimits): number =>
-  (level < LEVEL_WITH_MORE_COMMANDS ? 1 : 16) * commandKeysMax;
+  (level < LEVEL_WITH.largeTransactions ? 1 : 16) * commandKeysMax;
 
 export const tooManyCommands = (commandsMax: number): ErrorReply =>
   error(`ERR too many commands in the transaction; the limit is ${commandsMax}`);

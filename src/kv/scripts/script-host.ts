@@ -1,5 +1,5 @@
 import { bytesOf } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { error, type Reply } from '../../base/reply.ts';
@@ -49,7 +49,8 @@ const COMMAND_STEPS = 20;
 const COMPILED_BYTES_PER_UNIT = 1;
 
 /** Nodes of an older build run an older edition of Lua. */
-const editionAt = (level: FeatureLevel): Edition => (level >= 8 ? 3 : level === 7 ? 2 : 1);
+const editionAt = (level: FeatureLevel): Edition =>
+  level >= LEVEL_WITH.scriptMemory ? 3 : level >= LEVEL_WITH.secondLuaEdition ? 2 : 1;
 
 const unknownCommand = error('ERR Unknown Redis command called from script');
 const wrongCount = error('ERR Wrong number of args calling Redis command from script');

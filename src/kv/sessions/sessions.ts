@@ -6,7 +6,7 @@ import {
   bytesOf,
   EMPTY_BYTES,
 } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 import { isList, readReply, writeReply } from '../../base/packed-reply.ts';
@@ -31,8 +31,6 @@ const REPLY_BYTES = 64;
 const SESSION_BYTES = 64;
 /** Expired sessions that one command removes at most. */
 const REMOVALS_MAX = 16;
-/** From this level on, a stored error says whether it is the command's own (`ErrorReply.isResult`). */
-const LEVEL_WITH_RESULTS: FeatureLevel = 8;
 
 /** The first words never change. All of them mean that this request has changed nothing. */
 const noSession = error(
@@ -124,7 +122,7 @@ export class Sessions {
 
   /** Keeps the reply to the command that `replyTo` let through. @param level of the cluster */
   keep({ sequence }: CommandSession, reply: Reply, level = FIRST_FEATURE_LEVEL): void {
-    const losesMark = reply.kind === 'error' && level < LEVEL_WITH_RESULTS;
+    const losesMark = reply.kind === 'error' && level < LEVEL_WITH.markedResults;
     this.put(this.recent!, sequence, losesMark ? error(reply.text) : reply);
   }
 

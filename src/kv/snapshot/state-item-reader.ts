@@ -1,5 +1,5 @@
 import { ByteWriter, EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
-import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
 import { LARGE } from '../memory/cells.ts';
 import { murmur3View } from '../murmur3.ts';
@@ -8,7 +8,6 @@ import {
   decodeStateHeader,
   headerBytes,
   ITEM_BYTES_MAX,
-  LEVEL_WITH_COLLECTIONS,
   MalformedState,
   STREAM_TRAILER_BYTES,
   type StateHeader,
@@ -69,8 +68,8 @@ export class StateItemReader {
   private cursor = 0;
   private isShort = false;
 
-  /** @param streamBytes null, except to salvage a stream of this length, whose large collections may have other
-   *  lengths than their summaries say */
+  /** @param streamBytes null, except to salvage a stream of this length, whose large collections may have
+   *  other lengths than their summaries say */
   constructor(streamBytes: number | null = null) {
     this.unpushedBytes = streamBytes;
   }
@@ -156,7 +155,7 @@ export class StateItemReader {
     this.cursor = this.at;
     this.isShort = false;
     const { featureLevel } = this.head!;
-    const hasCollections = featureLevel >= LEVEL_WITH_COLLECTIONS;
+    const hasCollections = featureLevel >= LEVEL_WITH.collections;
     const step = this.varint();
     const serial = step === 0 ? this.varint() : this.lastInOrder + step;
     if (serial === 0 && hasCollections) return !this.isShort && this.readPiece();

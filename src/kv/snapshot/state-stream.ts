@@ -37,8 +37,6 @@ const PARTS_BYTES_MAX = 2 ** 28;
 export const STREAM_TRAILER_BYTES = 4;
 /** Everything before the key of an item: ten varints. */
 export const ITEM_HEAD_BYTES_MAX = 10 * 8;
-/** From this level on, values can be collections. */
-export const LEVEL_WITH_COLLECTIONS: FeatureLevel = 7;
 /** Maximum size of a key and its value together. */
 export const ITEM_BYTES_MAX = 2 ** 30;
 

@@ -1,5 +1,5 @@
 import type { Entry } from '../../base/entry.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type NodeId } from '../../base/ids.ts';
 import { type CheckResults, checkOf, encodeCheck } from '../../kv/commands/cluster/state-check.ts';
 import { stateCheck } from '../../kv/commands/cluster/tick.ts';
@@ -11,7 +11,6 @@ import type { CheckFigures } from './figures.ts';
 import { MemoryWalk } from './memory-walk.ts';
 import { compareHashes } from './verdict.ts';
 
-const LEVEL_WITH_CHECKS: FeatureLevel = 7;
 /** After the first difference, the other nodes get this time to report their hashes. */
 const SETTLED_MS = 1000;
 const RETRY_MS = 1000;
@@ -62,7 +61,7 @@ export class StateChecks implements CheckFigures {
 
   private get appendsAtMs(): number {
     const { raft } = this.driver;
-    const appends = raft.role === 'leader' && raft.clusterLevel >= LEVEL_WITH_CHECKS;
+    const appends = raft.role === 'leader' && raft.clusterLevel >= LEVEL_WITH.stateChecks;
     return appends ? this.dueMs : Number.POSITIVE_INFINITY;
   }
 

@@ -1,7 +1,7 @@
 import { writeCeiling } from '../../base/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
-import { LEVEL_WITH_CEILING } from '../../kv/ceiling.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -28,8 +28,8 @@ interface Report {
  * no write, and full disks never stop deletes.
  *
  * What an entry does must not depend on the disk of the node that applies it. So the leader decides: it
- * refuses a command whose own length doesn't fit, and gives every other one a ceiling on the data, in case it
- * adds more than its length (kv/ceiling.ts).
+ * refuses a command whose own length doesn't fit, and gives every other one a ceiling on the data, in
+ * case it adds more than its length (kv/ceiling.ts).
  */
 export class GrowthLimit {
   private readonly raft: Raft;
@@ -76,7 +76,7 @@ export class GrowthLimit {
 
   /** Writes into the record how large the data may become. Must follow `stampTime`. */
   stampCeiling(record: Uint8Array, nowMs: number): void {
-    if (this.raft.clusterLevel < LEVEL_WITH_CEILING) return;
+    if (this.raft.clusterLevel < LEVEL_WITH.dataCeiling) return;
     if (nowMs >= this.ceilingUntilMs) {
       this.ceilingBytes = this.machine.dataBytes + this.room.marginOn(this.likelyDiskBytes(nowMs));
       this.ceilingUntilMs = nowMs + MEASURE_MS;
@@ -85,9 +85,9 @@ export class GrowthLimit {
   }
 
   /**
-   * How much of their disks a majority can use. An entry keeps its ceiling however late it is committed, so this
-   * needs an answer without a majority, too: then silent members count with their last report. A member
-   * that has made none counts like this node.
+   * How much of their disks a majority can use. An entry keeps its ceiling however late it is committed,
+   * so this needs an answer without a majority, too: then silent members count with their last report. A
+   * member that has made none counts like this node.
    */
   private likelyDiskBytes(nowMs: number): number {
     const { quorum } = this.raft.state;

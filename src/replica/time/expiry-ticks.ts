@@ -1,10 +1,9 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { LogTime } from './log-time.ts';
 
-/** The first feature level whose entries carry a time. */
-const LEVEL_WITH_TIME = 2;
 /** The shortest time between two ticks. Keys that expire meanwhile are removed together. */
 const PAUSE_MS = 40;
 
@@ -36,7 +35,7 @@ export class ExpiryTicks {
 
   append(nowMs: number): void {
     const { machine, driver } = this;
-    const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, LEVEL_WITH_TIME));
+    const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, LEVEL_WITH.logTime));
     // An entry removes a limited number of keys. If the last one has left some, there is no pause.
     const hasMore = machine.earliestDeadlineMs <= machine.clockMs;
     const isAppended = typeof outcome === 'number';

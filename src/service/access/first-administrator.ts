@@ -1,9 +1,8 @@
 import { bytesOf } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { TermRuns } from '../../base/term-runs.ts';
-import { LEVEL_WITH_USERS } from '../../kv/access/user.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import { encodeOperation } from '../../kv/commands/transaction.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -13,8 +12,6 @@ import { isKnown } from '../../replica/peers/identity.ts';
 import type { Turns } from '../../replica/turns.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { NodeOptions } from '../options.ts';
-
-const LEVEL_WITH_TRANSACTIONS: FeatureLevel = 2;
 
 /** What appends the entry. */
 interface Leader {
@@ -94,7 +91,7 @@ export class FirstAdministrator {
     const { lastIndex } = raft;
     const isReady =
       raft.role === 'leader' &&
-      raft.clusterLevel >= LEVEL_WITH_USERS &&
+      raft.clusterLevel >= LEVEL_WITH.users &&
       this.machine.lastApplied === lastIndex &&
       raft.termAt(lastIndex) === raft.currentTerm;
     if (!isReady) return;
@@ -120,5 +117,5 @@ function firstUsers(administrator: string, hash: string): Uint8Array {
     user('default', 'off'),
   ];
   const transaction = { kind: 'transaction', guards: [], operations } as const;
-  return encodeCommand(transaction, undefined, LEVEL_WITH_TRANSACTIONS);
+  return encodeCommand(transaction, undefined, LEVEL_WITH.transactions);
 }

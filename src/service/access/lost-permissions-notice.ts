@@ -1,6 +1,5 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import { Rights } from '../../kv/access/rights.ts';
-import { LEVEL_WITH_USERS } from '../../kv/access/user.ts';
 import type { Account } from '../../kv/access/users.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { LogLine } from '../../platform/log.ts';
@@ -28,7 +27,7 @@ export class LostPermissionsNotice {
 
   start(): void {
     const { clusterLevel, featureLevel } = this.context.view;
-    if (clusterLevel >= LEVEL_WITH_USERS && clusterLevel < LEVEL && featureLevel >= LEVEL)
+    if (clusterLevel >= LEVEL_WITH.users && clusterLevel < LEVEL && featureLevel >= LEVEL)
       this.check();
   }
 

@@ -1,4 +1,4 @@
-import { LEVEL_WITH_USERS } from '../../kv/access/user.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ServiceContext } from '../service-context.ts';
 
@@ -37,7 +37,7 @@ export class OpenClusterNotice {
   /** A new cluster with an older build, or without all of its members, can't have users yet. */
   private reportBlockers(): void {
     const { options, view } = this.context;
-    const names = view.levelBlockers(LEVEL_WITH_USERS).map(({ member }) => member.name);
+    const names = view.levelBlockers(LEVEL_WITH.users).map(({ member }) => member.name);
     if (names.length === 0) return;
     options.log({
       level: 'warn',
@@ -52,7 +52,7 @@ export class OpenClusterNotice {
     const { firstAdministrator, machine, options, view } = this.context;
     const { clusterLevel, commitIndex } = view;
     const isKnown = view.leader !== null && commitIndex > 0 && machine.lastApplied >= commitIndex;
-    if (!isKnown || clusterLevel < LEVEL_WITH_USERS || firstAdministrator.isAwaited) {
+    if (!isKnown || clusterLevel < LEVEL_WITH.users || firstAdministrator.isAwaited) {
       if (isKnown && firstAdministrator.isAwaited) this.reportBlockers();
       this.checkLater();
       return;

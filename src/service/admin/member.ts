@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import {
   array,
@@ -21,8 +22,6 @@ import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import type { Members, Plan } from './members.ts';
 
-/** Older builds can't read the configurations. */
-const LEVEL_WITH_CHANGES = 4;
 const COMMIT_MS = 5000;
 const TRANSFER_MS = 1500;
 const PEER_PORT_OFFSET = 10_000;
@@ -73,14 +72,16 @@ export const change: ConnectionHandler = (connection, services, args) => {
   const refusal = refusalOf(connection, services);
   if (refusal !== null) return refusal;
   const untilMs = services.now() + COMMIT_MS;
-  if (view.clusterLevel >= LEVEL_WITH_CHANGES) {
+  if (view.clusterLevel >= LEVEL_WITH.memberChanges) {
     const isRemoval = wanted.action === 'remove';
     return isRemoval ? removing(services, wanted, untilMs) : committing(services, wanted, untilMs);
   }
   const invalid = members.refusalOf(plan);
   if (invalid !== null) return invalid;
-  const raise = leaves === null ? null : members.raiseLevelWithout(leaves, LEVEL_WITH_CHANGES);
-  if (raise === null) return needsUpgrade(`member ${wanted.action}`, LEVEL_WITH_CHANGES, view);
+  const raise =
+    leaves === null ? null : members.raiseLevelWithout(leaves, LEVEL_WITH.memberChanges);
+  if (raise === null)
+    return needsUpgrade(`member ${wanted.action}`, LEVEL_WITH.memberChanges, view);
   return raisingLevel(services, raise, wanted, untilMs);
 };
 
@@ -91,12 +92,12 @@ export const check: ConnectionHandler = (connection, services, args) => {
   const refusal = refusalOf(connection, services) ?? services.members.refusalOf(wanted.plan);
   if (refusal !== null) return refusal;
   const { view } = services;
-  const blockers = view.levelBlockers(LEVEL_WITH_CHANGES);
+  const blockers = view.levelBlockers(LEVEL_WITH.memberChanges);
   const others = blockers.filter(
     ({ featureLevel, member }) => featureLevel !== null || member.name !== wanted.leaves,
   );
-  const isReady = view.clusterLevel >= LEVEL_WITH_CHANGES || others.length === 0;
-  return isReady ? OK : needsUpgrade(`member ${wanted.action}`, LEVEL_WITH_CHANGES, view);
+  const isReady = view.clusterLevel >= LEVEL_WITH.memberChanges || others.length === 0;
+  return isReady ? OK : needsUpgrade(`member ${wanted.action}`, LEVEL_WITH.memberChanges, view);
 };
 
 /** A change that was asked for. */

@@ -1,5 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import { isWord } from '../../protocol/commands/words.ts';
@@ -15,7 +15,6 @@ import type { ConnectionHandler, Services } from '../clients/client.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 import { ChangeWait } from './change-wait.ts';
 
-const LEVEL_WITH_CHANGES: FeatureLevel = 3;
 /** Making the reply takes about a microsecond for each change. */
 const COUNT_MAX = 4096;
 
@@ -47,7 +46,7 @@ export const changes: ConnectionHandler = (connection, services, args) => {
   if (typeof revision !== 'number' || !Number.isSafeInteger(revision) || revision < 0) {
     return notARevision;
   }
-  if (machine.featureLevel < LEVEL_WITH_CHANGES || (isNow && view.isLoading)) {
+  if (machine.featureLevel < LEVEL_WITH.changeFeed || (isNow && view.isLoading)) {
     return notReady(services);
   }
   // No change has revision 0.
@@ -65,7 +64,7 @@ export const changes: ConnectionHandler = (connection, services, args) => {
 
 /** This node has no history, or not the latest one. */
 function notReady({ view }: Services): ErrorReply {
-  return view.clusterLevel < LEVEL_WITH_CHANGES
-    ? needsUpgrade('changes', LEVEL_WITH_CHANGES, view)
+  return view.clusterLevel < LEVEL_WITH.changeFeed
+    ? needsUpgrade('changes', LEVEL_WITH.changeFeed, view)
     : catchingUp(view);
 }

@@ -1,5 +1,5 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
-import { LEVEL_WITH_USERS } from '../../kv/access/user.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { catchingUp } from '../requests/refusals.ts';
 import { AwaitedReply } from './awaited-reply.ts';
@@ -22,7 +22,7 @@ export function waitForUsers(
 ): Reply | Deferred | null {
   const { view } = services;
   if (!flags.includes('admin') || !ADMINISTRATION.test(name)) return null;
-  if (view.clusterLevel < LEVEL_WITH_USERS) return null;
+  if (view.clusterLevel < LEVEL_WITH.users) return null;
   if (view.isLoading) return catchingUp(view);
   if (view.isSettled) return null;
   const kept = args.map((arg) => arg.slice()); // the input buffer will be reused

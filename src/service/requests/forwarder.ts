@@ -1,8 +1,7 @@
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { Queue } from '../../base/queue.ts';
 import { NULL, type Reply } from '../../base/reply.ts';
-import { LEVEL_WITH_USERS } from '../../kv/access/user.ts';
 import { isPublish, sessionOf } from '../../kv/commands/command.ts';
 import {
   clusterDown,
@@ -35,8 +34,6 @@ const UNREACHABLE_MS = 800;
 /** A connection that isn't open after this time is replaced. */
 const OPEN_MS = 1000;
 
-/** In such a cluster, all members know writes in sessions of followers. */
-const LEVEL_WITH_PLACES: FeatureLevel = 7;
 /** The cluster doesn't know the session, or has no room for its replies. This copy had no effect, and the
  *  leader takes others at once. */
 const SESSION_REFUSED: ReadonlySet<string> = new Set(['NOSESSION', 'ONCEFULL']);
@@ -72,7 +69,8 @@ export class Forwarder {
   private waiting = new Queue<Request>();
   /** Requests that had no effect, oldest first, while later ones are still in flight. */
   private held: Request[] = [];
-  /** Writes that were applied, but whose reply was too long for the session. This node will apply them, too. */
+  /** Writes that were applied, but whose reply was too long for the session. This node will apply them,
+   *  too. */
   private readonly applying: { readonly request: Request; readonly verdict: Reply }[] = [];
   /** The connection to the leader, or to the previous one while it owes replies. */
   private link: LeaderConnection | null = null;
@@ -168,7 +166,8 @@ export class Forwarder {
     if (this.sessions.applied(record, reply)) this.answerApplied(this.options.clock.now());
   }
 
-  /** Answers the writes that this node has applied by now, and those that can't wait for that any longer. */
+  /** Answers the writes that this node has applied by now, and those that can't wait for that any
+   *  longer. */
   private answerApplied(nowMs: number): void {
     if (this.applying.length === 0) return;
     const { outcomeWaitMs } = this.options.requestTiming;
@@ -215,7 +214,7 @@ export class Forwarder {
       this.options,
       leader,
       this,
-      this.view.clusterLevel >= LEVEL_WITH_USERS,
+      this.view.clusterLevel >= LEVEL_WITH.users,
     );
     if (!this.link.isOpen || !this.fits(this.link, request)) return false;
     if (this.needsPlace(request)) request.place = this.sessions.placeFor(request.record);
@@ -228,7 +227,7 @@ export class Forwarder {
     if (request.isRead || !request.takesPlace || request.place !== null) return false;
     // The leader counts the receivers of a message only if it comes without a session.
     const isPossible = !hasSession(request) && !isPublish(request.record);
-    return isPossible && this.view.clusterLevel >= LEVEL_WITH_PLACES;
+    return isPossible && this.view.clusterLevel >= LEVEL_WITH.followerSessions;
   }
 
   /** The connection leads to a member that another one has replaced. */

@@ -1,9 +1,9 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
 import { textBytes } from '../../kv/commands/reply-size.ts';
 import { clusterDown } from '../../protocol/errors.ts';
-import { LEVEL_WITH_READ_ROUNDS } from '../../raft/reads.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { catchingUp, noLeader } from './refusals.ts';
 import type { Request } from './request.ts';
@@ -21,8 +21,8 @@ interface Batch {
 }
 
 /**
- * Answers reads from the state of this node, without a log entry: those of level `index` once the core has
- * confirmed that the state is recent enough (raft/reads.ts), those of level `stale` at once.
+ * Answers reads from the state of this node, without a log entry: those of level `index` once the core
+ * has confirmed that the state is recent enough (raft/reads.ts), those of level `stale` at once.
  */
 export class LocalReads {
   private readonly context: ServiceContext;
@@ -65,7 +65,7 @@ export class LocalReads {
   /** @returns false if this node can't confirm that its state is recent */
   private awaitRound(request: Request): boolean {
     const raft = this.context.view.log?.raft;
-    if (raft === undefined || raft.clusterLevel < LEVEL_WITH_READ_ROUNDS) return false;
+    if (raft === undefined || raft.clusterLevel < LEVEL_WITH.readIndex) return false;
     const round = raft.beginRead();
     if (round === null) return false;
     const last = this.batches.length === 0 ? null : this.batches.at(this.batches.length - 1);

@@ -1,8 +1,8 @@
 import { bytesOf } from '../../base/bytes.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { array, bulk, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { parseReadLevel } from '../../protocol/read-level.ts';
-import { LEVEL_WITH_READ_ROUNDS } from '../../raft/reads.ts';
 import type { NodeView } from '../../replica/status.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { newRequest } from './new-request.ts';
@@ -50,7 +50,7 @@ const forwardedRead = (
   { view }: Services,
   command: readonly Uint8Array[],
 ): readonly Uint8Array[] => {
-  const isKnown = view.clusterLevel >= LEVEL_WITH_READ_ROUNDS;
+  const isKnown = view.clusterLevel >= LEVEL_WITH.readIndex;
   return isKnown && identity.forEntry === null ? [...throughLog, ...command] : command;
 };
 

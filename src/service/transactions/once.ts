@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { bulk, error, type Reply } from '../../base/reply.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
 import { outcome } from '../../kv/commands/once.ts';
@@ -11,7 +12,6 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import { execute } from './transaction-commands.ts';
 
-const LEVEL_WITH_SESSIONS = 2;
 const SEQUENCE = /^[1-9]\d{0,15}$/;
 
 const badSession = error(
@@ -30,9 +30,9 @@ export function once(
   args: readonly Uint8Array[],
 ): Reply | Deferred | null {
   const { view } = services;
-  if (view.clusterLevel < LEVEL_WITH_SESSIONS) {
+  if (view.clusterLevel < LEVEL_WITH.sessions) {
     // Without a leader no write succeeds, and the members that are missing may be about to start.
-    return view.leader === null ? noLeader(view) : needsUpgrade('once', LEVEL_WITH_SESSIONS, view);
+    return view.leader === null ? noLeader(view) : needsUpgrade('once', LEVEL_WITH.sessions, view);
   }
   if (args.length === 2 && isWord(args[1]!, 'open')) {
     const { clockMs, lastApplied } = services.machine;

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../base/reply.ts';
 import { type CommandSession, encodeCommand } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
@@ -27,7 +28,6 @@ import { type RedirectForm, Request } from '../requests/request.ts';
 import { LocalCommands } from './local-commands.ts';
 import type { Queued } from './transaction.ts';
 
-const LEVEL_WITH_TRANSACTIONS = 2;
 const nested = error('ERR MULTI calls can not be nested');
 const watchInside = error('ERR WATCH inside MULTI is not allowed');
 const execWithoutMulti = error('ERR EXEC without MULTI');
@@ -60,8 +60,8 @@ export const multi: ConnectionHandler = (connection, services) => {
   const { transaction } = connection;
   if (transaction.isQueueing) return nested;
   const { view } = services;
-  if (view.clusterLevel < LEVEL_WITH_TRANSACTIONS) {
-    return needsUpgrade('multi', LEVEL_WITH_TRANSACTIONS, view);
+  if (view.clusterLevel < LEVEL_WITH.transactions) {
+    return needsUpgrade('multi', LEVEL_WITH.transactions, view);
   }
   if (connection.understandsRedirect && !transaction.isGuarded) {
     const elsewhere = services.router.redirectTo(true);
@@ -107,8 +107,8 @@ export const watch: ConnectionHandler = (connection, services, args) => {
   const { transaction } = connection;
   if (transaction.isQueueing) return watchInside;
   const { limits, view } = services;
-  if (view.clusterLevel < LEVEL_WITH_TRANSACTIONS) {
-    return needsUpgrade('watch', LEVEL_WITH_TRANSACTIONS, view);
+  if (view.clusterLevel < LEVEL_WITH.transactions) {
+    return needsUpgrade('watch', LEVEL_WITH.transactions, view);
   }
   const watched = transaction.guards.size + args.length - 1;
   const looking =

@@ -1,3 +1,4 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Violation } from '../observer.ts';
 import { pick } from '../pick.ts';
@@ -9,7 +10,6 @@ import { PLOT_MAX_MS, restart } from './plot.ts';
 
 // Damage that nothing needs at the moment, so that only a search can find it.
 
-const LEVEL_WITH_CHECKS = 7;
 /** How long an idle node may take to verify all of its files, and to repair one. */
 const REPAIRED_WITHIN_MS = 8000;
 /** With more entries in that time, a node was busy for some of it, and read ten times more slowly. */
@@ -36,7 +36,8 @@ function flipMemory(world: FaultWorld, random: Prng): void {
   const { coverage, leader, observer, servers } = world;
   const isSound = ({ machine, raftState }: SimServer) => machine !== null && !raftState?.isSuspect;
   const followers = servers.filter((server) => server !== leader && isSound(server));
-  if (leader?.replica?.view.clusterLevel !== LEVEL_WITH_CHECKS || followers.length === 0) return;
+  if (leader?.replica?.view.clusterLevel !== LEVEL_WITH.stateChecks || followers.length === 0)
+    return;
   const victim = pick(random, followers);
   if (!world.damageLimit.claim(victim)) return;
   Object.assign(victim.damage, { log: true, memory: true });

@@ -3,12 +3,12 @@ import {
   decodeFeatureLevel,
   type FeatureLevel,
   FIRST_FEATURE_LEVEL,
+  LEVEL_WITH,
 } from '../../base/feature-level.ts';
 import { index as indexOf, type NodeId, nodeId } from '../../base/ids.ts';
 import type { Address } from '../../platform/network.ts';
 import { type Configuration, decodeConfiguration, type Member } from '../../raft/configuration.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
-import { LEVEL_WITH_CHANGES } from '../builds.ts';
 import type { Coverage } from '../coverage.ts';
 import type { DamageLimit } from '../faults/damage-limit.ts';
 import { Observer, type SimNode } from '../observer.ts';
@@ -62,7 +62,7 @@ export class Fleet extends Observer {
 
   /** Before that, an operator upgrades all nodes. */
   get canChange(): boolean {
-    return this.clusterLevel >= LEVEL_WITH_CHANGES;
+    return this.clusterLevel >= LEVEL_WITH.memberChanges;
   }
 
   /** Only one operator at a time can work on a machine. */

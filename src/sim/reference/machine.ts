@@ -1,5 +1,5 @@
 import { bytesOf } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { ChangeKind } from '../../kv/changes/history.ts';
 import type { CommandUser } from '../../kv/commands/command.ts';
 import { keySlot } from '../../kv/hash-slot.ts';
@@ -23,9 +23,6 @@ import { ReferenceUsers } from './users.ts';
 
 /** The reply to a command whose user's rights have changed. Only the code of the error is expected. */
 export const RIGHTS_CHANGED = '-TRYAGAIN';
-const LEVEL_WITH_REMOVALS: FeatureLevel = 2;
-const LEVEL_WITH_HISTORY: FeatureLevel = 3;
-const LEVEL_WITH_FULL_PAGES: FeatureLevel = 7;
 
 interface Value {
   /** Of a collection: its entries as the state has them. */
@@ -89,7 +86,7 @@ export class ReferenceMachine implements Store {
   /** The cluster's level has risen. */
   raiseFeatureLevel(level: FeatureLevel): void {
     this.featureLevel = level;
-    if (level >= LEVEL_WITH_HISTORY) this.history.begin();
+    if (level >= LEVEL_WITH.changeFeed) this.history.begin();
   }
 
   /**
@@ -194,7 +191,7 @@ export class ReferenceMachine implements Store {
     this.mortal.clear();
     this.gone.clear();
     this.updated.clear();
-    if (this.featureLevel >= LEVEL_WITH_REMOVALS) {
+    if (this.featureLevel >= LEVEL_WITH.removalRevisions) {
       this.removals.clear();
       this.flushed = this.currentRevision + 1;
     }
@@ -233,7 +230,7 @@ export class ReferenceMachine implements Store {
       .sort(([, a], [, b]) => b.serial - a.serial);
     const count = Number(words[3]);
     let page: readonly StoredKey[] = older.slice(0, count);
-    if (this.featureLevel >= LEVEL_WITH_FULL_PAGES) page = fullPage(older, count, isWanted);
+    if (this.featureLevel >= LEVEL_WITH.fullScanPages) page = fullPage(older, count, isWanted);
     const cursor = page.length < older.length ? page.at(-1)![1].serial : 0;
     const keys = page.filter(isWanted).map(([key]) => `$${key}`);
     return `[$${cursor} [${keys.join(' ')}]]`;
@@ -323,7 +320,7 @@ export class ReferenceMachine implements Store {
 
   private remove(key: string, how: 'del' | 'expired'): void {
     this.changed = true;
-    if (this.featureLevel >= LEVEL_WITH_REMOVALS) {
+    if (this.featureLevel >= LEVEL_WITH.removalRevisions) {
       this.removals.set(keySlot(bytesOf(key)), this.currentRevision + 1);
     }
     this.record(how, key, null);

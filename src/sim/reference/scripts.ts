@@ -1,13 +1,11 @@
 import { bytesOf } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import { type Collection, type CollectionType, changed, type Entry } from './collections.ts';
 import { replyAboutHash } from './hashes.ts';
 import { replyAboutList } from './lists.ts';
 import { replyAboutSet } from './sets.ts';
 import { bulk, inCapitals, NIL, OK, type ReplyText, type Store } from './store.ts';
-
-const LEVEL_WITH_COLLECTIONS: FeatureLevel = 7;
 
 /**
  * A script that clients send, and the same written for the reference machine, which has no interpreter.
@@ -148,7 +146,7 @@ export function keysTimedByScript(words: readonly string[]): readonly string[] {
 
 /** Whether a cluster of this feature level has the script's commands. */
 const isKnown = (words: readonly string[], level: FeatureLevel): boolean =>
-  callOf(words).script !== SCRIPTS.takeJob || level >= LEVEL_WITH_COLLECTIONS;
+  callOf(words).script !== SCRIPTS.takeJob || level >= LEVEL_WITH.collections;
 
 /** The scripts that EVALSHA can run. They are a part of the state. */
 export class LoadedScripts {

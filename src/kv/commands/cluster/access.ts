@@ -1,4 +1,5 @@
 import { byteString } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import {
   array,
   bulk,
@@ -16,7 +17,7 @@ import {
   nameMistake,
   rulesOf,
 } from '../../access/rules.ts';
-import { LEVEL_WITH_USERS, USER_NAME_MAX } from '../../access/user.ts';
+import { USER_NAME_MAX } from '../../access/user.ts';
 import { ruleError, SETTING_USERS } from '../../access/users.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
@@ -27,7 +28,7 @@ import { fields } from '../encoding.ts';
 const administration = {
   ...SETTING_USERS,
   keys: NO_KEYS,
-  featureLevel: LEVEL_WITH_USERS,
+  featureLevel: LEVEL_WITH.users,
 } as const;
 
 const badName = error("ERR Usernames can't contain spaces or null characters");

@@ -1,4 +1,5 @@
 import { byteString } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { array, type ErrorReply, error, integer } from '../../../base/reply.ts';
@@ -54,7 +55,6 @@ const PRESENT_MS = 1_700_000_000_000;
 /** Stands for the time 0, which stored fields use for NO_DEADLINE. Older builds make the field
  *  permanent. */
 const LONG_AGO = -1;
-const LEVEL_WITH_TIME_ZERO = 8;
 const WRITE_UNITS = 1;
 const UNITS_PER_READ = 0.2;
 
@@ -101,7 +101,7 @@ function deadlineAfter(state: State, { expiry, ms }: ExpiryFields, before: numbe
   if (expiry === 'never') return NO_DEADLINE;
   if (expiry === 'keep') return before;
   if (expiry === 'after') return Math.min(state.clockMs + ms, DEADLINE_MAX);
-  return ms === NO_DEADLINE && state.featureLevel >= LEVEL_WITH_TIME_ZERO ? LONG_AGO : ms;
+  return ms === NO_DEADLINE && state.featureLevel >= LEVEL_WITH.fieldExpiryAtZero ? LONG_AGO : ms;
 }
 
 /** Changes the deadline of a field, or deletes the field if that has passed. */
@@ -448,7 +448,7 @@ export const hsetex = defineCommand({
       else isDeleted = hash.delete(name) || isDeleted;
     }
     if (hash.count > 0 || isDeleted) store(state, key, hash);
-    if (expiry === 'after' || expiry === 'at') state.tell('h', 'hexpire', key);
+    if (expiry === 'after' || expiry === 'at') state.notifyKeyEvent('h', 'hexpire', key);
     return integer(1);
   },
 });

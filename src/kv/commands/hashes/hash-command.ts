@@ -1,3 +1,4 @@
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { bulk, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
@@ -8,8 +9,6 @@ import { ReplyList } from '../reply-list.ts';
 import { REPEATS_TOO_MUCH, repeatsTooMuch } from '../reply-size.ts';
 
 /** What the commands of hashes share. */
-
-const HASH_LEVEL = 7;
 
 // The cost of one field (kv/work.ts).
 export const READ_UNITS = 0.2;
@@ -71,6 +70,6 @@ export function addValue(values: ReplyList, entry: Entry | undefined): void {
 }
 
 /** What most of these commands have in common. */
-export const hashCommand = { group: 'hash', featureLevel: HASH_LEVEL } as const;
+export const hashCommand = { group: 'hash', featureLevel: LEVEL_WITH.collections } as const;
 export const writing = { ...hashCommand, flags: ['write', 'fast'] } as const;
 export const reading = { ...hashCommand, flags: ['readonly', 'fast'], access: READ } as const;

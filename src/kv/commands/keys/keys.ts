@@ -96,9 +96,9 @@ function move(state: State, key: Uint8Array, newKey: Uint8Array): void {
   const item = state.copyOf(key);
   state.delete(key);
   state.put(newKey, item, item.deadlineMs);
-  state.tell('n', 'new', newKey);
-  state.tell('g', 'rename_from', key);
-  state.tell('g', 'rename_to', newKey);
+  state.notifyKeyEvent('n', 'new', newKey);
+  state.notifyKeyEvent('g', 'rename_from', key);
+  state.notifyKeyEvent('g', 'rename_to', newKey);
 }
 
 const INT_MAX = 2 ** 31 - 1;
@@ -139,8 +139,8 @@ export const copy = defineCommand({
     state.spendOnCell(source);
     const item = state.copyOf(source);
     state.put(destination, item, item.deadlineMs);
-    state.tell('n', 'new', destination);
-    state.tell('g', 'copy_to', destination);
+    state.notifyKeyEvent('n', 'new', destination);
+    state.notifyKeyEvent('g', 'copy_to', destination);
     return integer(1);
   },
 });

@@ -1,4 +1,5 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { Prng } from '../../../base/prng.ts';
 import { array, bulk, error, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
@@ -29,7 +30,6 @@ const STEPS_MAX = 1_000_000;
  * COUNT is a hint, and each page costs an entry of the log. So a page goes on after COUNT keys, as long
  * as that is little work and clients can use all of its keys in one command, such as MGET or DEL.
  */
-const LEVEL_WITH_FULL_PAGES = 7;
 const FULL_PAGE_KEYS = 1000;
 /** Of keys and values. */
 const FULL_PAGE_BYTES = 1024 * 1024;
@@ -146,7 +146,7 @@ export const scan = defineCommand({
     if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
     const glob = new Glob(byteString(command.pattern));
     // A script has no entries to save, but a limit on its steps.
-    const isHint = state.featureLevel >= LEVEL_WITH_FULL_PAGES && !state.runsScript;
+    const isHint = state.featureLevel >= LEVEL_WITH.fullScanPages && !state.runsScript;
     const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
     let cursor = 0;
     let visited = 0;

@@ -191,7 +191,7 @@ export const lmove = defineCommand({
     if (bytesEqual(source, destination)) {
       from.insert(toEnd ? from.count : 0, element);
       store(state, source, from);
-      state.tell('l', popping.set, source);
+      state.notifyKeyEvent('l', popping.set, source);
     } else {
       const to = openList(state, destination);
       to.insert(toEnd ? to.count : 0, element);

@@ -77,7 +77,7 @@ function deleteIf(stream: Stream, id: StreamId, options: References): Reply {
 /** Stores the stream, and tells of entries that it had before. */
 function storeAfter(state: State, key: Uint8Array, stream: Stream, lengthBefore: number): void {
   storeStream(state, key, stream);
-  if (stream.length < lengthBefore) state.tell('t', 'xdel', key);
+  if (stream.length < lengthBefore) state.notifyKeyEvent('t', 'xdel', key);
 }
 
 const deleting = {

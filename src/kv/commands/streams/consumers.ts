@@ -19,6 +19,6 @@ export function createConsumer(
   group: Group,
   name: Uint8Array,
 ): Consumer {
-  state.tell('t', 'xgroup-createconsumer', key);
+  state.notifyKeyEvent('t', 'xgroup-createconsumer', key);
   return group.createConsumer(name, state.clockMs);
 }

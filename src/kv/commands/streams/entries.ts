@@ -195,7 +195,7 @@ export const xadd = defineCommand({
     stream.add(id, fields);
     const isTrimmed = trim(state, stream, trimming) > 0;
     storeStream(state, key, stream);
-    if (isTrimmed) state.tell('t', 'xtrim', key);
+    if (isTrimmed) state.notifyKeyEvent('t', 'xtrim', key);
     return bulk(formatId(id));
   },
 });

@@ -207,7 +207,7 @@ export const append = defineCommand({
     }
     const start = item.valueLength;
     if (value.length === 0) {
-      state.tell('$', 'append', key); // as in Redis, though nothing has changed
+      state.notifyKeyEvent('$', 'append', key); // as in Redis, though nothing has changed
       return integer(start);
     }
     if (start + value.length > valueBytesMax) return TOO_LONG;
