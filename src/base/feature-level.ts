@@ -69,6 +69,8 @@ export const LEVEL_WITH = {
   markedResults: 8,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: 8,
+  /** A candidate can win an election that takes longer than its timeout. */
+  slowElections: 8,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** The payload of a FeatureLevel entry: u32, little-endian. */

@@ -154,15 +154,16 @@ function preVoteResponse(
  * answer arrives.
  */
 function goesFirst(state: RaftState, nowMs: number, rival: PreVote): boolean {
+  // The caller has checked that the rival's log is at least as up-to-date as ours.
+  const sameLog =
+    rival.lastLogTerm === state.log.lastTerm && rival.lastLogIndex === state.log.lastIndex;
+  if (!sameLog || state.loading.isActive) return false;
+  if (state.patience.goesBefore(nowMs, rival.from)) return true;
   if (state.role !== 'precandidate' || rival.term !== state.currentTerm + 1) return false;
   const { electionTimeoutMaxMs, processGoneDelayMaxMs } = state.timing;
   const awaitsRival = state.peer(rival.from) !== null && !state.preVoteAnswers.has(rival.from);
   const momentMs = awaitsRival ? electionTimeoutMaxMs : processGoneDelayMaxMs;
-  if (nowMs >= state.preVoteSinceMs + momentMs) return false;
-  // The caller has checked that the rival's log is at least as up-to-date as ours.
-  const sameLog =
-    rival.lastLogTerm === state.log.lastTerm && rival.lastLogIndex === state.log.lastIndex;
-  return sameLog && state.id > rival.from && !state.loading.isActive;
+  return nowMs < state.preVoteSinceMs + momentMs && state.id > rival.from;
 }
 
 export function handlePreVoteResponse(

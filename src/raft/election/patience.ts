@@ -1,4 +1,5 @@
-import { NOBODY } from '../../base/ids.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { NOBODY, type NodeId } from '../../base/ids.ts';
 import type { RaftState } from '../state.ts';
 import { slowMsOf } from '../timing.ts';
 
@@ -27,6 +28,7 @@ export class Patience {
   private savingSinceMs = Number.POSITIVE_INFINITY;
   private savedMs = 0;
   private untilMs = Number.NEGATIVE_INFINITY;
+  private ownTurnUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(state: RaftState) {
     this.state = state;
@@ -37,6 +39,15 @@ export class Patience {
     const { leaderOfTerm, timing } = this.state;
     if (leaderOfTerm !== NOBODY) return false;
     return nowMs - this.savingSinceMs > slowMsOf(timing) || nowMs < this.untilMs;
+  }
+
+  /** An older build gives up every slow election, so this node campaigns next instead. The time is
+   *  limited, because this node may be unable to win. */
+  goesBefore(nowMs: number, rival: NodeId): boolean {
+    const { featureLevel, leaderOfTerm } = this.state;
+    if (nowMs >= this.ownTurnUntilMs || leaderOfTerm !== NOBODY) return false;
+    const rivalLevel = this.state.peer(rival)?.featureLevel ?? featureLevel;
+    return rivalLevel < LEVEL_WITH.slowElections && featureLevel >= LEVEL_WITH.slowElections;
   }
 
   termBegan(): void {
@@ -59,7 +70,9 @@ export class Patience {
     this.savedMs = nowMs;
     if (!wasSlow) return;
     // A voter that needs longer for its two syncs is stalled.
-    this.untilMs = nowMs + Math.min(tookMs, 2 * state.timing.storageStallMs);
+    const waitMs = Math.min(tookMs, 2 * state.timing.storageStallMs);
+    this.untilMs = nowMs + waitMs;
+    this.ownTurnUntilMs = this.untilMs + waitMs + state.timing.electionTimeoutMaxMs;
     state.armElectionTimer(this.untilMs);
   }
 
