@@ -2,9 +2,9 @@ const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
 
 /**
- * MurmurHash3, x86, 32 bits (Austin Appleby, public domain), of bytes[from, to). Not against an
- * adversary: it tells two states apart that a bug has made different.
- * @returns a signed 32-bit integer: the form that an engine keeps without a box.
+ * MurmurHash3, x86, 32 bits (Austin Appleby, public domain), of bytes[from, to). It is no defence against
+ * an attacker: it tells apart two states that a bug has made different.
+ * @returns a signed 32-bit integer, which V8 stores without allocating.
  */
 export function murmur3(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let h = seed | 0;
@@ -20,8 +20,8 @@ export function murmur3(bytes: Uint8Array, from: number, to: number, seed: numbe
   return finish(h ^ (to - from));
 }
 
-/** The same of the bytes that a view shows: for many of them in one buffer, where to make a view once
- *  is less than to read every word in four. */
+/** The same hash, read from a DataView. That is faster if many inputs share one buffer, and so one
+ *  view. */
 export function murmur3View(view: DataView, from: number, to: number, seed: number): number {
   let h = seed | 0;
   const tail = from + ((to - from) & ~3);

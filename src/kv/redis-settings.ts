@@ -1,7 +1,7 @@
 import { byteString, bytesOf } from '../base/bytes.ts';
 
-/** Settings of Redis that change nothing here, with Redis's defaults. Clients can set them, so that what
- *  sets up a Redis also works. */
+/** Settings of Redis that change nothing here, with Redis's defaults. Clients can set them, so that
+ *  scripts that configure Redis also work with DKVS. */
 const WITHOUT_EFFECT: ReadonlyMap<string, string> = new Map([
   ['active-defrag-cycle-max', '25'],
   ['active-defrag-cycle-min', '1'],
@@ -59,7 +59,7 @@ const FIXED: ReadonlyMap<string, string> = new Map([
   ['timeout', '0'],
 ]);
 
-/** Earlier names, which Redis still knows. */
+/** Old names of settings, which Redis still accepts. */
 const EARLIER = new Map([
   ['lua-time-limit', 'busy-reply-threshold'],
   ...[...WITHOUT_EFFECT.keys()]

@@ -11,7 +11,7 @@ const SLOT_BYTES = 10;
  * only make a watched key appear changed.
  */
 export class Removals {
-  /** By slot; sparse. */
+  /** The revision of the last removal, for each hash slot that has had one. */
   private readonly slots: Map<number, Revision> = new Map();
   /** All keys were removed at this revision; 0: never. */
   private readonly cleared: Revision;

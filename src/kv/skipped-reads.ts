@@ -3,14 +3,16 @@ import { operations } from './commands/definitions.ts';
 import { getrev, keyrev } from './commands/transaction.ts';
 
 /*
- * A read in the log matters only to the node whose client waits for it. The other nodes skip it, and so does
- * every replay. That saves their time, and a read that is too much for one node doesn't stop all of them.
+ * A read in the log matters only to the node whose client waits for it. The other nodes skip it, and so
+ * does every replay. That saves their time, and a read that is too much for one node doesn't stop all of
+ * them.
  */
 
 /** Stands for the reply to a read that was skipped. No client gets it. */
 export const SKIPPED: Reply = simple('SKIPPED');
 
-/** They give a revision to the removal of a key that has expired (`State.revisionOf`). */
+/** These reads can change the state: they remove a key that has expired, to give it a revision
+ *  (`State.revisionOf`). */
 const CHANGING_READS: readonly number[] = [getrev.opcode, keyrev.opcode];
 
 const skippable = new Set(

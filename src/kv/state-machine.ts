@@ -44,15 +44,19 @@ import { type ElementCount, State } from './state.ts';
  * keys on a busy machine): it changes four orders, whose memory is rarely in the CPU's cache.
  */
 
-/** For each ms since the entry before, so that removal takes at most a third of a CPU, however many
+/** Removals for each ms since the previous entry. So they take at most a third of a CPU, however many
  *  entries there are. A million keys that expire together are gone after 20 s. */
 const REMOVALS_PER_MS = 50;
 /** Every entry removes at least this many keys, so commands can't create them faster. */
 const REMOVALS_MIN = 2;
-/** After a pause: about 1 ms of work, for which the next command waits. */
+/** The most removals in one entry, which follows a pause: about 1 ms of work, for which the next command
+ *  waits. */
 const REMOVALS_MAX = 250;
 
-/** @param elapsedMs the time since the entry before, by the times of both. */
+/**
+ * How many expired keys an entry removes.
+ * @param elapsedMs the difference between its time and that of the previous entry
+ */
 export function removalsAfter(elapsedMs: number): number {
   return Math.min(REMOVALS_MIN + elapsedMs * REMOVALS_PER_MS, REMOVALS_MAX);
 }
@@ -65,7 +69,7 @@ const rightsChanged = error(
 export interface ExpiryFigures {
   /** The number of keys with a deadline. */
   readonly keys: number;
-  /** In ms since 1970; an estimate if there are many keys. */
+  /** The mean of their deadlines, in ms since 1970; an estimate if there are many keys. */
   readonly averageDeadlineMs: number;
   /** How many keys have expired since the start of this node. */
   readonly expiredKeys: number;
@@ -79,7 +83,7 @@ export interface ExpiryFigures {
 export class StateMachine {
   private readonly state: State;
   private readonly plainSet = new PlainSet();
-  /** Who has sent the current command: `Account.created`. */
+  /** Identifies the user who sent the current command (`Account.created`). */
   private sender = 0;
   private opcode = 0;
 
@@ -116,17 +120,17 @@ export class StateMachine {
     return this.state.clockMs;
   }
 
-  /** What everything besides keys adds to the sum in `hash`. */
+  /** The share of users, scripts, sessions and all other parts besides keys in `hash`. */
   get partsDigest(): number {
     return this.state.partsDigest;
   }
 
-  /** See `State.earliestDeadlineMs`. The leader appends an entry when its time has come. */
+  /** When the next key expires, in ms since 1970. The leader appends an entry at that time. */
   get earliestDeadlineMs(): number {
     return this.state.earliestDeadlineMs;
   }
 
-  /** See `Work.total`. */
+  /** The cost of all commands since the start, in the units of kv/work.ts. */
   get work(): number {
     return this.state.work.total;
   }
@@ -157,7 +161,7 @@ export class StateMachine {
     return this.state.dataBytes;
   }
 
-  /** See `State.snapshotBytes`. */
+  /** About how long a snapshot of this state is, in bytes. */
   get snapshotBytes(): number {
     return this.state.snapshotBytes;
   }
@@ -167,12 +171,12 @@ export class StateMachine {
     return this.state.dataBytesMax;
   }
 
-  /** All users with their rights. Only ACL SETUSER and ACL DELUSER change them. */
+  /** All users with their permissions. Only ACL SETUSER and ACL DELUSER change them. */
   get users(): Users {
     return this.state.users;
   }
 
-  /** The bits of changes/key-events.ts. */
+  /** Which key events are published: the bits of changes/key-events.ts. */
   get keyEvents(): number {
     return this.state.keyEvents;
   }
@@ -182,7 +186,7 @@ export class StateMachine {
     return shownSettings(this.state.settings);
   }
 
-  /** What this node's subscribers have to get. */
+  /** The messages that this node still has to deliver to its subscribers. */
   get publications(): Publications {
     return this.state.publications;
   }
@@ -192,22 +196,22 @@ export class StateMachine {
     return this.state.awaitedKeys;
   }
 
-  /** See `Operation.finds`. */
+  /** Whether a waiting read of streams would return something now. */
   finds(command: Command): boolean {
     return definitionOf(command).finds?.(this.state, command) ?? true;
   }
 
-  /** See `State.hasOtherType`. */
+  /** Whether the key exists and has a value of another type. */
   hasOtherType(key: Uint8Array, type: ValueType): boolean {
     return this.state.hasOtherType(key, type);
   }
 
-  /** See `State.elementsOf`. */
+  /** The type of a key's collection, and its number of elements. */
   elementsOf(key: Uint8Array): ElementCount {
     return this.state.elementsOf(key);
   }
 
-  /** See `History.read`. */
+  /** Reads the change feed from a revision on (`History.read`). */
   changesFrom(
     prefix: Uint8Array,
     from: number,
@@ -219,17 +223,17 @@ export class StateMachine {
     return history.read(prefix, from, revision, countMax, bytesMax, scanBytesMax);
   }
 
-  /** See `History.visitKeys`. */
+  /** Visits the key of every change since a revision. @returns false if the history begins later */
   visitChangedKeys(from: number, visit: KeyVisitor): boolean {
     return this.state.history.visitKeys(from, visit);
   }
 
-  /** See `Keyspace.postponeOrder`. */
+  /** Postpones sorting the keys until `arrange`, which speeds up the replay of a log. */
   postponeOrder(): void {
     this.state.postponeOrder();
   }
 
-  /** See `Keyspace.arrange`. */
+  /** Continues the postponed sorting of the keys. @returns whether there is more to do */
   arrange(workMax: number): boolean {
     return this.state.arrange(workMax);
   }

@@ -27,7 +27,7 @@ import { TooMuchWork } from './work.ts';
  *  would need too much memory. */
 const UNDO_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The elements of a key. */
+/** A collection that a command has changed, and now stores. */
 interface Collection {
   readonly count: number;
   readonly stored: Stored;
@@ -46,10 +46,10 @@ export interface ElementCount {
  * or by the next write to it.
  */
 export class State extends Store {
-  /** Whose command is applied, if its user has limited rights; null: everything is allowed. */
+  /** The user of the current command, if it has limited permissions; null: everything is allowed. */
   actor: Account | null = null;
   private readonly newScriptEngine: (state: State) => ScriptEngine;
-  /** Null until the first script. */
+  /** Runs scripts. It is created for the first one. */
   private engine: ScriptEngine | null = null;
   private isWithinLimit = false;
 
@@ -67,7 +67,7 @@ export class State extends Store {
     return this.parts.scripts;
   }
 
-  /** See `Work.whileBusy`. */
+  /** Sends heartbeats. A long script calls it regularly. */
   get whileBusy(): () => void {
     return this.work.whileBusy;
   }
@@ -105,20 +105,18 @@ export class State extends Store {
     this.parts.settings = changed;
   }
 
-  /** The latest changes. */
+  /** The change feed, for reading. */
   get history(): Pick<History, 'read' | 'visitKeys'> {
     return this.parts.history;
   }
 
-  /** Makes commands take effect once. Only the state machine uses it. */
+  /** The sessions, which make commands take effect once. Only the state machine uses them. */
   get sessions(): Sessions {
     return this.parts.sessions;
   }
 
-  /**
-   * As `clockMs`, while an entry is applied. The log has no entry for some reads, so these have a
-   * time of their own.
-   */
+  /** The current time for a command, in ms since 1970: the log's clock, or the later time of a read that
+   *  has no entry. */
   get timeMs(): number {
     return this.reading === null ? this.clockMs : Math.max(this.clockMs, this.reading.timeMs);
   }
@@ -272,7 +270,7 @@ export class State extends Store {
     return own !== undefined && typeName(own) !== typeName(type);
   }
 
-  /** Collections are created with it. */
+  /** What the trees of all collections share. Each collection is opened with it. */
   get blockAge(): BlockAge {
     return this.currentKeyspace.age;
   }
@@ -283,7 +281,7 @@ export class State extends Store {
     return keyspace.has(key) ? keyspace.collection(key) : EMPTY_BYTES;
   }
 
-  /** The same, to be changed. `store` has to follow if they were. */
+  /** The elements of a key, to be changed. The changes count only if `saveCollection` follows. */
   openElements(key: Uint8Array): Stored {
     this.keep(key);
     return this.elements(key);
@@ -302,7 +300,7 @@ export class State extends Store {
 
   /** Stores a collection whose elements have changed. The key is deleted if there are none.
    *  @param keepsDeadline false: it replaces what the key had */
-  store(
+  saveCollection(
     key: Uint8Array,
     type: ValueType,
     { count, stored }: Collection,
@@ -322,7 +320,7 @@ export class State extends Store {
     this.delete(key);
   }
 
-  /** What a key has, to be given to another one. The key must exist. */
+  /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */
   copyOf(key: Uint8Array): KeptItem {
     return this.currentKeyspace.copyOf(key)!;
   }
@@ -372,7 +370,7 @@ export class State extends Store {
     while (left > 0 && keyspace.hasDueField) left -= this.removeDueFields(left);
   }
 
-  /** Removes fields of the hash with the earliest one. @returns how many */
+  /** Removes expired fields of the hash whose field expired first. @returns how many */
   private removeDueFields(fieldsMax: number): number {
     const key = this.currentKeyspace.keyOfEarliestField.slice();
     const hash = new Fields(this.blockAge, this.openElements(key));
@@ -383,11 +381,11 @@ export class State extends Store {
       hash.delete(next.nameBytes);
     }
     this.eventNames = { set: 'hexpired', del: 'del' };
-    this.store(key, ValueType.Hash, hash);
+    this.saveCollection(key, ValueType.Hash, hash);
     return removed;
   }
 
-  /** Removes a key that doesn't exist any more, so that it can be created again. */
+  /** Removes a key that has expired but is still stored, so that it can be created again. */
   private removeIfDue(key: Uint8Array): void {
     const { currentKeyspace: keyspace } = this;
     if (keyspace.has(key)) return;

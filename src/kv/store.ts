@@ -32,7 +32,7 @@ import { StateSnapshot } from './snapshot/state-snapshot.ts';
 import { Undo } from './undo.ts';
 import { BYTES_PER_UNIT, type Work } from './work.ts';
 
-/** What a snapshot has for a key besides its bytes and those of its value, at most. */
+/** The most that a snapshot stores for a key besides the bytes of the key and of its value. */
 const ITEM_HEAD_BYTES = 24;
 /** The cost of a change that a script may have to undo. */
 const KEPT_UNITS = 5;
@@ -74,10 +74,10 @@ export type KeyspaceReader = Pick<
  * same on every node.
  */
 export class Store {
-  /** What subscribers of this node have to get. Not part of the state. */
+  /** The messages for this node's subscribers. Not part of the state. */
   readonly publications = new Publications();
   readonly awaitedKeys = new AwaitedKeys();
-  /** How the current command calls its changes. */
+  /** The names of the key events that the current command's changes cause. */
   eventNames: EventNames = PLAIN_EVENTS;
   readonly work: Work;
   readonly limits: StateLimits;
@@ -91,11 +91,11 @@ export class Store {
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
   /** Whether the current entry has changed a key, and so has its revision. */
   private hasChanged = false;
-  /** Null, except during `attempt`. */
+  /** Records the old values of keys during `attempt`; otherwise null. */
   private undo: Undo | null = null;
   private expired = 0;
   private readonly updated = new UpdatedKeys();
-  /** See `heldBytes`. */
+  /** The heap that the current entry holds besides its innermost undo (`heldBytes`). */
   private held = 0;
   /** How many random number generators the current entry has used. */
   private draws = 0;
@@ -172,13 +172,13 @@ export class Store {
     this.spend(bytes / BYTES_PER_UNIT);
   }
 
-  /** The cost of copying a key's cell, or of hashing it again. That of a large collection has only a
-   *  summary. */
+  /** Estimates the cost of copying a key's string, or of hashing it again. Collections cost nothing
+   *  here. */
   spendOnCell(key: Uint8Array): void {
     this.spendOnBytes(this.currentKeyspace.value(key)?.length ?? 0);
   }
 
-  /** See `Work.costOf`. */
+  /** Runs `action`. @returns what it has cost, the same on all nodes */
   costOf(action: () => void): number {
     return this.work.costOf(action);
   }
@@ -332,7 +332,8 @@ export class Store {
     this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
   }
 
-  /** This key may have to be changed back. Scripts pay for it even if the key turns out to be missing. */
+  /** Records the old value of a key, if an attempt may have to restore it. Scripts pay for that even if
+   *  the key is missing. */
   protected keep(key: Uint8Array): void {
     if (this.undo === null) return;
     this.spend(KEPT_UNITS);
@@ -402,7 +403,7 @@ export class Store {
     this.advanceClock(state.clockMs);
   }
 
-  /** What everything besides keys adds to `hash`. */
+  /** The share of users, scripts, sessions and all other parts besides keys in `hash`. */
   get partsDigest(): number {
     return partsDigest(this.parts);
   }
@@ -414,7 +415,7 @@ export class Store {
     return stateHash(whole, this.currentRevision, keysCreated);
   }
 
-  /** Reads the memory of everything that stores values. */
+  /** Searches for corrupt memory in everything that stores values (memory/reread.ts). */
   *reread(findings: RereadFindings): Reread {
     yield* this.currentKeyspace.reread(findings);
     const { history, scripts, sessions, users } = this.parts;
@@ -427,12 +428,12 @@ export class Store {
     return new StateSnapshot(currentKeyspace, currentRevision, level, encodeParts(parts));
   }
 
-  /** See `Keyspace.postponeOrder`. */
+  /** Postpones sorting the keys until `arrange`, which speeds up the replay of a log. */
   postponeOrder(): void {
     this.currentKeyspace.postponeOrder();
   }
 
-  /** See `Keyspace.arrange`. */
+  /** Continues the postponed sorting of the keys. @returns whether there is more to do */
   arrange(workMax: number): boolean {
     return this.currentKeyspace.arrange(workMax);
   }

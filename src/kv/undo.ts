@@ -7,7 +7,7 @@ import type { StateParts } from './snapshot/state-parts.ts';
 interface Before {
   /** Null: the key didn't exist. */
   readonly item: (Omit<KeptItem, 'value'> & { readonly value: string | Uint8Array }) | null;
-  /** Of the key's hash slot. */
+  /** The revision of the last removal in the key's hash slot. */
   readonly removal: Revision | undefined;
 }
 
@@ -17,11 +17,12 @@ const ARRAY_BYTES = 200;
 /** The heap that a changed key takes besides its name and its value. */
 const KEY_BYTES = 192;
 
-/** The keys as they were before some commands changed them, to undo that without a trace. */
+/** Records the keys as they were before some commands changed them, so that the changes can be undone
+ *  without a trace. */
 export class Undo {
   /** The length of all keys and values that were copied. */
   bytes = 0;
-  /** About how much heap they take. */
+  /** About how much heap the recorded keys take. */
   heapBytes = 0;
   private readonly keyspace: Keyspace;
   private readonly parts: StateParts;
@@ -51,12 +52,12 @@ export class Undo {
     return bytes;
   }
 
-  /** All keys were deleted. @param removals the object that the state had until then */
+  /** Records that all keys were deleted. @param removals the object that the state had until then */
   clear(keys: ClearedKeys, removals: Removals): void {
     this.cleared ??= { keys, removals };
   }
 
-  /** `later` began after this one, and its changes stay. */
+  /** Takes over the records of a nested attempt whose changes stay. */
   absorb(later: Undo): void {
     if (this.cleared !== null) return;
     for (const [name, before] of later.changed) {

@@ -11,7 +11,7 @@ export const CATEGORIES: readonly string[] = (
 const KEYSPACE = new Set(['dbsize', 'flushall', 'flushdb']);
 const DANGEROUS = new Set(['keys', 'flushall', 'flushdb']);
 
-/** With their subcommands. */
+/** Commands of other groups that belong to the category `connection`, with their subcommands. */
 const ALSO_CONNECTION = new Set(['asking', 'command', 'readonly', 'readwrite', 'wait']);
 const ALSO_DANGEROUS = new Set(['info']);
 
@@ -23,12 +23,14 @@ const TYPES: ReadonlyMap<string, string> = new Map(
   ]),
 );
 
-/** What the right to run a command depends on. */
+/** The facts about a command that decide who may run it. */
 export type RightsInfo = Pick<CommandInfo, 'name' | 'group' | 'flags'>;
 
-/** Redis's ACL categories of a command, without the "@". Rights depend on them, so they change only with
- *  the feature level.
- *  @param level that of the cluster */
+/**
+ * Redis's ACL categories of a command, without the "@". Permissions depend on them, so they change only
+ * with the feature level.
+ * @param level the cluster's feature level
+ */
 export function aclCategories(
   { name, group, flags }: RightsInfo,
   level: FeatureLevel = FEATURE_LEVEL,

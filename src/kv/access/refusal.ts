@@ -12,7 +12,7 @@ const noCommand = (user: string, { name }: CommandInfo): ErrorReply =>
   error(`NOPERM User ${user} has no permissions to run the '${name}' command`);
 const NO_COMMAND = /^NOPERM User (\S+) has no permissions to run the '([^']+)' command$/;
 
-/** Who lacks the right to which command, by the error reply; null: the error is about something else. */
+/** Reads from an error reply which user lacks the permission for which command. Null for other errors. */
 export function missingRightIn(
   text: string,
 ): { readonly user: string; readonly command: string } | null {
@@ -21,9 +21,9 @@ export function missingRightIn(
 }
 
 /**
- * Whether a user may run a command with these arguments: the only check of rights. The number of
+ * The one check of permissions: whether a user may run a command with these arguments. The number of
  * arguments has been checked.
- * @returns null if the user may
+ * @returns the error, or null if the user may run it
  */
 export function refusalOf(
   user: string,
@@ -34,7 +34,7 @@ export function refusalOf(
   if (rights.areFull) return null;
   const { name } = info;
   if (name === 'transaction') return transactionRefusal(user, rights, info, args);
-  // The command in them is checked by itself.
+  // ONCE and READS only wrap another command, which is checked separately.
   if (name === 'once' || name === 'reads') return null;
   if (name === 'explain' && !isWord(args[1]!, 'recent')) return null;
   if (!rights.mayRun(info)) return noCommand(user, info);
@@ -67,10 +67,8 @@ function accessRefusal(
   return mayAccessAll ? null : noKey;
 }
 
-/**
- * TRANSACTION is MULTI … EXEC in one command, so it needs no right of its own: a user who may run every
- * command in it may run it.
- */
+/** TRANSACTION is MULTI … EXEC in one command, so it needs no permission of its own: a user who may run
+ *  every command in it may run it. */
 function transactionRefusal(
   user: string,
   rights: Rights,
@@ -84,7 +82,7 @@ function transactionRefusal(
   while (at < args.length) {
     const count = Number(byteString(args[at]!));
     const command = args.slice(at + 1, at + 1 + count);
-    // The parser refuses what isn't a command.
+    // The parser will refuse this malformed transaction, so there is nothing to check.
     if (!Number.isSafeInteger(count) || count < 1 || command.length < count) return null;
     const inner = replicatedCommand(command);
     if (inner === undefined || inner.name === info.name) return null;

@@ -10,11 +10,12 @@ const STEPS_MAX = 100_000;
 interface CompiledPattern {
   readonly glob: Glob;
   readonly access: KeyAccess;
-  /** What a key must begin with, if that is all; otherwise null. Most patterns are as "app:*". */
+  /** For a pattern such as "app:*", which most are, the text before the asterisk. Null for other
+   *  patterns. */
   readonly prefix: string | null;
 }
 
-/** A text, an asterisk, and nothing special. */
+/** Matches a pattern that is plain text followed by one asterisk. */
 const PREFIX = /^([^*?[\\]*)\*$/;
 
 const fits = (glob: Glob, text: string): boolean =>
@@ -28,16 +29,16 @@ function fitsKey({ glob, prefix }: CompiledPattern, key: string | Uint8Array): b
   return true;
 }
 
-/** The rights of one version of a user, compiled. */
+/** The permissions of one version of a user, compiled so that they are quick to check. */
 export class Rights {
   readonly user: User;
-  /** Whether nothing has to be checked. */
+  /** Whether the user may do everything, so that checks can be skipped. */
   readonly areFull: boolean;
   private readonly keys: readonly CompiledPattern[];
   private readonly channels: readonly Glob[];
-  /** By the name of the command. */
+  /** Caches whether each command is allowed, by its name. */
   private readonly allowed = new Map<string, boolean>();
-  /** That of the cluster. */
+  /** The cluster's feature level. */
   private level: FeatureLevel;
 
   constructor(user: User, level: FeatureLevel) {
@@ -53,7 +54,7 @@ export class Rights {
     this.areFull = hasAllCommands && this.mayAccessAllKeys(READ_WRITE) && user.channels[0] === '*';
   }
 
-  /** The categories of commands depend on it. */
+  /** Must be called when the cluster's level rises, because the categories of commands depend on it. */
   raiseFeatureLevel(level: FeatureLevel): void {
     this.level = level;
     this.allowed.clear();
@@ -74,7 +75,7 @@ export class Rights {
     return this.user.commands.findLast((rule) => names.has(rule.slice(1)))?.[0] === '+';
   }
 
-  /** One pattern must allow all of it. */
+  /** Whether a single key pattern of the user allows all of this access to the key. */
   mayAccess(key: string | Uint8Array, access: KeyAccess): boolean {
     for (const pattern of this.keys) {
       if ((pattern.access & access) === access && fitsKey(pattern, key)) return true;

@@ -3,11 +3,11 @@ import { redisNames } from './redis-names.ts';
 import { type KeyAccess, NEW_USER, READ, READ_WRITE, type User, WRITE } from './user.ts';
 
 /*
- * The rules of ACL SETUSER, with Redis's texts. They are part of the state machine, so they don't depend on
- * which commands this build has: `isKnownName` is for the node that receives a rule.
+ * The rules of ACL SETUSER, with Redis's texts. They are part of the state machine, so they don't depend
+ * on which commands this build has: `isKnownName` is for the node that receives a rule.
  */
 
-/** Why a rule changes nothing, as in "Syntax error". */
+/** Why a rule is invalid, such as "Syntax error". */
 export interface WrongRule {
   readonly why: string;
 }
@@ -26,7 +26,8 @@ const afterAll = (word: string, what: string): WrongRule =>
 const AFTER_ALL_KEYS = afterAll('keys', 'patterns');
 const AFTER_ALL_CHANNELS = afterAll('channels', 'channels');
 
-/** The name of the method, then its salt and result. Redis's hashes have no "$". */
+/** A stored password hash: the name of the method, its salt and its result, separated by "$". Redis's
+ *  hashes have no "$". */
 const SLOW_HASH = /^[a-z0-9]{1,16}(\$[0-9a-z]{1,128}){1,6}$/;
 const HAS_SPACE = /[\0-\x20\x7f]/;
 
@@ -104,7 +105,7 @@ function withWord(user: User, word: string): User | WrongRule {
   }
 }
 
-/** `%R~pattern`, `%W~pattern` and `%RW~pattern`. */
+/** Applies a rule of the form `%R~pattern`, `%W~pattern` or `%RW~pattern`. */
 function withLimitedKey(user: User, rest: string): User | WrongRule {
   const [, letters, pattern] = /^([RWrw]{1,2})~(.*)$/s.exec(rest) ?? [];
   if (letters === undefined) return SYNTAX;
@@ -155,7 +156,7 @@ export const knownCommands: Set<string> = new Set(redisNames);
 /** Whether the rule has no effect in any user: DKVS has no selectors. */
 export const isWithoutEffect = (rule: string): boolean => rule.toLowerCase() === 'clearselectors';
 
-/** Why a rule can't be meant, though it could be stored; null if it can. */
+/** Checks that a rule names a known command or category. Null if it does. */
 export function nameMistake(rule: string): WrongRule | null {
   if (!/^[+-]/.test(rule)) return null;
   const name = rule.slice(1).toLowerCase();
@@ -178,7 +179,7 @@ export function rulesOf(user: User): readonly string[] {
   ];
 }
 
-/** As "~app:*" or "%R~app:*". */
+/** Formats a key pattern as a rule, such as "~app:*" or "%R~app:*". */
 export function keyRule({ pattern, access }: User['keys'][number]): string {
   if (access === READ_WRITE) return `~${pattern}`;
   return `%${access === READ ? 'R' : 'W'}~${pattern}`;

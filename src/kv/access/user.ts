@@ -18,18 +18,18 @@ export interface User {
   readonly isOn: boolean;
   /** Any password is accepted, and `passwords` is empty. */
   readonly needsNoPassword: boolean;
-  /** Slow salted hashes, as the node has made them. */
+  /** Salted password hashes, made by the node that received the passwords. */
   readonly passwords: readonly string[];
-  /** As "+get", "-config|set" and "+@read", in lower case. The first one is "+@all" or "-@all", and the
-   *  last one that fits a command decides. */
+  /** Rules about commands, such as "+get", "-config|set" and "+@read", in lower case. The first one is
+   *  "+@all" or "-@all", and the last one that matches a command decides. */
   readonly commands: readonly string[];
-  /** If one is "*" for reading and writing, it is the only one. */
+  /** The keys that the user may access. A pattern "*" for reading and writing replaces all others. */
   readonly keys: readonly KeyPattern[];
-  /** If one is "*", it is the only one. */
+  /** The channels that the user may use. A pattern "*" replaces all others. */
   readonly channels: readonly string[];
 }
 
-/** What ACL SETUSER starts from. */
+/** A user without any permission, to which ACL SETUSER applies its rules. */
 export const NEW_USER: User = {
   isOn: false,
   needsNoPassword: false,
@@ -39,13 +39,13 @@ export const NEW_USER: User = {
   channels: [],
 };
 
-/** In bytes. */
+/** The longest name of a user, in bytes. */
 export const USER_NAME_MAX = 255;
 
 /** The user of a connection that hasn't logged in. */
 export const DEFAULT_NAME = 'default';
 
-/** The user `default` of a new cluster: everybody may do everything. */
+/** The user `default` of a new cluster, which needs no password and may do everything. */
 export const FIRST_DEFAULT: User = {
   isOn: true,
   needsNoPassword: true,

@@ -8,7 +8,7 @@ import { Rights } from './rights.ts';
 import { applyRule, rulesOf, withoutPassword } from './rules.ts';
 import { DEFAULT_NAME, FIRST_DEFAULT, NEW_USER, type User } from './user.ts';
 
-/** The limits are part of the state machine: a node with others would come to another state. */
+/** These limits are part of the state machine: a node with other limits would reach another state. */
 const USERS_MAX = 10_000;
 const USER_BYTES_MAX = 16 * 1024;
 
@@ -20,7 +20,7 @@ const noAdministrator = error(
     'ACL SETUSER admin on >password allkeys allchannels allcommands',
 );
 
-/** The command whose users are administrators. */
+/** A user who may run this command counts as an administrator. */
 export const SETTING_USERS = {
   name: 'acl|setuser',
   flags: ['admin', 'noscript', 'loading', 'stale'],
@@ -30,8 +30,8 @@ export const SETTING_USERS = {
 /** A user as it is now. */
 export interface Account {
   readonly name: string;
-  /** Another number after each change of the user, never used before, unless only passwords were added or
-   *  removed. 0: `default` as a cluster begins. */
+  /** Identifies the user's current permissions. Each change gives it a new number, unless only passwords
+   *  were added or removed. It is 0 for the unchanged user `default`. */
   readonly version: number;
   /** The version when the user was created. A deleted user that is created again has another one. */
   readonly created: number;
@@ -51,9 +51,9 @@ export class Users {
   changes = 0;
   /** A hash of everything here; 0 if nothing was ever changed. */
   digest = 0;
-  /** In the order of their creation. */
+  /** The users by name, in the order of their creation. */
   private readonly byName: Map<string, Account>;
-  /** That of the cluster. Not part of what is encoded here. */
+  /** The cluster's feature level. `encode` doesn't store it. */
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
 
   constructor() {
@@ -74,7 +74,7 @@ export class Users {
     return this.byName.get(name);
   }
 
-  /** In the order of their names, as Redis returns them. */
+  /** All users, sorted by name, as Redis returns them. */
   all(): readonly Account[] {
     return [...this.byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
@@ -104,7 +104,7 @@ export class Users {
     return false;
   }
 
-  /** @returns how many there were; all of them stay if `default` is among them */
+  /** Deletes users. @returns how many existed. If `default` is among them, none is deleted. */
   delete(names: readonly string[]): number | ErrorReply {
     if (names.includes(DEFAULT_NAME)) return defaultStays;
     if (!this.hasAdministrator(names)) return noAdministrator;
@@ -121,7 +121,7 @@ export class Users {
     this.digest = murmur3(bytes, 0, bytes.length, 0);
   }
 
-  /** Reads all users in memory again. It costs as much as a change of one. */
+  /** Hashes all users again, to find changes in memory. It costs as much as a change of one user. */
   *reread(findings: RereadFindings): Reread {
     if (this.changes === 0) return;
     const bytes = this.encode();
@@ -167,13 +167,14 @@ function mayChangeUsers(rights: Rights): boolean {
   return rights.areFull || rights.mayRun(SETTING_USERS);
 }
 
-/** Whether the user differs in passwords at most. So clients don't notice when a password is replaced. */
+/** Whether a changed user differs at most in its passwords. Then it keeps its version, so that its
+ *  clients don't notice when a password is replaced. */
 function hasSameRights({ rights }: Account, user: User): boolean {
   const without = (one: User) => rulesOf({ ...one, passwords: [] }).join(' ');
   return without(rights.user) === without(user);
 }
 
-/** All rules, or none: then the error says which one is wrong. */
+/** Applies all rules, or returns an error that names the wrong one. */
 export function applyRules(before: User, rules: readonly string[]): User | ErrorReply {
   let user = before;
   for (const rule of rules) {
@@ -184,7 +185,7 @@ export function applyRules(before: User, rules: readonly string[]): User | Error
   return user;
 }
 
-/** Redis's text, without passwords. */
+/** Redis's error for a wrong rule, with any password removed. */
 export const ruleError = (rule: string, why: string): ErrorReply =>
   error(
     `ERR Error in ACL SETUSER modifier '${withoutPassword(rule).replace(/[\r\n]/g, ' ')}': ${why}`,

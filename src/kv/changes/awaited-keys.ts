@@ -1,7 +1,7 @@
 /** The keys for which clients of this node wait, and which of them have changed. Not part of the
  *  state. */
 export class AwaitedKeys {
-  /** Byte strings. */
+  /** The awaited keys, as byte strings. */
   readonly names: Set<string> = new Set();
   private news: Set<string> = new Set();
 
@@ -17,7 +17,7 @@ export class AwaitedKeys {
     return this.news.size > 0;
   }
 
-  /** Returns the changed ones, and forgets them. */
+  /** Returns the keys that have changed since the last call. */
   take(): Iterable<string> {
     const { news } = this;
     this.news = new Set();

@@ -11,14 +11,14 @@ import { murmur3 } from '../murmur3.ts';
  * changed, or it is a new one.
  */
 export type ChangeKind = (typeof KINDS)[number];
-/** In the order of their codes. */
+/** The kinds of changes, in the order of their codes. */
 const KINDS = ['set', 'expire', 'del', 'expired', 'flushall', 'update'] as const;
 export const SET = 0;
 export const EXPIRE = 1;
 export const DEL = 2;
 export const EXPIRED = 3;
 export const FLUSHALL = 4;
-/** Needs feature level 7. */
+/** A change of a collection. It needs feature level 7. */
 export const UPDATE = 5;
 export type ChangeCode =
   | typeof SET
@@ -31,18 +31,19 @@ export type ChangeCode =
 export interface Change {
   readonly revision: Revision;
   readonly kind: ChangeKind;
-  /** A byte string, as the value; empty for `flushall`. */
+  /** The key as a byte string; empty for `flushall`. */
   readonly key: string;
-  /** Null except for `set`. */
+  /** The new value for `set`; otherwise null. */
   readonly value: string | null;
-  /** Of `update`: the type of the value, as "hash". */
+  /** For `update`, the type of the value, such as "hash". */
   readonly type?: string;
 }
 
 /** Gets a key as a part of `bytes`. */
 export type KeyVisitor = (bytes: Uint8Array, keyFrom: number, keyTo: number) => void;
 
-/** The next changes, or where the history begins if that is later than the reader wants. */
+/** The result of a read: the next changes, or the oldest revision that is left if the requested one was
+ *  dropped. */
 export type Changes =
   | { readonly changes: readonly Change[]; readonly next: Revision }
   | { readonly begin: Revision };
@@ -60,10 +61,11 @@ const COPIED_BY_WORDS_MAX = 512;
 const BLOCK_BYTES = 64 * 1024;
 /** The first block grows, because many histories are short. */
 const FIRST_BLOCK_BYTES = 1024;
-/** A full history drops this part at once, because that costs less than a change at a time. */
+/** A full history drops this share of its records at once, which costs less than dropping them one by
+ *  one. */
 const DROPPED_SHARE = 1 / 8;
 
-/** Records one after another. None begins in one block and ends in another. */
+/** A buffer of consecutive records. No record spans two blocks. */
 class Block {
   bytes: Uint8Array;
   view: DataView;
@@ -80,7 +82,8 @@ class Block {
     this.end = end;
   }
 
-  /** Compares what was there at the last time, and hashes everything for the next one. */
+  /** Compares the bytes that the last call hashed with that hash, then hashes all bytes for the next
+   *  call. */
   reread(findings: RereadFindings): void {
     const { bytes, end, readTo } = this;
     if (readTo > 0) findings.compare(murmur3(bytes, 0, readTo, 0), this.hash);
@@ -109,8 +112,9 @@ export interface HistoryMark {
 }
 
 /**
- * The latest changes of keys, in order: a part of the state. Old ones are dropped, always with all others
- * of the same revision. Blocks are only appended to, so a snapshot can use them without copying.
+ * The change feed: the latest changes of keys, in order. It is part of the state. When it is full, the
+ * oldest revisions are dropped, always completely. Blocks are only appended to, so a snapshot can use
+ * them without copying.
  */
 export class History {
   bytesMax: number;
@@ -121,7 +125,7 @@ export class History {
   bytes = 0;
   /** `bytes` when the current entry began. */
   private settledBytes = 0;
-  /** The current entry has more changes than the history can keep. */
+  /** Whether the current entry alone has more changes than the history can keep. */
   private isTooMuch = false;
   /** Every change since this revision is here; Infinity: nothing is recorded yet. */
   private beginning: number = Number.POSITIVE_INFINITY;
@@ -139,7 +143,7 @@ export class History {
     this.beginning = at;
   }
 
-  /** Copies the key and the value, which can be parts of larger arrays. */
+  /** Adds a record. It copies the key and the value, which can be parts of larger arrays. */
   append(
     code: ChangeCode,
     at: Revision,
@@ -206,7 +210,10 @@ export class History {
     for (; read < end; read++, write++) view.setUint8(write, sourceView.getUint8(read));
   }
 
-  /** The entry has ended: drops what is too old. @param last the revision of the state */
+  /**
+   * Must be called after each entry. Drops the oldest revisions if the history is full.
+   * @param last the revision of the state
+   */
   settle(last: Revision): void {
     if (this.bytes > this.bytesMax) this.dropOld(last);
     this.settledBytes = this.bytes;
@@ -225,7 +232,7 @@ export class History {
     while (this.bytes > target) {
       const [first] = this.blocks as [Block];
       const firstBytes = first.end - this.startAt;
-      // If too much is left without this block, all of its revisions have to go.
+      // If the history is still too long without this block, all revisions in the block are dropped.
       if (this.bytes - firstBytes > target) {
         this.bytes -= firstBytes;
         this.blocks.shift();
@@ -255,7 +262,7 @@ export class History {
     this.startAt = 0;
   }
 
-  // For an entry whose changes may be undone.
+  // `mark` and `returnTo` take back the records of changes that are undone.
 
   mark(): HistoryMark {
     const { blocks, bytes, isTooMuch } = this;
@@ -334,7 +341,7 @@ export class History {
     return true;
   }
 
-  /** Reads all records again. A change is found if the record was read before. */
+  /** Hashes all records again. It finds a change in memory if an earlier call has hashed the record. */
   *reread(findings: RereadFindings): Reread {
     for (const block of this.blocks.slice()) {
       block.reread(findings);
@@ -342,7 +349,7 @@ export class History {
     }
   }
 
-  /** A block before which there is nothing from this revision on. */
+  /** The index of the block at which a search for this revision can start. */
   private blockOf(from: number): number {
     let low = 0;
     let high = this.blocks.length - 1;

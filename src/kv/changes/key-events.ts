@@ -6,9 +6,9 @@ import type { ValueType } from '../collections/value-type.ts';
  * letters, in this order.
  */
 const LETTERS = 'KEg$lshzxetdnmoc';
-/** What "A" stands for. */
+/** The letters that "A" stands for. */
 const ALL = 'g$lshzxetd';
-/** Overwritten keys, and keys with another type. Older builds don't know them. */
+/** The letters for overwritten keys and for keys that change their type. Older builds don't know them. */
 const NEWER = 'oc';
 
 /** The groups of events that exist here: of all types, of one type, and of keys that are expired, new,
@@ -16,7 +16,7 @@ const NEWER = 'oc';
 export type EventGroup = 'g' | TypeGroup | 'x' | 'n' | 'o' | 'c';
 type TypeGroup = '$' | 'h' | 's' | 'z' | 'l' | 't';
 
-/** By the number of the type. */
+/** The group of events for each `ValueType`. */
 const TYPE_GROUPS: readonly TypeGroup[] = ['$', 'h', 's', 's', 'z', 'l', 't'];
 
 /** The group of the events of one type. */
@@ -32,7 +32,7 @@ export const EVENT_BITS = Object.fromEntries(
   [...LETTERS].map((letter) => [letter, bitOf(letter)]),
 ) as Readonly<Record<EventGroup, number>>;
 export const EVENTS_MAX = 2 ** LETTERS.length - 1;
-/** What builds below feature level 7 know. */
+/** The bits that builds below feature level 7 know. */
 export const EARLIER_EVENTS = EVENTS_MAX & ~bitsOf(NEWER);
 
 /** @returns null if the text has another letter */
@@ -46,14 +46,15 @@ export function parseKeyEvents(text: string): number | null {
   return bits;
 }
 
-/** As CONFIG GET returns it in Redis. */
+/** Formats the setting as Redis's CONFIG GET does. */
 export function formatKeyEvents(bits: number): string {
   const has = (letters: string) => [...letters].filter((l) => (bits & bitOf(l)) !== 0).join('');
   const groups = (bits & ALL_BITS) === ALL_BITS ? 'A' : has(`${ALL}n`);
   return groups + has(`KEm${NEWER}`);
 }
 
-/** What a command calls its changes of keys. Null: it publishes their events itself. */
+/** The names of the key events that a command causes by writing or deleting a key. Null: the command
+ *  publishes that event itself. */
 export interface EventNames {
   readonly set: string | null;
   readonly del: string | null;

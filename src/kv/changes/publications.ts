@@ -19,7 +19,7 @@ export class Publications {
     if (this.isHeard) this.waiting.push({ isSharded, channel, text });
   }
 
-  /** Returns them, and forgets them. */
+  /** Returns the collected messages, and forgets them. */
   take(): readonly Publication[] {
     const taken = this.waiting;
     if (taken.length > 0) this.waiting = [];
@@ -30,7 +30,7 @@ export class Publications {
     return this.waiting.length;
   }
 
-  /** Forgets the latest ones, so that this many are left. */
+  /** Forgets the latest messages, so that this many are left. */
   truncate(count: number): void {
     this.waiting.length = count;
   }

@@ -123,7 +123,7 @@ export class BlockTree {
     return false;
   }
 
-  /** Goes to the entry at this rank, or behind the last one. */
+  /** Goes to the entry at this rank, or to the place after the last entry. */
   toRank(rank: number): void {
     this.measure(SEARCH_UNITS);
     this.seek(rank);
@@ -176,7 +176,7 @@ export class BlockTree {
     }
   }
 
-  /** The same entries as `entries`, the last one first. */
+  /** The same entries as `entries`, in reverse order. */
   *reversed(from = 0, to = this.count): Generator<Entry, void> {
     const reader = new BlockTree(this.age, this.sortBytes, this.top);
     const { entry } = reader;

@@ -142,7 +142,8 @@ export function makeRoom(block: Block, from: number, to: number, length: number)
   block.length = end;
 }
 
-/** Some room to grow, because a block that was changed will often be changed again. */
+/** The capacity for a block of this length. It has room to grow, because a block that was changed will
+ *  often be changed again. */
 function roomFor(length: number): number {
   return length >= BLOCK_BYTES ? length : Math.min(BLOCK_BYTES, length + (length >> 2) + 16);
 }

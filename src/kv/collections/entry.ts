@@ -17,8 +17,8 @@ import type { Work } from '../work.ts';
 
 export const NO_DEADLINE = 0;
 
-/** Where an entry and its parts are among packed ones. The bytes may change with the collection, so read
- *  them at once. */
+/** A cursor that points at one packed entry and its parts. A change of the collection may overwrite these
+ *  bytes, so read them at once. */
 export class Entry {
   bytes: Uint8Array = EMPTY_BYTES;
   /** The entry is bytes[from, to). Its key starts at `keyFrom` and ends where its value starts. */
@@ -28,7 +28,7 @@ export class Entry {
   to = 0;
   /** When the entry expires, in ms since 1970; 0 for never. */
   deadlineMs = NO_DEADLINE;
-  /** How many bytes at the start of the key are there only to sort it. */
+  /** The length of the prefix of the key that only serves to sort it, such as a hash or a score. */
   private readonly sortBytes: number;
   /** Measures the bytes that a command copies, compares or hashes. */
   private readonly work: Work | null;
@@ -64,7 +64,7 @@ export class Entry {
     this.to = this.valueFrom + Math.floor(doubled / 2);
   }
 
-  /** The key without what only sorts it, as a byte string. */
+  /** The key without its sort prefix, as a byte string. */
   get name(): string {
     this.work?.measureBytes(this.valueFrom - this.keyFrom);
     return byteString(this.bytes, this.nameFrom, this.valueFrom);
@@ -95,7 +95,7 @@ export class Entry {
     return this.to - this.valueFrom;
   }
 
-  /** Whether the key without what only sorts it is `name`. */
+  /** Whether the key without its sort prefix equals `name`. */
   isNamed(name: Uint8Array): boolean {
     const at = this.nameFrom;
     if (this.valueFrom - at !== name.length) return false;
@@ -115,7 +115,7 @@ export class Entry {
     return valueFrom - keyFrom - key.length;
   }
 
-  /** See `entryHash`. */
+  /** A hash of the key, the value and the deadline (`entryHash`). */
   get hash(): number {
     const { bytes, keyFrom, valueFrom, to, deadlineMs } = this;
     this.work?.measureBytes(to - keyFrom);

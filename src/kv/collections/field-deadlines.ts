@@ -6,7 +6,7 @@ import type { Stored } from './stored.ts';
 /** When the first field of a hash expires, in ms since 1970; null if none does. */
 export function firstDeadline(stored: Stored): number | null {
   if (stored instanceof Uint8Array) {
-    // Each change of a small hash comes here, so there is no generator.
+    // This runs after each change of a small hash, so it avoids the cost of a generator.
     const entry = new Entry();
     let earliestMs = Number.POSITIVE_INFINITY;
     for (let at = 0; at < stored.length; at = entry.to) {

@@ -16,10 +16,10 @@ import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
  */
 export class Fields extends Elements {
   private readonly age: BlockAge;
-  /** Of a large collection: the names with a deadline, sorted by it. */
+  /** For a large collection, an index of the names that have a deadline, sorted by the deadline. */
   private deadlines: BlockTree;
   private isLarge: boolean;
-  /** As in `LargeCollection`; 0 while the collection is small. */
+  /** The hash of the content (`LargeCollection.digest`); 0 while the collection is small. */
   private digest = 0;
 
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES) {
@@ -33,7 +33,8 @@ export class Fields extends Elements {
     }
   }
 
-  /** What the keyspace keeps. Packed elements are valid until the next change. */
+  /** The form in which the keyspace stores the collection. Packed elements are valid until the next
+   *  change. */
   get stored(): Stored {
     const { tree, deadlines, digest } = this;
     if (!this.isLarge) return tree.packed;
@@ -84,7 +85,8 @@ export class Fields extends Elements {
     return !this.isLarge;
   }
 
-  /** Visits the next elements of a scan: all of a small collection, otherwise see `scan`. */
+  /** Visits the next elements of a scan. A small collection is visited at once, a large one by hash
+   *  (scan.ts). */
   scan(cursor: number, countMin: number, visit: (entry: Entry) => void): number {
     if (this.isLarge) return scan(this.tree, cursor, countMin, visit);
     for (const entry of this.tree.entries()) visit(entry);
@@ -113,8 +115,8 @@ export class Fields extends Elements {
   }
 
   /**
-   * Adds the next piece of a large collection (`blocksOf`) to one that began as `EMPTY_LARGE`. At the
-   * end, its summary tells whether it is the same.
+   * Adds the next piece of a large collection that is read from a snapshot. It must have begun as
+   * `EMPTY_LARGE`.
    * @returns false if the piece is malformed.
    */
   append(packed: Uint8Array): boolean {

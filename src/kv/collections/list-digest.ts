@@ -17,14 +17,14 @@ export class ListDigest {
     this.value = value;
   }
 
-  /** Call it before the tree changes. @param hash that of the new element */
+  /** Accounts for a new element. Call it before the tree changes. @param hash the hash of the element */
   insert(tree: BlockTree, rank: number, hash: number): void {
     const before = this.below(tree, rank);
     const after = Math.imul(this.value - before, BASE);
     this.value = (before + Math.imul(hash, power(BASE, rank)) + after) | 0;
   }
 
-  /** Call it before the tree changes. */
+  /** Accounts for the removal of these ranks. Call it before the tree changes. */
   remove(tree: BlockTree, from: number, to: number): void {
     const before = this.below(tree, from);
     const after = this.value - this.below(tree, to);
@@ -35,19 +35,22 @@ export class ListDigest {
     this.value = (this.value + Math.imul(hash - hashBefore, power(BASE, rank))) | 0;
   }
 
-  /** Adds the last elements of a list. @param rank that of the first of them */
+  /** Accounts for elements at the end of the list. @param rank the rank of the first of them */
   append(entries: Iterable<Entry>, rank: number): void {
     this.value = (this.value + share(entries, rank)) | 0;
   }
 
-  /** The share of the elements with lower ranks. */
+  /** The part of the hash that comes from the elements with lower ranks. */
   private below(tree: BlockTree, rank: number): number {
     if (2 * rank <= tree.count) return share(tree.entries(0, rank), 0);
     return (this.value - share(tree.entries(rank), rank)) | 0;
   }
 }
 
-/** What neighbouring elements add to the hash of their list. @param rank that of the first of them */
+/**
+ * The part of a list's hash that comes from these consecutive elements.
+ * @param rank the rank of the first one
+ */
 function share(entries: Iterable<Entry>, rank: number): number {
   let factor = power(BASE, rank);
   let sum = 0;
@@ -58,7 +61,7 @@ function share(entries: Iterable<Entry>, rank: number): number {
   return sum;
 }
 
-/** Modulo 2^32. */
+/** Computes a power modulo 2^32. */
 function power(base: number, exponent: number): number {
   let result = 1;
   let factor = base;

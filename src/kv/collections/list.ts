@@ -9,7 +9,7 @@ import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 /** Elements in the order in which they were placed. Each is the key of an entry without a value. Changes
  *  are made in place where possible, as in `Fields`. */
 export class List extends Elements {
-  /** Null while the list is small. */
+  /** The hash of the content; null while the list is small. */
   private digest: ListDigest | null = null;
 
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES) {
@@ -17,7 +17,7 @@ export class List extends Elements {
     if (!(stored instanceof Uint8Array)) this.digest = new ListDigest(stored.digest);
   }
 
-  /** What the keyspace keeps. Packed elements are valid until the next change. */
+  /** The form in which the keyspace stores the list. Packed elements are valid until the next change. */
   get stored(): Stored {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
@@ -66,7 +66,7 @@ export class List extends Elements {
     return digest;
   }
 
-  /** As `Fields.append`. */
+  /** Adds the next piece from a snapshot. @returns false if it is malformed */
   append(packed: Uint8Array): boolean {
     const { tree } = this;
     const from = tree.count;

@@ -28,7 +28,7 @@ export class Members {
     return this.fields.count;
   }
 
-  /** As `Fields.stored`. */
+  /** The form in which the keyspace stores the set. Packed members are valid until the next change. */
   get stored(): Stored {
     return this.fields.stored;
   }
@@ -56,22 +56,22 @@ export class Members {
     return this.fields.delete(member);
   }
 
-  /** The member at this rank, which must exist. Valid like the entries of `Fields`. */
+  /** The member at this rank, which must exist. Valid until the next call of any method. */
   at(rank: number): Entry {
     return this.fields.at(rank);
   }
 
-  /** As `Elements.entries`. */
+  /** The members with these ranks, or all. Nothing may change during the iteration. */
   entries(from?: number, to?: number): Generator<Entry, void> {
     return this.fields.entries(from, to);
   }
 
-  /** As `Fields.scan`. */
+  /** Visits the next members of a scan. @returns the next cursor; 0 at the end */
   scan(cursor: number, countMin: number, visit: (entry: Entry) => void): number {
     return this.fields.scan(cursor, countMin, visit);
   }
 
-  /** How many members are lower. */
+  /** How many members of a set of integers are lower than this number. */
   private rankOf(number: Int64): number {
     let low = 0;
     let high = this.count;

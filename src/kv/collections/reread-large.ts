@@ -4,8 +4,11 @@ import { Entry } from './entry.ts';
 import { ListDigest } from './list-digest.ts';
 import type { LargeCollection } from './stored.ts';
 
-/** Hashes all elements again, and compares the sum with that from when they were written. Its blocks must
- *  not change meanwhile (`BlockAge.protect`). @param isList the order of the elements counts, too */
+/**
+ * Finds changes in memory: hashes all elements again, and compares the result with the hash from when
+ * they were written. The blocks must not change meanwhile (`BlockAge.protect`).
+ * @param isList whether the order of the elements is part of the hash
+ */
 export function* rereadLarge(
   isList: boolean,
   { digest, root }: LargeCollection,
@@ -19,7 +22,7 @@ export function* rereadLarge(
   for (const packed of blocksOf(root)) {
     for (let at = 0; at < packed.length; at = entry.to) {
       entry.read(packed, at);
-      // A length has changed, so nothing tells where the next element is.
+      // A length is corrupt, so the next element can't be found.
       if (!(entry.to <= packed.length)) {
         findings.compare(digest + 1, digest);
         return;

@@ -3,9 +3,9 @@ import type { Entry } from './entry.ts';
 import { hashPrefix, readHash } from './sort-keys.ts';
 
 /**
- * Visits the next entries of a tree that is sorted by hash: at least `countMin`, if there are so many.
- * The cursor is a hash, so a scan finds every entry that is there all the time, whatever changes between
- * two calls.
+ * Visits the next entries of a tree that is sorted by hash: at least `countMin`, unless fewer are left.
+ * The cursor is a hash, so a scan finds every entry that exists during the whole scan, whatever changes
+ * between two calls.
  * @param cursor 0 begins a scan
  * @returns the next cursor; 0 if the scan has ended
  */

@@ -2,9 +2,10 @@ import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { doubleBytes, readDouble } from '../../base/double.ts';
 import { murmur3 } from '../murmur3.ts';
 
-// Keys of entries that begin with what they are sorted by, so that their bytes are in the right order.
+// A tree sorts keys by their bytes. To sort by a hash, a score or a deadline, these functions put that
+// number in front of the name, in a form whose bytes sort like the number.
 
-/** In trees sorted by hash: u32, big-endian. */
+/** The length of a hash in front of a name: a big-endian u32. */
 export const HASH_BYTES = 4;
 export const SCORE_BYTES = 8;
 export const DEADLINE_BYTES = 8;
@@ -24,7 +25,7 @@ export function byScore(score: number, member: Uint8Array): Uint8Array {
   return after(prefix, member);
 }
 
-/** Sorts after all members with this score, and before those with a higher one. */
+/** A key that sorts after all members with this score, and before those with a higher one. */
 export function nextScore(score: number): Uint8Array {
   const key = byScore(score, EMPTY_BYTES);
   let at = SCORE_BYTES - 1;

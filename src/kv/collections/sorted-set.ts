@@ -19,9 +19,9 @@ export const scoreIn = ({ bytes, keyFrom }: Entry): number => readScore(bytes, k
  */
 export class SortedSet extends Elements {
   private readonly age: BlockAge;
-  /** What the tree has as keys, sorted by the members' hashes; null while the set is small. */
+  /** The index from members to scores, sorted by the members' hashes; null while the set is small. */
   private members: BlockTree | null = null;
-  /** As in `LargeCollection`; 0 while the set is small. */
+  /** The hash of the content (`LargeCollection.digest`); 0 while the set is small. */
   private digest = 0;
 
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES) {
@@ -33,7 +33,7 @@ export class SortedSet extends Elements {
     }
   }
 
-  /** What the keyspace keeps. Packed elements are valid until the next change. */
+  /** The form in which the keyspace stores the set. Packed elements are valid until the next change. */
   get stored(): Stored {
     const { tree, members, digest } = this;
     if (members === null) return tree.packed;
@@ -110,7 +110,10 @@ export class SortedSet extends Elements {
     this.convert();
   }
 
-  /** As `Fields.scan`, in the order of the members' hashes. */
+  /**
+   * Visits the next members of a scan, in the order of their hashes.
+   * @returns the next cursor; 0 at the end
+   */
   scan(cursor: number, countMin: number, visit: (member: string, score: number) => void): number {
     const { members } = this;
     if (members !== null) {
@@ -122,7 +125,7 @@ export class SortedSet extends Elements {
     return 0;
   }
 
-  /** As `Fields.append`. */
+  /** Adds the next piece from a snapshot. @returns false if it is malformed */
   append(packed: Uint8Array): boolean {
     const { tree } = this;
     const from = tree.count;

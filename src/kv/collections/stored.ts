@@ -8,14 +8,15 @@ export const PACKED_BYTES_MAX = 1024;
 export const SHRUNK_BYTES_MAX = PACKED_BYTES_MAX / 2;
 
 /**
- * A collection that is too long for that. It is never changed, only replaced by another one; both share
- * most of their blocks. So a snapshot and `Undo` just keep it. If two keys have it, `BlockAge.protect`
- * must be called before either of them changes.
+ * A collection that is too long to be packed into the cell of its key. It is never changed, only replaced
+ * by another one; both share most of their blocks. So a snapshot and `Undo` just keep it. If two keys
+ * have it, `BlockAge.protect` must be called before either of them changes.
  */
 export interface LargeCollection {
-  /** The elements. */
+  /** The tree of the elements. */
   readonly root: Node;
-  /** The same in another order, if the type needs one. It follows from the elements. */
+  /** A second tree that finds elements in another order, if the type needs one. It can be rebuilt from
+   *  `root`. */
   readonly index: Node | null;
   /** The length of the packed elements. */
   readonly bytes: number;
@@ -25,7 +26,8 @@ export interface LargeCollection {
 
 export const EMPTY_LARGE: LargeCollection = { root: NO_ENTRIES, index: null, bytes: 0, digest: 0 };
 
-/** What a key has besides its type: packed elements that fit into its cell, or a large collection. */
+/** A collection as the keyspace stores it: packed elements that fit into the key's cell, or a large
+ *  collection. */
 export type Stored = Uint8Array | LargeCollection;
 
 export const SUMMARY_BYTES = 20;

@@ -1,4 +1,4 @@
-/** What the value of a key is. The numbers are in snapshots, and in the hash of the state. */
+/** The types of values. The numbers are stored in snapshots, and are part of the hash of the state. */
 export const ValueType = {
   String: 0,
   Hash: 1,

@@ -21,7 +21,7 @@ export function keyError(key: Uint8Array, limits: CommandLimits): ErrorReply | n
   return key.length > limits.keyBytesMax ? tooLongKey(key.length, limits) : null;
 }
 
-/** @param what "value", "value to compare with" */
+/** Checks the length of a value. @param what names it in the error, such as "value to compare with" */
 export function valueError(
   what: string,
   value: Uint8Array,
@@ -33,7 +33,7 @@ export function valueError(
 export const tooLongKey = (bytes: number, { keyBytesMax }: CommandLimits): ErrorReply =>
   tooLong('key', bytes, keyBytesMax, '--key-bytes-max');
 
-/** @param what as in `valueError` */
+/** The error for a value that is too long. @param what names the value */
 export const tooLongValue = (
   what: string,
   bytes: number,
@@ -47,7 +47,7 @@ export function patternError(pattern: Uint8Array, limits: CommandLimits): ErrorR
     : null;
 }
 
-/** At least what the encoding adds for each argument and for the command (encoding.ts). */
+/** What the encoding adds to each argument and to the whole command, at most (encoding.ts). */
 const ARGUMENT_OVERHEAD = 4;
 const COMMAND_OVERHEAD = 256;
 
@@ -73,7 +73,7 @@ export function keysError(
   return bytes > limits.entryBytesMax ? tooLong('command', bytes, limits.entryBytesMax) : null;
 }
 
-/** Each element costs about a microsecond, and other clients wait meanwhile. */
+/** The most elements in one command. Each costs about a microsecond, and other clients wait meanwhile. */
 const ELEMENTS_MAX = 65_536;
 
 /** Checks the key of a collection, its elements, and that the command fits into one entry.
@@ -94,8 +94,10 @@ export function elementsError(
   return bytes > limits.entryBytesMax ? tooLong('command', bytes, limits.entryBytesMax) : null;
 }
 
-/** The keys of a command that says how many there are, as "2 a b", and what follows them.
- *  @param countAt the argument with their number */
+/**
+ * Splits arguments such as "2 a b …" into the counted keys and the rest.
+ * @param countAt the position of the count
+ */
 export function countedKeys(
   args: readonly Uint8Array[],
   countAt: number,
@@ -108,7 +110,7 @@ export function countedKeys(
   return { keys: args.slice(first, last), rest: args.slice(last) };
 }
 
-/** What LMPOP and ZMPOP have after their names: keys, one of two ends, and how many elements. */
+/** Parses the arguments of LMPOP and ZMPOP: keys, one of two ends, and a count. */
 export function parseFirstPop(
   args: readonly Uint8Array[],
   [first, second]: readonly [string, string],

@@ -9,8 +9,8 @@ export interface CommandInfo {
   /** How to write the command, in the notation of Redis's documentation. */
   readonly syntax: string;
   readonly summary: string;
-  /** The number of arguments including the name. Negative: at least this many. A definition only has it
-   *  if its syntax says something else (`arityOf`). */
+  /** The number of arguments including the name. Negative: at least this many. By default it follows from
+   *  the syntax (`arityOf`). */
   readonly arity: number;
   /** The most arguments including the name, where `arity` is negative. 0: no limit. As in Redis, more
    *  are an error when the command runs, so a transaction can contain it. */
@@ -22,35 +22,35 @@ export interface CommandInfo {
   readonly keys: KeyPositions;
   readonly access: Access;
   readonly group: CommandGroup;
-  /** In Redis's words. */
+  /** The time complexity, worded as in Redis's documentation. */
   readonly complexity: string;
   /** The first version of DKVS that has the command. */
   readonly since: string;
   /** Differences from Redis, for docs/reference/commands.md. Empty if there are none. */
   readonly remark: string;
-  /** What follows `dkvs` in a shell. */
+  /** Example invocations: the words after `dkvs` in a shell. */
   readonly examples: readonly string[];
   /** What `dkvs help` says besides the summary. */
   readonly notes: readonly string[];
-  /** When `dkvs` exits with another code than 0, though the reply is no error. */
+  /** Replies that aren't errors, but make `dkvs` exit with another code than 0. */
   readonly exits: readonly ExitRule[];
 }
 
-/** What a command does with keys and channels. A user needs the right to it. */
+/** What a command does with keys and channels. A user needs the permission for it. */
 export type Access =
-  /** With all of its keys. */
+  /** The same access to all of its keys. */
   | KeyAccess
-  /** With the first key, the second, and so on. The last one counts for all further keys. */
+  /** The access to the first key, the second, and so on. The last one counts for all further keys. */
   | readonly KeyAccess[]
-  /** With its keys, depending on the options. */
+  /** An access to its keys that depends on the options. */
   | ((args: readonly Uint8Array[]) => KeyAccess)
-  /** With every key, though it names none. */
+  /** An access to every key in the store, although the command names none. */
   | { readonly allKeys: KeyAccess }
-  /** These arguments are channels, … */
+  /** The arguments in this range are channels. */
   | { readonly channels: readonly [from: number, to: number] }
-  /** … or all of them are patterns of channels. */
+  /** All arguments are patterns of channels. */
   | 'patterns'
-  /** Nothing, or the command checks each key itself. */
+  /** The command accesses no key, or checks each key itself. */
   | 'none';
 
 /** Redis's names of groups. */
@@ -99,11 +99,12 @@ export interface KeyPositions {
 }
 
 export interface WordBeforeKeys {
-  /** In capitals. */
+  /** The word, in capitals. */
   readonly word: string;
-  /** Where the word can be, at the earliest. */
+  /** The first position among the arguments at which the word can be. */
   readonly from: number;
-  /** Where it is: an operand before it can be the same word. -1 if it is missing. */
+  /** Finds the position of the word, which an earlier operand may equal by chance. -1 if it is
+   *  missing. */
   find(args: readonly Uint8Array[]): number;
   /** How many keys follow it. Absent: the first half of the remaining arguments are keys. */
   readonly keys?: number;
@@ -139,7 +140,7 @@ export const TWO_KEYS: KeyPositions = { first: 1, last: 2, step: 1 };
 export const ALL_KEYS: KeyPositions = { first: 1, last: -1, step: 1 };
 export const KEYS_AND_VALUES: KeyPositions = { first: 1, last: -1, step: 2 };
 
-/** What `CommandInfo.arity` is for a syntax: its words without what is optional. */
+/** Derives `CommandInfo.arity` from a syntax, by counting the words that aren't optional. */
 export function arityOf(syntax: string): number {
   let words = syntax;
   while (words.includes('[')) words = words.replace(/\[[^[\]]*\]/g, '');

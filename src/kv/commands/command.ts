@@ -42,11 +42,11 @@ const SESSION_AT = 10;
 const SESSION_ID_BYTES = 16;
 const SESSION_BYTES = SESSION_ID_BYTES + 16;
 
-/** Whose rights were checked before the command was appended. */
+/** The user whose permissions were checked before the command was appended. */
 export interface CommandUser {
   /** A byte string of at most USER_NAME_MAX bytes. */
   readonly name: string;
-  /** Of the user (access/users.ts). */
+  /** The version of the user at that check (access/users.ts). */
   readonly version: number;
 }
 
@@ -134,7 +134,8 @@ export function levelOf(record: Uint8Array): FeatureLevel {
   return Math.max(level, newestOperation(command).featureLevel);
 }
 
-/** What every member must know to apply the command: the command itself, or one in a transaction. */
+/** The operation that needs the highest feature level: the command itself, or one within a
+ *  transaction. */
 export function newestOperation(command: Command): Pick<AnyOperation, 'name' | 'featureLevel'> {
   let newest = definitionOf(command);
   if (command.kind !== 'transaction') return newest;

@@ -26,13 +26,13 @@ export interface Operation<K extends string, T> {
   /** The code in the log. Released codes and encodings never change (test/kv/released-commands.txt). */
   readonly opcode: number;
   readonly encoding: Encoding<T>;
-  /** What a client sends, without quotes where it sends none. */
+  /** Example requests, as they are typed in a shell. */
   readonly examples: readonly string[];
   /** The cluster's feature level from which on the command may be in the log. An older build stops at a
    *  command that it doesn't know. */
   readonly featureLevel: FeatureLevel;
-  /** What to write instead into the log of a cluster below `featureLevel`, where the command has
-   *  worked before it had an operation of its own. */
+  /** An equivalent command to append while the cluster is below `featureLevel`. Only commands that worked
+   *  before they had their own opcode have one. */
   earlierForm?(command: T): EarlierForm;
   /** The command can leave more data than before. The caller of `apply` has to call
    *  `State.withinLimit` while `State.isOutOfMemory`. */
@@ -47,7 +47,7 @@ export interface Operation<K extends string, T> {
   readonly changesSettings: boolean;
   /** Keys with a value of another type are refused. Null: the command decides itself. */
   readonly valueType: ValueType | null;
-  /** What key events call the changes. Absent: `set` and `del`. */
+  /** The names of the key events for the command's changes. Default: `set` and `del`. */
   readonly events?: EventNames;
   /** Whether a command that waits for entries of streams would return something. */
   finds?(state: State, command: T): boolean;
@@ -75,14 +75,14 @@ export interface Definition<K extends string, T> extends CommandInfo, Operation<
   readonly where: 'replicated';
   readonly name: K;
   readonly parse: Parse<Parsed<K, T>>;
-  /** Null: the command doesn't wait. */
+  /** What a blocking command waits for; null for other commands. */
   readonly waiting: Waiting | null;
 }
 
 /** Another name for a command, or a shorter way to write it. The log has the other command. */
 export interface Alias<K extends string, T> extends CommandInfo {
   readonly where: 'replicated';
-  /** As in `Operation`. */
+  /** The cluster's feature level that the command needs. */
   readonly featureLevel: FeatureLevel;
   readonly parse: Parse<Parsed<K, T>>;
   readonly waiting: Waiting | null;
@@ -142,7 +142,7 @@ export interface DeleteAtRevision {
   readonly key: Uint8Array;
 }
 
-/** What the author of a command says of it. The rest has defaults. */
+/** The properties that the author of a command has to give. The others have defaults. */
 interface Description extends Partial<Omit<CommandInfo, 'flags'>> {
   readonly syntax: string;
   readonly summary: string;
@@ -161,11 +161,11 @@ interface NewCommand<K extends string, T> extends Description {
   readonly parse: Parse<Parsed<NoInfer<K>, NoInfer<T>>>;
   readonly events?: EventNames;
   readonly needsEntry?: true;
-  /** Absent: every command with the flag `write` needs memory. */
+  /** Default: true for every command with the flag `write`. */
   readonly needsMemory?: false;
-  /** Absent: newer commands that read a key. */
+  /** Default: true for commands from level 7 that read a key. */
   readonly returnsValues?: true;
-  /** Absent: that of the group, for a command on one key. */
+  /** Default: the type of the command's group, if the command has one key. */
   readonly valueType?: ValueType | null;
   readonly waiting?: Waiting;
   earlierForm?(command: NoInfer<T>): EarlierForm;
@@ -173,7 +173,7 @@ interface NewCommand<K extends string, T> extends Description {
   apply(state: State, command: NoInfer<T>): Reply;
 }
 
-/** `denyoom` follows from `needsMemory`. */
+/** The flags that a definition lists itself. `denyoom` is derived from `needsMemory`. */
 type OwnFlag = Exclude<CommandFlag, 'denyoom'>;
 
 /** @returns the flags in Redis's order */
@@ -230,12 +230,16 @@ const operationDefaults = {
   valueType: null,
 } as const;
 
-/** An operation that no client asks for by its name: the node makes it. */
+/** Defines an operation that only nodes append. Clients can't send it. */
 export const defineOperation = <const K extends string, T>(
   operation: Omit<Operation<K, T>, OperationDefaults> & { readonly changesSettings?: true },
 ): Operation<K, T> => ({ ...operationDefaults, ...operation });
 
-/** @param original the command that stands in the log. What the alias doesn't say is as there. */
+/**
+ * Defines another way to write a command.
+ * @param original the command that is stored in the log. It provides the properties that the alias leaves
+ *   out.
+ */
 export function defineAlias<K extends string, T>(
   original: Definition<K, T>,
   alias: Partial<Description> &

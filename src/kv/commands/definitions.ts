@@ -279,7 +279,7 @@ export interface ReplicatedCommand extends CommandInfo {
   readonly where: 'replicated';
   readonly featureLevel: FeatureLevel;
   readonly parse: Parse<Command>;
-  /** Null: the command doesn't wait. */
+  /** What a blocking command waits for; null for other commands. */
   readonly waiting: Waiting | null;
 }
 

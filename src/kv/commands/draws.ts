@@ -8,7 +8,7 @@ import { REPEATS_TOO_MUCH, repeatsTooMuch } from './reply-size.ts';
 
 /** Random elements of a collection: HRANDFIELD, SRANDMEMBER, ZRANDMEMBER. */
 
-/** A negative count returns elements more than once. */
+/** The most elements that a negative count may draw. Such a count allows repetitions. */
 const REPEATED_MAX = 2 ** 20;
 const TOO_MANY = error(
   `ERR value is out of range: at most ${REPEATED_MAX} elements with repetitions`,

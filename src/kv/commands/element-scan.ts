@@ -10,7 +10,7 @@ import { PATTERN_TOO_COSTLY, parseScanOptions, type ScanOptions } from './scan-o
 
 /** Scans of the elements of a collection: HSCAN, SSCAN and ZSCAN. */
 
-/** Whatever the COUNT. */
+/** The most elements that one call visits, whatever its COUNT. */
 const VISITED_MAX = 4096;
 /** The most steps that a command may take to match its pattern with elements (Glob). */
 const STEPS_MAX = 1_000_000;

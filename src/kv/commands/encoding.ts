@@ -51,18 +51,18 @@ export interface Pair {
 
 /** Compares a value (`ifeq`, `ifne`) or its digest (`ifdeq`, `ifdne`). */
 export type Comparison = (typeof COMPARISONS)[number];
-/** In the order of their codes. */
+/** The comparisons, in the order of their codes in the log. */
 export const COMPARISONS = ['ifeq', 'ifne', 'ifdeq', 'ifdne'] as const;
 
 /** `nx`: the key doesn't exist. `xx`: it exists. `ifeq` and `ifdeq`: it exists with this value or
  *  digest. `ifne` and `ifdne`: it doesn't exist, or has another one. `ifrev`: it has this revision. */
 export type SetCondition = (typeof CONDITIONS)[number];
-/** In the order of their codes. */
+/** The conditions, in the order of their codes in the log. */
 export const CONDITIONS = ['none', 'nx', 'xx', ...COMPARISONS, 'ifrev'] as const;
 
 /** What happens to a key's deadline. `after` and `at` have a time in ms: from now, or since 1970. */
 export type Expiry = (typeof EXPIRIES)[number];
-/** In the order of their codes. */
+/** The kinds of expiry, in the order of their codes in the log. */
 const EXPIRIES = ['never', 'keep', 'after', 'at'] as const;
 
 export type FieldValues<F extends Fields> = { readonly [Name in keyof F]: FieldTypes[F[Name]] };

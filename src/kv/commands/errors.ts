@@ -8,7 +8,7 @@ export const notAnInteger = error(NOT_AN_INTEGER);
 export const noSuchKey = error('ERR no such key');
 export const decrementOverflow = error('ERR decrement would overflow');
 export const notPositive = error('ERR value is out of range, must be positive');
-/** For the lowest integer, which Redis can't negate. */
+/** The error for the lowest 64-bit integer, which Redis can't negate. */
 export const tooLow = error(
   'ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807',
 );
@@ -26,7 +26,7 @@ export const intOutOfRange = error(
 export const delexCondition = error('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
 export const digestForm = error('ERR must be exactly 16 hexadecimal characters');
 
-/** An error of this node's limits or settings. */
+/** Makes an error that is caused by this node's limits or settings. */
 const refusal = (text: string): ErrorReply => ({ kind: 'error', text, isRefusal: true });
 
 export const flushNotAllowed = refusal(
@@ -48,7 +48,10 @@ export const outOfMemory = error("OOM command not allowed when used memory > 'ma
 export const invalidExpireTime = (command: string): ErrorReply =>
   error(`ERR invalid expire time in '${command}' command`);
 
-/** Redis has the command, DKVS will. @param lack as in "keys don't expire yet" */
+/**
+ * The error for a command of Redis that DKVS lacks so far.
+ * @param lack the reason, such as "keys don't expire yet"
+ */
 export const notSupportedYet = (command: string, lack: string): ErrorReply =>
   error(`ERR ${command} is not supported yet by DKVS: ${lack}`);
 

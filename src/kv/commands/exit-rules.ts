@@ -1,14 +1,15 @@
-/** After a reply like this, `dkvs` exits with a code that scripts can check (docs/reference/errors.md). */
+/** After a reply like this, `dkvs` exits with a code that scripts can check
+ *  (docs/reference/errors.md). */
 export interface ExitRule {
   /** 3: the key doesn't exist. 4: a condition didn't hold, and nothing was changed. */
   readonly code: 3 | 4;
-  /** Null, the text of a simple string or of an error, or an integer. */
+  /** The reply that the rule applies to: null, an integer, or the text of a simple string or an error. */
   readonly reply: null | string | number;
-  /** For `dkvs help`. */
+  /** The sentence that `dkvs help` shows. */
   readonly note: string;
 }
 
-/** @param reply means that the key doesn't exist */
+/** A rule for exit code 3. @param reply the reply that means that the key doesn't exist */
 export const unlessFound = (
   reply: ExitRule['reply'],
   note = "Exits with 3 if the key doesn't exist.",

@@ -8,10 +8,10 @@
  * 0x7f means something else on every other processor.
  */
 export class Glob {
-  /** What every text that matches starts with. */
+  /** The fixed text with which every match begins. */
   readonly prefix: string;
   private readonly tokens: readonly Token[];
-  /** Tokens compared with a byte, in all matches of this glob so far. */
+  /** How many comparisons all matches of this pattern have taken so far. */
   steps = 0;
 
   constructor(pattern: string) {
@@ -52,12 +52,12 @@ export class Glob {
   }
 }
 
-/** A byte that stands for itself, one of the two below, or a set of bytes. */
+/** One element of a pattern: a literal byte, `*`, `?`, or a set of bytes. */
 type Token = number | ByteSet;
 const STAR = -1;
 const ANY = -2;
 
-/** 256 bits. */
+/** A set of bytes, as 256 bits. */
 type ByteSet = Uint8Array;
 
 function matchesByte(token: Token, byte: number): boolean {
@@ -86,10 +86,9 @@ function compile(pattern: string): Token[] {
 }
 
 /**
- * What stands between brackets, with Redis's way of reading what is odd: a set that isn't closed
- * ends with the pattern; a range takes any byte for its end, the closing bracket too; a range
- * written backwards is turned round.
- * @returns `end`: where the closing bracket stands.
+ * Compiles a set in brackets. Odd ones are read as in Redis: an unclosed set ends with the pattern; the
+ * end of a range can be any byte, even the closing bracket; a backward range is reversed.
+ * @returns `end`: the position of the closing bracket.
  */
 function compileSet(pattern: string, from: number): { set: ByteSet; end: number } {
   const set = new Uint8Array(32);

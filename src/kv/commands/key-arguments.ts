@@ -7,9 +7,10 @@ import { fields, onlyKey } from './encoding.ts';
 import { negativeLimit, notPositive, syntaxError } from './errors.ts';
 import { isWord } from './words.ts';
 
-/** What commands with the same arguments have in common. `kind` is the name of the command. */
+/** Names, encodings and parsers for commands that have the same arguments. `kind` is the name of the
+ *  command. */
 
-/** `TTL key` */
+/** For commands such as `TTL key`. */
 export const oneKey = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: onlyKey,
@@ -19,7 +20,7 @@ export const oneKey = <const K extends string>(kind: K) => ({
   },
 });
 
-/** `DEL key [key ...]` */
+/** For commands such as `DEL key [key ...]`. */
 export const anyKeys = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: fields({ keys: 'keys' }),
@@ -29,7 +30,7 @@ export const anyKeys = <const K extends string>(kind: K) => ({
   },
 });
 
-/** `RENAME key newkey` */
+/** For commands such as `RENAME key newkey`. */
 export const keyAndNewKey = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: fields({ key: 'bytes', newKey: 'rest' }),
@@ -40,7 +41,7 @@ export const keyAndNewKey = <const K extends string>(kind: K) => ({
   },
 });
 
-/** `SINTERCARD numkeys key [key ...] [LIMIT limit]` */
+/** For commands such as `SINTERCARD numkeys key [key ...] [LIMIT limit]`. */
 export const keysWithLimit = <const K extends string>(kind: K) => ({
   name: kind,
   keys: { first: 0, last: 0, step: 0, countAt: 1 },

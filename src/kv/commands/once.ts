@@ -3,15 +3,16 @@ import { NO_KEYS } from './command-info.ts';
 import { defineCommand } from './definition.ts';
 import { fields } from './encoding.ts';
 
-/** A sequence that will never be applied. */
+/** The reply for a command of a session that was not applied, and now never will be. */
 const cancelled = error('CANCELLED the command was not applied, and never will be');
 
 export const isCancelled = (reply: Reply): boolean =>
   reply.kind === 'error' && reply.text === cancelled.text;
 
 /**
- * `ONCE id sequence` without a command. It has a session like the command that it asks about. If that
- * was applied, its reply is in the session. If not, this takes its place there.
+ * `ONCE id sequence` without a command asks for the outcome of an earlier command. It uses the same
+ * session and sequence number. So it gets the stored reply if that command was applied, and otherwise
+ * takes its number, so that a late copy is never applied.
  */
 export const outcome = defineCommand({
   name: 'outcome',

@@ -4,7 +4,8 @@ import type { ErrorReply } from '../../base/reply.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
 
-/** All replicated commands, for those that contain others. definitions.ts fills these tables. */
+/** Tables of all replicated commands, which definitions.ts fills. Transactions and scripts find their
+ *  commands here, because importing the definitions would be circular. */
 
 export interface AnyCommand {
   readonly kind: string;
@@ -19,13 +20,13 @@ export interface AnyDefinition extends CommandInfo {
 /** Whether a parser has returned an error. */
 export const isError = (parsed: AnyCommand): parsed is ErrorReply => parsed.kind === 'error';
 
-/** By name, in lower case. */
+/** The commands by name, in lower case. */
 export const commandsByName: Map<string, AnyDefinition> = new Map();
 
-/** By the opcode. */
+/** The operations by opcode. */
 export const operationsByCode: (AnyOperation | undefined)[] = new Array(256).fill(undefined);
 
-/** By the kind of the command. */
+/** The operations by the `kind` of a parsed command. */
 export const operationsByKind: Map<string, AnyOperation> = new Map();
 
 /** Longer than the name of any command. */

@@ -3,15 +3,16 @@ import { error, type PackedReply, type Reply } from '../../base/reply.ts';
 import type { State } from '../state.ts';
 import { ReplyTooLong } from './errors.ts';
 
-/** Commands that can return many values stop here, because each node keeps the whole reply in memory. */
+/** MGET, XREAD and similar commands stop at this size, because the node holds the whole reply in
+ *  memory. */
 export const REPLY_BYTES_MAX = 16 * 1024 * 1024;
 export const REPLY_TOO_LONG = error(
   `ERR the values together are longer than ${REPLY_BYTES_MAX} bytes: request fewer keys at once`,
 );
-/** What an item takes besides its text. */
+/** What each item of a reply counts besides its text. */
 export const ITEM_BYTES = 8;
 
-/** The texts in a reply, without those in maps; all bytes of a packed one. */
+/** The length of the texts in a reply, not counting maps. For a packed reply, all of its bytes. */
 export function textBytes(reply: Reply): number {
   if (reply.kind === 'bulk' || reply.kind === 'packed') return reply.bytes.length;
   return reply.kind === 'array' ? reply.items.reduce((sum, item) => sum + textBytes(item), 0) : 0;
@@ -22,9 +23,9 @@ export const REPEATS_TOO_MUCH = error(
 );
 
 /**
- * Whether a command that can return the same element many times has returned too much of a key. Each
- * element once may be longer.
- * @param bytes the texts so far
+ * Some commands can return one element many times. Checks whether such a reply is too long: above
+ * REPLY_BYTES_MAX, and longer than the whole collection.
+ * @param bytes the length of the texts so far
  * @throws ReplyTooLong
  */
 export function repeatsTooMuch(

@@ -15,7 +15,8 @@ const NARROW_BITS = 16;
 
 /** The part that leaves and inner nodes share. */
 interface Cells {
-  /** Addresses in key order. From NODE_MAX on, the word of each. */
+  /** The addresses of the cells in key order. From index NODE_MAX on, the array has the word of each cell
+   *  (see `shared`). */
   readonly cells: Int32Array;
   count: number;
   /**

@@ -28,7 +28,7 @@ export class BTree {
   private readonly keys: CellKeys;
   private root: Node = newLeaf();
   private count = 0;
-  // The key of the current call.
+  // The key that the current call adds, moves, removes or searches.
   private key: Uint8Array = new Uint8Array(0);
   private from = 0;
   private to = 0;

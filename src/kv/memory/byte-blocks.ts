@@ -18,7 +18,7 @@ export class ByteBlocks {
   private firstAt = 0;
   private last: Uint8Array = new Uint8Array(0);
   private bytes = 0;
-  /** The block that was read completely last. */
+  /** The last block that was read completely, kept for reuse. */
   private spare: Uint8Array | null = null;
 
   /** The number of unread bytes. */

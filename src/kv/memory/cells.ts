@@ -14,10 +14,12 @@ const KEY_LENGTH = 5;
 const VALUE_LENGTH = 6;
 const HEADER_BYTES = 28;
 const DEADLINE_BYTES = 8;
-/** In SERIAL_HIGH: the cell ends with a deadline. A serial is below 2^53, so this bit is free. */
+/** A bit of the word SERIAL_HIGH that says that the cell ends with a deadline. A serial is below 2^53, so
+ *  this bit is free. */
 const HAS_DEADLINE = 1 << 31;
 const SERIAL_HIGH_MASK = 0x1f_ffff;
-/** Also in SERIAL_HIGH: the type of the value, and whether it is a large collection. */
+/** SERIAL_HIGH also holds the type of the value, and whether it is a large collection, from this bit
+ *  on. */
 const TYPE_SHIFT = 24;
 const TYPE_MASK = 0xf;
 /** Added to the type: the cell has only the summary of a large collection (collections/stored.ts). */

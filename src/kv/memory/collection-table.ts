@@ -6,7 +6,8 @@ import { byDeadline, DEADLINE_BYTES, readDeadline } from '../collections/sort-ke
 import type { LargeCollection } from '../collections/stored.ts';
 import { ValueType } from '../collections/value-type.ts';
 
-/** What the keyspace has of collections besides their cells. Keys are known by their serials. */
+/** The keyspace's bookkeeping for collections: the trees of large ones, and which hash has the field that
+ *  expires first. It identifies keys by their serials. */
 export class CollectionTable {
   /** How many keys aren't strings. */
   count = 0;
@@ -15,7 +16,7 @@ export class CollectionTable {
   private readonly large = new Map<number, LargeCollection>();
   /** For each hash with fields that expire: when the first one does. */
   private readonly deadlines = new Map<number, number>();
-  /** The same, sorted by the time, then by the serial. */
+  /** The same deadlines, sorted by time and then by serial. */
   private readonly order = new BlockTree(new BlockAge(), 0);
 
   /** @returns undefined for a small collection, or a string */

@@ -2,7 +2,7 @@ import type { Address } from './slab.ts';
 
 /** How an order reads the serials of its cells. */
 export interface SerialNumbers {
-  /** Positive and unique. */
+  /** The number of the cell's key in the order of creation. It is positive and unique. */
   serial(address: Address): number;
 }
 
@@ -62,7 +62,7 @@ class Chunk {
  */
 export class CreationOrder {
   private readonly numbers: SerialNumbers;
-  /** Ascending. No chunk is empty, except the only chunk of an empty order. */
+  /** The chunks in ascending order. None is empty, except the only chunk of an empty order. */
   private chunks: Chunk[] = [new Chunk()];
 
   constructor(numbers: SerialNumbers) {

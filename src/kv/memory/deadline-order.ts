@@ -9,8 +9,8 @@ const MERGE_MAX = CHUNK_MAX / 2;
 /** `averageMs` reads no more deadlines than this. */
 const SAMPLES_MAX = 1000;
 
-/** Cells with their deadlines, which are in the cells too: to search there would look at other memory
- *  for each comparison, and cost several times as much. */
+/** A short sorted array of cells with copies of their deadlines. Reading the deadlines from the cells
+ *  would touch other memory for each comparison, which costs several times as much. */
 class Chunk {
   cells: Int32Array;
   deadlines: Float64Array;
@@ -44,7 +44,7 @@ class Chunk {
     return rest;
   }
 
-  /** There must be room. */
+  /** Appends the cells of another chunk, for which there must be room. */
   append(other: Chunk, from = 0): void {
     this.cells.set(other.cells.subarray(from, other.count), this.count);
     this.deadlines.set(other.deadlines.subarray(from, other.count), this.count);
@@ -67,7 +67,7 @@ class Chunk {
  */
 export class DeadlineOrder {
   private readonly numbers: SerialNumbers;
-  /** Ascending. Only an empty order has an empty chunk. */
+  /** The chunks in ascending order. None is empty, except the only chunk of an empty order. */
   private chunks: Chunk[] = [new Chunk(CHUNK_MIN)];
   private earliest = Number.POSITIVE_INFINITY;
 
@@ -75,7 +75,7 @@ export class DeadlineOrder {
     this.numbers = numbers;
   }
 
-  /** Infinity if the order is empty. */
+  /** The earliest deadline; Infinity if the order is empty. */
   get earliestMs(): number {
     return this.earliest;
   }
@@ -92,7 +92,7 @@ export class DeadlineOrder {
     let chunk = chunks[c]!;
     let at = this.lowerBound(chunk, deadlineMs, serial);
     if (chunk.count === CHUNK_MAX) {
-      // Deadlines that only grow leave full chunks.
+      // A cell at the very end starts a new chunk, so that rising deadlines leave full chunks.
       const cut = at === CHUNK_MAX ? CHUNK_MAX : CHUNK_MAX / 2;
       chunks.splice(c + 1, 0, chunk.split(cut));
       if (at >= cut) {
@@ -104,7 +104,7 @@ export class DeadlineOrder {
     if (deadlineMs < this.earliest) this.earliest = deadlineMs;
   }
 
-  /** The cell must be in the order, with this deadline, and must not have been given back. */
+  /** Removes a cell. It must be in the order with this deadline, and must not have been freed. */
   remove(address: Address, deadlineMs: number): void {
     const { chunks } = this;
     const serial = this.numbers.serial(address);
@@ -119,7 +119,8 @@ export class DeadlineOrder {
     this.earliest = first.count === 0 ? Number.POSITIVE_INFINITY : first.deadlines[0]!;
   }
 
-  /** A cell has moved, with its deadline and serial. The old one must not have been given back. */
+  /** Replaces the address of a cell whose deadline and serial stay. The old cell must not have been
+   *  freed. */
   move(from: Address, to: Address, deadlineMs: number): void {
     const serial = this.numbers.serial(from);
     const chunk = this.chunks[this.chunkOf(deadlineMs, serial)]!;

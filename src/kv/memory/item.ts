@@ -19,19 +19,19 @@ export class Item {
     return this.cells.key(this.address);
   }
 
-  /** Of a collection: its packed elements, or the summary of a large one. */
+  /** The value as a byte string. For a collection: its packed elements, or the summary of a large one. */
   get value(): string {
     return this.cells.value(this.address);
   }
 
-  /** The same without a copy: the bytes where they are stored. */
+  /** The value without a copy: the bytes where they are stored. */
   get valueBytes(): Uint8Array {
     const { cells, address } = this;
     const from = cells.keyFrom(address) + cells.keyLength(address);
     return cells.bytes(address).subarray(from, from + cells.valueLength(address));
   }
 
-  /** Of a collection: the length of its packed elements. */
+  /** The length of the value. For a collection: the length of its packed elements. */
   get valueLength(): number {
     return dataLength(this.cells, this.address);
   }

@@ -3,7 +3,7 @@ import type { Cells } from './cells.ts';
 import type { CreationOrder } from './creation-order.ts';
 import type { Address } from './slab.ts';
 
-/** Cost of adding a cell to the tree, in cells. */
+/** Adding a cell to the tree costs as much as visiting this many cells. */
 const ADD_UNITS = 16;
 /** Higher than every serial: all cells are in the tree. */
 const ALL = Number.POSITIVE_INFINITY;

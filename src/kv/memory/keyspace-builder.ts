@@ -16,7 +16,7 @@ import { KeyOrder } from './key-order.ts';
 import { KEY_OVERHEAD_BYTES, Keyspace } from './keyspace.ts';
 import { type Address, NOWHERE } from './slab.ts';
 
-/** How many strays are put in order between two yields, and what each costs. */
+/** How many cells that arrived out of order are sorted in between two yields, and what each costs. */
 const SLICE = 256;
 const STRAY_UNITS = 4;
 
@@ -27,8 +27,8 @@ interface GrowingCollection {
 }
 
 /**
- * Builds a keyspace from the items of a snapshot as they arrive. It is faster than adding keys with `set`:
- * items are in the order of creation, and have their hashes.
+ * Builds a keyspace from the items of a snapshot as they arrive. It is faster than adding keys with
+ * `set`: items are in the order of creation, and have their hashes.
  */
 export class KeyspaceBuilder {
   private readonly hashKey: HashKey;
@@ -93,7 +93,7 @@ export class KeyspaceBuilder {
     } else this.collections.add(serial, type, bytes.subarray(keyTo, valueTo), null);
   }
 
-  /** Each large collection must be what its summary says. */
+  /** Completes the large collections, and checks each against its summary. */
   private endGrowth(): void {
     for (const [serial, { elements, summary, type }] of this.growing) {
       const { stored } = elements;

@@ -21,19 +21,20 @@ import { type Address, NOWHERE } from './slab.ts';
 import { SourceView, WORDS_BYTES_MIN } from './source-view.ts';
 
 /**
- * What a key counts for besides its own length and that of its value: about what its cell, the table
- * and both orders take. All nodes must count alike, so it can only change with the feature level.
+ * What a key adds to `dataBytes` besides its own length and that of its value: about what its cell, the
+ * table and both orders take. All nodes must count alike, so it can only change with the feature level.
  */
 export const KEY_OVERHEAD_BYTES = 64;
 
 /** What it costs to find a key, besides its bytes (kv/work.ts). */
 const LOOKUP_UNITS = 1 / 16;
 
-/** Reads all cells while they change. */
+/** Is told about changes of cells while a snapshot walks over them, so that it can keep their old
+ *  content. */
 export interface CellWatch {
   /** Called before a cell is overwritten or freed. */
   beforeChange(address: Address): void;
-  /** A key that was changed or deleted is as it was before. */
+  /** Called when an undo has restored a key that was changed or deleted. */
   putBack(serial: number, modRevision: Revision): void;
 }
 
@@ -77,7 +78,8 @@ export interface KeyspaceParts {
  * The garbage collector doesn't scan the data (slab.ts), so a million keys cost it no more than one.
  */
 export class Keyspace {
-  /** Code that keeps a large collection, besides the key that has it, must call `protect`. */
+  /** Shared by the trees of all collections. Code that keeps a large collection besides its key must call
+   *  `protect`. */
   readonly age: BlockAge;
   private readonly hashKey: HashKey;
   private readonly source = new SourceView();
@@ -160,7 +162,7 @@ export class Keyspace {
     return result;
   }
 
-  /** Of a key or of a field; Infinity if there is no deadline. */
+  /** The earliest deadline of any key or field; Infinity if there is none. */
   get earliestDeadlineMs(): number {
     return Math.min(this.deadlines.earliestMs, this.collections.earliestMs);
   }
@@ -175,7 +177,7 @@ export class Keyspace {
     return this.collections.earliestMs <= this.clock;
   }
 
-  /** The key of the hash whose field expires first, as `earliestKey`. */
+  /** The key of the hash whose field expires first. It is valid as long as `earliestKey` is. */
   get keyOfEarliestField(): Uint8Array {
     const [address] = this.creation.oldestFrom(this.collections.first!.serial);
     return this.keyAt(address!);
@@ -317,7 +319,7 @@ export class Keyspace {
     this.sum = (this.sum + share) | 0;
   }
 
-  /** Hashes a value, most of them in words, which takes less time. */
+  /** Hashes a value. Longer values are read in 32-bit words, which takes less time. */
   private hashOf(value: Uint8Array, from: number, to: number, seed: number): number {
     if (to - from < WORDS_BYTES_MIN) return murmur3(value, from, to, seed);
     const { byteOffset } = value;
@@ -378,7 +380,7 @@ export class Keyspace {
     return { parts, watch };
   }
 
-  // To undo changes, without a trace. No walk may continue between a change and its undoing.
+  // The next methods undo changes without a trace. No walk may continue between a change and its undoing.
 
   undoClear({ parts, watch }: ClearedKeys): void {
     this.takeOver(parts);
@@ -425,7 +427,8 @@ export class Keyspace {
     this.watch?.putBack(serial, modRevision);
   }
 
-  /** The keys created since then don't exist any more. */
+  /** Resets the count of created keys, after those that were created since then have been removed
+   *  again. */
   undoCreated(keysCreated: number): void {
     this.created = keysCreated;
   }
@@ -453,8 +456,8 @@ export class Keyspace {
     }
   }
 
-  /** The items whose keys begin with `prefix`, in the order of their keys' bytes. Nothing may change during
-   *  the iteration. */
+  /** The items whose keys begin with `prefix`, in the order of their keys' bytes. Nothing may change
+   *  during the iteration. */
   *itemsWithPrefix(prefix: Uint8Array): Generator<Item, void> {
     for (const address of this.order.withPrefix(prefix)) yield new Item(this.cells, address);
   }

@@ -35,7 +35,7 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
     for (const address of creation.oldestFrom(last + 1)) {
       findings.compare(shareInMemory(parts, address), cells.share(address));
       const serial = cells.serial(address);
-      // The serial has changed, so nothing tells where to continue.
+      // The serial is corrupt, so the walk can't tell where to continue.
       if (serial <= last) return;
       last = serial;
       bytes += KEY_BYTES + cells.keyLength(address) + cells.valueLength(address);
@@ -53,7 +53,8 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
   }
 }
 
-/** The share of a cell as its bytes are now; 0 if no look-up finds it. */
+/** What a cell adds to the state's hash, computed from its current bytes; 0 if a look-up doesn't find
+ *  it. */
 function shareInMemory({ cells, table }: RereadParts, address: Address): number {
   const bytes = cells.bytes(address);
   const keyFrom = cells.keyFrom(address);

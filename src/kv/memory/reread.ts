@@ -1,10 +1,10 @@
 /**
- * What a walk through the memory of the state has found. Each value has a hash that was made when it was
- * written, and the hash of the whole state is made of these. So a value that has changed in memory has
- * no effect on them. The walk hashes the values again, and compares.
+ * The result of a search for corrupt memory. The hash of the state is made of hashes that were computed
+ * when each value was written, so it doesn't notice if a value changes in memory later. A walk hashes all
+ * values again, and collects the differences here.
  */
 export class RereadFindings {
-  /** How many values don't have their hash. */
+  /** How many values differ from their stored hash. */
   count = 0;
   /** By how much the hash of the state would differ if it were made from these values. */
   private sum = 0;

@@ -64,7 +64,7 @@ class Page {
   }
 }
 
-/** Takes the place of missing pages. */
+/** A placeholder for page numbers that aren't in use. */
 const EMPTY = new Page(0, 0);
 
 /**

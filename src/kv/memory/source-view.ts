@@ -1,4 +1,5 @@
-/** A shorter array may be on V8's own heap, which would have to make a buffer for it. */
+/** Arrays from this length on are read in words. A shorter one may be on V8's own heap, where a view
+ *  would force V8 to allocate a buffer. */
 export const WORDS_BYTES_MIN = 65;
 
 /**

@@ -29,10 +29,11 @@ export interface CommandSession {
 const REPLY_BYTES = 64;
 /** What reading a session costs, in bytes that could be read instead. */
 const SESSION_BYTES = 64;
-/** Expired sessions that one command removes at most. */
+/** The most expired sessions that one command removes. */
 const REMOVALS_MAX = 16;
 
-/** The first words never change. All of them mean that this request has changed nothing. */
+/** The errors of sessions. Their first words never change, and each means that this request has changed
+ *  nothing. */
 const noSession = error(
   'NOSESSION the session is unknown or has expired: nothing was applied. Get another with ONCE OPEN',
 );
@@ -60,7 +61,7 @@ interface StoredReply {
    *  heap. */
   readonly reply: Reply | string;
   readonly bytes: number;
-  /** What it adds to the digest. */
+  /** What this reply adds to `Sessions.digest`. */
   readonly share: number;
 }
 
@@ -72,10 +73,10 @@ interface Session {
   lastUsedMs: number;
   /** The client has the replies up to this sequence: none of them is applied again. */
   acknowledged: number;
-  /** By sequence, all above `acknowledged`. */
+  /** The stored replies by sequence number. All numbers are above `acknowledged`. */
   readonly replies: Map<number, StoredReply>;
   bytes: number;
-  /** What it adds to the digest, besides its replies. */
+  /** What the session adds to `Sessions.digest`, not counting its replies. */
   share: number;
 }
 
@@ -226,9 +227,11 @@ export class Sessions {
     }
   }
 
-  /** Removes the sessions that were not used for longest, as far as there are too many sessions or
-   *  replies. @param inUse stays: its command needs the room
-   *  @returns false if it is the next one, or if the id of that is still fresh. */
+  /**
+   * Removes the least recently used sessions while there are too many sessions or replies.
+   * @param inUse is never removed: its command needs the room
+   * @returns false if the next one to remove is in use, or has an id that is still fresh.
+   */
   private makeRoom(
     newSessions: number,
     clockMs: number,

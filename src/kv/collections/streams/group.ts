@@ -9,13 +9,13 @@ export interface Consumer {
   readonly number: number;
   /** A byte string. */
   readonly name: string;
-  /** When it last asked for entries, … */
+  /** When the consumer last asked for entries, in ms since 1970. */
   seenMs: number;
-  /** … and when it last got some; null: never. */
+  /** When the consumer last received entries; null: never. */
   activeMs: number | null;
 }
 
-/** An entry that a consumer has got and not acknowledged. */
+/** An entry that was delivered to a consumer and is not acknowledged yet. */
 export interface Pending {
   readonly id: StreamId;
   /** The number of the consumer. */
@@ -27,15 +27,15 @@ export interface Pending {
 /** Consumers that share the entries of a stream: each entry goes to one of them. */
 export class Group {
   readonly name: Uint8Array;
-  /** Later entries weren't delivered yet. */
+  /** The ID of the last entry that was delivered to the group. */
   lastId: StreamId = 0n;
-  /** How many entries up to `lastId` there were ever; null: unknown. */
+  /** How many entries the stream has ever had up to `lastId`; null: unknown. */
   entriesRead: number | null = null;
   private readonly records: Records;
   private readonly number: number;
   private consumersCreated = 0;
 
-  /** @param from its record, or what a new group has */
+  /** @param from the record of an existing group, or the name and number of a new one */
   constructor(
     records: Records,
     from: Entry | { readonly name: Uint8Array; readonly number: number },
@@ -54,14 +54,14 @@ export class Group {
     this.consumersCreated = reader.number();
   }
 
-  /** Stores the fields. */
+  /** Writes the properties of this object to the group's record. */
   save(): void {
     const { name, number, lastId, entriesRead, consumersCreated } = this;
     const value = join(number, lastId, stored(entriesRead), consumersCreated);
     this.records.set(keyOf(Kind.Group, name), value);
   }
 
-  /** Removes the group with all that it has. */
+  /** Removes the group with its consumers and pending entries. */
   destroy(): void {
     const { records, name, number } = this;
     for (const kind of [Kind.Consumer, Kind.Name, Kind.Pending, Kind.Held]) {
@@ -90,7 +90,7 @@ export class Group {
     return this.records.get(keyOf(Kind.Name, this.number, consumer))!.value;
   }
 
-  /** @param name of no other consumer */
+  /** Adds a consumer. @param name must be new in this group */
   createConsumer(name: Uint8Array, seenMs: number): Consumer {
     const number = ++this.consumersCreated;
     const consumer = { number, name: byteString(name), seenMs, activeMs: null };
@@ -106,7 +106,7 @@ export class Group {
     this.records.set(key, join(number, seenMs, stored(activeMs)));
   }
 
-  /** Entries that it hasn't acknowledged are no longer pending. @returns how many there were */
+  /** Removes a consumer. Its pending entries are no longer pending. @returns how many it had */
   deleteConsumer({ number, name }: Consumer): number {
     const { records } = this;
     const count = this.pendingCount(number);
@@ -162,7 +162,7 @@ export class Group {
     records.set(keyOf(Kind.Held, number, consumer, id), EMPTY_BYTES);
   }
 
-  /** The entry is no longer pending. @returns whether it was */
+  /** Removes an entry from the pending ones. @returns whether it was pending */
   acknowledge(id: StreamId): boolean {
     const { records, number } = this;
     const pending = this.pending(id);

@@ -59,7 +59,7 @@ export class PartReader {
     return idOf(this.half(), this.half());
   }
 
-  /** As `formatId(this.id())`. */
+  /** Reads an ID as text, without creating a bigint. */
   idText(): string {
     return `${this.half()}-${this.half()}`;
   }
@@ -103,7 +103,7 @@ function writeWords(bytes: Uint8Array, at: number, high: number, low: number): n
   return end;
 }
 
-/** Without leading zeros. */
+/** The length of a 32-bit number without its leading zero bytes. */
 function bytesIn(word: number): number {
   if (word === 0) return 0;
   return word < 2 ** 16 ? (word < 2 ** 8 ? 1 : 2) : word < 2 ** 24 ? 3 : 4;

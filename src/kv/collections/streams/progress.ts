@@ -7,13 +7,13 @@ import type { StreamId } from './stream-id.ts';
  * removed one that is still to come. The rules are Redis's.
  */
 
-/** What is known of the entries that a stream has had. */
+/** The counters and IDs of a stream from which the progress of a group follows. */
 export type Counts = Pick<
   Stream,
   'entriesAdded' | 'firstId' | 'lastId' | 'length' | 'maxDeletedId'
 >;
 
-/** As it is now, so that it isn't looked up again for each entry. */
+/** Copies the counters, so that they aren't looked up in the tree again for each entry. */
 export const countsOf = ({
   entriesAdded,
   firstId,
@@ -26,7 +26,7 @@ export const countsOf = ({
 export function lagOf(stream: Counts, { lastId, entriesRead }: Group): number | null {
   const { entriesAdded, firstId, length, maxDeletedId } = stream;
   if (length === 0) return 0;
-  // All that is left comes after what the group has got, and nothing was removed in between.
+  // All remaining entries come after the group's position, and none of them was deleted.
   if (lastId < firstId && maxDeletedId < firstId) return length;
   const isCounted = entriesRead !== null && !hasGapFrom(stream, lastId);
   const read = isCounted ? entriesRead : countUpTo(stream, lastId);

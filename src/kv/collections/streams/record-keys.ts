@@ -17,14 +17,15 @@ export const Kind = {
   Group: 1,
   Consumer: 2,
   Name: 3,
-  /** An entry that a consumer has got and not acknowledged, by its ID, … */
+  /** A pending entry, found by its ID. */
   Pending: 4,
-  /** … and by the consumer. */
+  /** The same pending entry, found by its consumer. */
   Held: 5,
   Entry: 6,
 } as const;
 
-/** Sorts after all keys of this kind that begin with these numbers, and before all others that follow. */
+/** A key that sorts after all keys of this kind that begin with these numbers, and before all later
+ *  keys. */
 export function nextKey(kind: number, ...numbers: readonly number[]): Uint8Array {
   const last = numbers.at(-1);
   if (last === undefined) return keyOf(kind + 1);

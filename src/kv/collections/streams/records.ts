@@ -4,10 +4,10 @@ import { Elements } from '../elements.ts';
 import { type Entry, entryHash } from '../entry.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from '../stored.ts';
 
-/** Values in the order of their keys' bytes, whether they are few or many. Changes are made in place
+/** The sorted map from keys to values in which a stream stores everything. Changes are made in place
  *  where possible, as in `Fields`. */
 export class Records extends Elements {
-  /** As in `LargeCollection`; null while the records are small. */
+  /** The hash of the content (`LargeCollection.digest`); null while the records are small. */
   private digest: number | null;
 
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES) {
@@ -15,14 +15,14 @@ export class Records extends Elements {
     this.digest = stored instanceof Uint8Array ? null : stored.digest;
   }
 
-  /** What the keyspace keeps. Packed records are valid until the next change. */
+  /** The form in which the keyspace stores the records. Packed ones are valid until the next change. */
   get stored(): Stored {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
     return { root: tree.root, index: null, bytes: tree.bytes, digest };
   }
 
-  /** Valid until the next call of any method. */
+  /** The record with this key. Valid until the next call of any method. */
   get(key: Uint8Array): Entry | undefined {
     return this.tree.find(key) ? this.tree.entry : undefined;
   }
@@ -68,7 +68,7 @@ export class Records extends Elements {
     this.convert();
   }
 
-  /** As `Fields.append`. */
+  /** Adds the next piece from a snapshot. @returns false if it is malformed */
   append(packed: Uint8Array): boolean {
     const { tree } = this;
     const from = tree.count;

@@ -17,8 +17,11 @@ export const formatId = (id: StreamId): string => `${msOf(id)}-${sequenceOf(id)}
 
 const FORM = /^(\s*\+?\d{1,60})(?:-(\s*\+?\d{1,60}))?$/;
 
-/** @param missingSequence of an ID that is only a time
- *  @returns null if the text isn't an ID */
+/**
+ * Parses an ID.
+ * @param missingSequence is used if the text has only a time
+ * @returns null if the text isn't an ID
+ */
 export function parseId(text: Uint8Array, missingSequence = 0n): StreamId | null {
   const [, ms, sequence = missingSequence] = FORM.exec(byteString(text)) ?? [];
   if (ms === undefined) return null;

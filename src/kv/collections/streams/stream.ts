@@ -25,11 +25,11 @@ export interface Range {
  */
 export class Stream {
   readonly records: Records;
-  /** No later entry has this ID or a lower one. */
+  /** The highest ID that the stream has had. New entries must have a higher one. */
   lastId: StreamId = 0n;
   /** The highest ID that XDEL has removed. */
   maxDeletedId: StreamId = 0n;
-  /** How many entries there were ever. */
+  /** How many entries were ever added. */
   entriesAdded = 0;
   private groupsCreated = 0;
 
@@ -44,7 +44,7 @@ export class Stream {
     this.groupsCreated = reader.number();
   }
 
-  /** Stores the fields. @returns what the keyspace keeps */
+  /** Writes the properties of this object to the header record. @returns the records, to be stored */
   save(): Records {
     const { records, lastId, maxDeletedId, entriesAdded, groupsCreated } = this;
     records.set(HEADER, join(lastId, maxDeletedId, entriesAdded, groupsCreated));
@@ -70,7 +70,7 @@ export class Stream {
     return last !== undefined && isEntry(last) ? idIn(last) : 0n;
   }
 
-  /** Valid until the next call of any method. */
+  /** The entry with this ID. Valid until the next call of any method. */
   entry(id: StreamId): Entry | undefined {
     return this.records.get(entryKey(id));
   }
@@ -135,7 +135,7 @@ export class Stream {
       yield idIn(records.at(records.count - after));
   }
 
-  /** @param name of no other group */
+  /** Adds a group. @param name must be new in this stream */
   createGroup(name: Uint8Array, lastId: StreamId, entriesRead: number | null): void {
     const group = new Group(this.records, { name, number: ++this.groupsCreated });
     group.lastId = lastId;
@@ -152,7 +152,7 @@ const isEntry = ({ bytes, keyFrom }: Entry): boolean => bytes[keyFrom]! >= ENTRI
 export const idIn = ({ bytes, keyFrom }: Entry): StreamId =>
   new PartReader(bytes, keyFrom, true).id();
 
-/** The same as text. */
+/** Reads the ID of an entry as text. */
 export const idTextIn = ({ bytes, keyFrom }: Entry): string =>
   new PartReader(bytes, keyFrom, true).idText();
 

@@ -23,17 +23,17 @@ const popping = {
   needsMemory: false,
 } as const;
 
-/** "key [key ...] timeout" */
+/** For commands whose arguments are "key [key ...] timeout". */
 const ofFirstKey = { ...popping, keys: { first: 1, last: -2, step: 1 } } as const;
 
-/** "timeout numkeys key [key ...] end [COUNT count]" */
+/** For commands whose arguments are "timeout numkeys key [key ...] end [COUNT count]". */
 const ofCountedKeys = {
   ...popping,
   keys: { first: 0, last: 0, step: 0, countAt: 2 },
 } as const;
 
 interface FirstPopFields {
-  /** From the end of a list, or from that with the highest scores. */
+  /** Whether to pop from the end of a list, or the highest scores of a sorted set. */
   readonly atEnd: boolean;
   readonly keys: readonly Uint8Array[];
 }
@@ -49,7 +49,7 @@ const parseFirstPop = <const K extends string>(
     return keysError(keys, 1, limits) ?? { kind, atEnd, keys };
   }, -1);
 
-/** The reply without its inner arrays. */
+/** Flattens the nested arrays of a reply into one. */
 const flat = (reply: Reply): Reply =>
   reply.kind === 'array' ? array(reply.items.flatMap(itemsOf)) : reply;
 

@@ -4,18 +4,19 @@ import type { Parse } from '../definition.ts';
 import { parseScore } from '../sorted-sets/scores.ts';
 
 /*
- * A blocking command is one that doesn't wait, and what it waits for if it has found nothing. The log
- * only has the former: the node of the client waits, and tries again (service/waiting/).
+ * The log holds only the non-blocking form of a blocking command. If that finds nothing, the client's
+ * node waits until a key changes, and retries (service/waiting/). This file describes what each command
+ * waits for.
  */
 
 /** What a blocking command waits for. In a transaction or a script it doesn't wait. */
 export interface Waiting {
   /** The command finds something as soon as one of its keys has an element of this type. */
   readonly type: ValueType;
-  /** Only its first keys count, as many as this. */
+  /** How many of the command's keys it waits for, from the first one on. */
   readonly keysMax: number;
-  /** How long, in ms; Infinity: without end; null: not at all. For invalid arguments, it may return
-   *  anything else. */
+  /** How long the command waits, in ms; Infinity: for ever; null: not at all. The result means nothing if
+   *  the arguments are invalid. */
   timeoutMs(args: readonly Uint8Array[]): number | null;
 }
 
@@ -23,7 +24,7 @@ const notATimeout = error('ERR timeout is not a float or out of range');
 const tooLongTimeout = error('ERR timeout is out of range');
 const negativeTimeout = error('ERR timeout is negative');
 
-/** The time in seconds, of which 0 means without end. @returns ms */
+/** Parses a timeout in seconds, where 0 means for ever. @returns ms */
 function parseTimeout(text: Uint8Array): number | ErrorReply {
   const seconds = parseScore(text);
   if (seconds === null) return notATimeout;

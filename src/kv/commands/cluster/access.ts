@@ -23,7 +23,7 @@ import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 
-/** Users and their rights (access/). Texts are those of Redis. */
+/** Commands that change users and their permissions (kv/access/). The error texts are those of Redis. */
 
 const administration = {
   ...SETTING_USERS,
@@ -33,7 +33,7 @@ const administration = {
 
 const badName = error("ERR Usernames can't contain spaces or null characters");
 const longName = error(`ERR the name of a user has at most ${USER_NAME_MAX} bytes`);
-/** The node that receives ACL SETUSER hashes the passwords first, so this isn't seen. */
+/** No client should see this error: the node that receives ACL SETUSER hashes the passwords first. */
 const plainPassword = error('ERR the password was not hashed: nothing was applied');
 
 function nameError(name: string): ErrorReply | null {

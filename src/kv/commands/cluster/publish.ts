@@ -38,7 +38,7 @@ export const publish = defineCommand({
   apply(state, { isSharded, channel, message }) {
     state.spendOnBytes(message.length);
     state.sendMessage(byteString(channel), byteString(message), isSharded);
-    // The number of subscribers differs between nodes.
+    // The reply must be the same on all nodes, but their numbers of subscribers differ.
     return integer(0);
   },
 });

@@ -22,7 +22,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ['gb', 2 ** 30],
 ]);
 
-/** "2gb" as a number of bytes; null if it isn't one. */
+/** Parses a size such as "2gb" into bytes; null if the text isn't a size. */
 export function parseMemory(text: string): number | null {
   const [, digits, unit] = /^(\d{1,20})([a-z]*)$/i.exec(text) ?? [];
   const factor = unit === undefined ? undefined : UNITS.get(unit.toLowerCase());
@@ -97,7 +97,7 @@ export const configSet = defineCommand({
 
 const BAD_EVENTS = "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.";
 
-/** CONFIG SET with settings that older builds don't have. */
+/** The log entry for a CONFIG SET of `maxmemory` or key events. The first release doesn't know it. */
 export const settings = defineOperation({
   name: 'settings',
   examples: ['config set notify-keyspace-events KEA'],
@@ -112,7 +112,8 @@ export const settings = defineOperation({
   },
 });
 
-/** As `settings`, with all key events, and settings of Redis that have no effect. */
+/** The log entry for a CONFIG SET from level 7: it has more key events, and Redis's settings without
+ *  effect. */
 export const newerSettings = defineOperation({
   name: 'newersettings',
   examples: ['config set notify-keyspace-events KEAo'],

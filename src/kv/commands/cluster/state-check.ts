@@ -4,9 +4,9 @@ import { type Index, index } from '../../../base/ids.ts';
 import { encodeCommand, findOperation } from '../command.ts';
 import { stateCheck } from './tick.ts';
 
-/** What the nodes found at one check. */
+/** The hashes that the nodes reported for one state check. */
 export interface CheckResults {
-  /** The entry of that check; 0: there was none. */
+  /** The index of that check's entry; 0: there was no check yet. */
   readonly checked: Index;
   /** The hash of the state after that entry, by the name of the node. */
   readonly hashes: ReadonlyMap<string, number>;

@@ -2,8 +2,8 @@ import { OK } from '../../../base/reply.ts';
 import { defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
 
-/** The leader appends it when a key is due and no other command comes. It changes nothing itself: the
- *  time of its entry does. */
+/** An empty command that advances the log's clock. The leader appends it when a key has expired and no
+ *  other command comes. */
 export const tick = defineOperation({
   name: 'tick',
   examples: [],
@@ -13,8 +13,8 @@ export const tick = defineOperation({
   apply: () => OK,
 });
 
-/** The leader appends it regularly, so that all nodes hash their state after the same entry. The fields
- *  are what they found at the one before it (state-check.ts). It changes nothing itself, either. */
+/** An empty command after which all nodes hash their state. The leader appends it regularly. Its fields
+ *  are the hashes from the previous check (state-check.ts). */
 export const stateCheck = defineOperation({
   name: 'statecheck',
   examples: [],

@@ -16,9 +16,9 @@ import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import { hashCommand, hashOf, isDue, READ_UNITS, reading } from './hash-command.ts';
 
-/** Commands about all fields of a hash, or about any of them. */
+/** Commands that return all fields of a hash, random ones, or a page of them. */
 
-/** All fields. @param add adds what the reply has for one */
+/** Returns all fields that haven't expired. @param add adds one field to the reply */
 function allOf(
   state: State,
   key: Uint8Array,
@@ -158,7 +158,7 @@ export const hscan = defineCommand({
     pattern: 'rest',
   }),
   parse(args, limits) {
-    // Options with an operand take two arguments, so this one is at an odd place.
+    // Options with an operand take two arguments, so NOVALUES can only be at an odd position.
     const at = args.findIndex((arg, i) => i >= 3 && i % 2 === 1 && isWord(arg, 'novalues'));
     const scan = parseScan(at < 0 ? args : args.toSpliced(at, 1), limits);
     return 'kind' in scan ? scan : { kind: 'hscan', withValues: at < 0, ...scan };

@@ -41,7 +41,7 @@ import {
 
 /** Commands about the deadlines of single fields, as in Redis 8. */
 
-// What the reply says about a field.
+// The codes that a reply has for each field.
 const NO_FIELD = -2;
 const NO_TIME = -1;
 const UNCHANGED = 0;
@@ -50,7 +50,8 @@ const DELETED = 2;
 
 /** The latest deadline of a field, in ms since 1970: about the year 4199. */
 const DEADLINE_MAX = 2 ** 46 - 1;
-/** Parsers have no clock, so they add a time that no clock is before. */
+/** Parsers have no clock. To check a relative time for overflow, they add this time, which is surely
+ *  past. */
 const PRESENT_MS = 1_700_000_000_000;
 /** Stands for the time 0, which stored fields use for NO_DEADLINE. Older builds make the field
  *  permanent. */
@@ -370,7 +371,7 @@ interface SetOptions {
   readonly pairs: readonly Pair[];
 }
 
-/** The options in any order, then `FIELDS count field value …`. */
+/** Parses the options of HSETEX, in any order, and then `FIELDS count field value …`. */
 function parseSetOptions(args: readonly Uint8Array[]): SetOptions | ErrorReply {
   let condition: SetOptions['condition'] = 'none';
   let time: ExpiryFields | null = null;

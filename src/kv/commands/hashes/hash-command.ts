@@ -22,7 +22,7 @@ export const openHash = (state: State, key: Uint8Array): Fields =>
   new Fields(state.blockAge, state.openElements(key));
 
 export const store = (state: State, key: Uint8Array, hash: Fields): void =>
-  state.store(key, ValueType.Hash, hash);
+  state.saveCollection(key, ValueType.Hash, hash);
 
 /** From its deadline on, a field doesn't exist. Only HLEN counts it until it is removed, as in Redis. */
 export const isDue = (state: State, { deadlineMs }: Entry): boolean =>
@@ -69,7 +69,7 @@ export function addValue(values: ReplyList, entry: Entry | undefined): void {
   else values.addValue(entry);
 }
 
-/** What most of these commands have in common. */
+/** The properties that most commands of hashes share. */
 export const hashCommand = { group: 'hash', featureLevel: LEVEL_WITH.collections } as const;
 export const writing = { ...hashCommand, flags: ['write', 'fast'] } as const;
 export const reading = { ...hashCommand, flags: ['readonly', 'fast'], access: READ } as const;

@@ -11,14 +11,15 @@ import { isWord } from '../words.ts';
 /** What a command does to the deadline of a key. */
 export interface ExpiryFields {
   readonly expiry: Expiry;
-  /** For `after` and `at`, else 0. Later times are stored as the greatest safe integer. */
+  /** The time for `after` and `at`; otherwise 0. Times beyond the greatest safe integer are stored as
+   *  that. */
   readonly ms: number;
 }
 
 export const NEVER: ExpiryFields = { expiry: 'never', ms: 0 };
 export const KEEP: ExpiryFields = { expiry: 'keep', ms: 0 };
 
-/** The options of SET and GETEX, and the commands that mean the same. */
+/** One of the options EX, PX, EXAT and PXAT, or a command such as PEXPIRE that means the same. */
 export interface TimeOption {
   readonly word: string;
   readonly expiry: 'after' | 'at';
@@ -57,8 +58,8 @@ export function parsePositiveTime(
   return 'expiry' in time && time.ms === 0 ? invalidExpireTime(command) : time;
 }
 
-/** Redis adds a relative time to that of its clock, and refuses an overflow of 64 bits. Parsers have
- *  no clock, so they add a time that no clock is before. */
+/** Redis adds a relative time to its clock, and refuses an overflow of 64 bits. Parsers have no clock, so
+ *  they add this time, which is surely past. */
 const PRESENT_MS = 1_700_000_000_000n;
 
 /** @returns null for an overflow; 0 for a time that has passed already. */
@@ -86,7 +87,7 @@ export function deadlineAfter(
 export type Conditions = Record<(typeof CONDITION_WORDS)[number], boolean>;
 export const CONDITION_WORDS = ['nx', 'xx', 'gt', 'lt'] as const;
 
-/** The fields of both commands. */
+/** The stored fields that EXPIRE and HEXPIRE share. */
 export const newDeadline = {
   nx: 'flag',
   xx: 'flag',
@@ -110,7 +111,7 @@ export function holds(
 /** Collects the options about the deadline: at most one kind, which may be repeated, as in Redis. */
 export class ExpiryOptions {
   private readonly command: string;
-  /** PERSIST for GETEX, KEEPTTL for SET. */
+  /** The option without a time: PERSIST for GETEX, KEEPTTL for SET. */
   private readonly word: 'persist' | 'keepttl';
   private option: TimeOption | 'word' | null = null;
   private operand: Uint8Array | null = null;
@@ -135,7 +136,7 @@ export class ExpiryOptions {
     return time === undefined ? 1 : 2;
   }
 
-  /** @param absent if there was no such option. */
+  /** The expiry that the options say. @param absent is returned if there was no such option. */
   result(absent: ExpiryFields): ExpiryFields | ErrorReply {
     if (this.option === null) return absent;
     if (this.option === 'word') return this.word === 'keepttl' ? KEEP : NEVER;

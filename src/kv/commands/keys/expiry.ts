@@ -107,7 +107,7 @@ function parseExpire(
   return keyError(key, limits) ?? { kind: 'expire', ...conditions, ...time, key };
 }
 
-/** An error has one line. */
+/** Line ends in the option are replaced, because an error has only one line. */
 const unsupportedOption = (option: Uint8Array): ErrorReply =>
   error(`ERR Unsupported option ${byteString(option).replace(/[\r\n]/g, ' ')}`);
 
@@ -179,7 +179,8 @@ const returnsDeadline = {
   group: 'generic',
 } as const;
 
-/** Before feature level 2, no key has a deadline, and TTL has the same reply as the others. */
+/** Below feature level 2 no key has a deadline, so TTL can stand in for these commands: it has the same
+ *  reply. */
 const sinceLevelTwo = {
   ...returnsDeadline,
   featureLevel: 2,
@@ -195,7 +196,8 @@ function reply(state: State, key: Uint8Array, show: (deadlineMs: number) => numb
   return integer(state.keyspace.has(key) ? -1 : -2);
 }
 
-/** The time of a read may be ahead of the state, in which the key still exists. */
+/** The time to live that is left, at least 0: a read may have a later time than the state in which the
+ *  key still exists. */
 const leftAt = (state: State, deadlineMs: number): number => Math.max(0, deadlineMs - state.timeMs);
 
 export const ttl = defineCommand({

@@ -22,7 +22,7 @@ const ENCODINGS: Readonly<Record<ValueType, readonly [small: string, large: stri
   [ValueType.List]: ['listpack', 'quicklist'],
   [ValueType.Stream]: ['stream', 'stream'],
 };
-/** In Redis, a longer string isn't next to its key. */
+/** Redis reports a string up to this length as `embstr`, and a longer one as `raw`. */
 const SHORT_STRING_BYTES = 44;
 
 const inspecting = {

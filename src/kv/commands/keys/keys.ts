@@ -90,7 +90,7 @@ export const renamenx = defineCommand({
   },
 });
 
-/** The new key has the value and the deadline of the old one. */
+/** Renames a key. The new key gets the value and the deadline of the old one. */
 function move(state: State, key: Uint8Array, newKey: Uint8Array): void {
   state.spendOnCell(key);
   const item = state.copyOf(key);

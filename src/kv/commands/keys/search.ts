@@ -19,7 +19,7 @@ import { isWord } from '../words.ts';
  * it visits: KEYS returns an error above it, SCAN returns a cursor to continue from.
  */
 const KEYS_VISITED_MAX = 32_768;
-/** Whatever the COUNT. */
+/** The most keys that one SCAN visits, whatever its COUNT. */
 const SCAN_VISITED_MAX = 4096;
 const KEYS_REPLY_BYTES_MAX = 4 * 1024 * 1024;
 const SCAN_REPLY_BYTES_MAX = 1024 * 1024;
@@ -31,11 +31,11 @@ const STEPS_MAX = 1_000_000;
  * as that is little work and clients can use all of its keys in one command, such as MGET or DEL.
  */
 const FULL_PAGE_KEYS = 1000;
-/** Of keys and values. */
+/** A page ends when its keys and their values are this long together. */
 const FULL_PAGE_BYTES = 1024 * 1024;
 const FULL_PAGE_STEPS = 100_000;
 
-// What one unit of work is worth (kv/work.ts).
+// How much of each operation costs one unit of work (kv/work.ts).
 const VISITS_PER_UNIT = 4;
 const STEPS_PER_UNIT = 200;
 const SKIPPED_KEYS_PER_UNIT = 10_000;
@@ -98,10 +98,8 @@ export const keys = defineCommand({
 });
 
 const COUNT_MAX = 2 ** 32 - 1;
-/**
- * Any type. Older builds store the word that a client has sent, and have only strings. So the names of
- * types are stored in capitals, which older builds take for the same.
- */
+/** Stands for a SCAN without TYPE. Older builds, which have only strings, store this word for that case.
+ *  So a requested type is stored in capitals, which older builds treat as the same word. */
 const ANY_TYPE = bytesOf('string');
 
 /**
@@ -145,7 +143,7 @@ export const scan = defineCommand({
     const type = wanted === 'string' ? null : wanted.toLowerCase();
     if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
     const glob = new Glob(byteString(command.pattern));
-    // A script has no entries to save, but a limit on its steps.
+    // Within a script, a fuller page saves no log entry, and would cost steps.
     const isHint = state.featureLevel >= LEVEL_WITH.fullScanPages && !state.runsScript;
     const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
     let cursor = 0;

@@ -34,17 +34,18 @@ const denied = (option: 'BY' | 'GET'): ErrorReply =>
   error(`ERR ${option} option of SORT denied due to insufficient ACL permissions`);
 
 interface Options {
-  /** A pattern of keys whose values decide, or null. Without an asterisk, nothing is sorted. */
+  /** The pattern of the keys whose values are compared, or null. If it has no asterisk, nothing is
+   *  sorted. */
   readonly by: string | null;
   /** What to return of each element: patterns of keys, and "#" for the element. */
   readonly gets: readonly string[];
   readonly start: Int64;
-  /** Negative: all. */
+  /** How many elements to return; negative: all. */
   readonly count: Int64;
   readonly isDescending: boolean;
-  /** By bytes instead of numbers. */
+  /** Whether to compare bytes instead of numbers. */
   readonly isAlphabetic: boolean;
-  /** The place of the key that gets the result; -1: it is returned. */
+  /** The position of the destination key among the options; -1: the result is returned. */
   readonly storeAt: number;
 }
 
@@ -74,7 +75,7 @@ function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
   return { by, gets, start, count, isDescending, isAlphabetic, storeAt };
 }
 
-/** The first key, and that after STORE. */
+/** The keys of SORT: its first argument, and the one after STORE. */
 const KEYS: KeyPositions = {
   first: 1,
   last: 1,
@@ -106,7 +107,8 @@ function* namesOf(entries: Iterable<Entry>): Iterable<string> {
   for (const { name } of entries) yield name;
 }
 
-/** What a pattern such as "weight_*" or "user:*->name" means for an element; null: there is nothing. */
+/** Looks up a pattern such as "weight_*" or "user:*->name" for an element; null: there is no such
+ *  value. */
 function lookUp(state: State, pattern: string, element: string): string | null {
   if (pattern === '#') return element;
   state.work.measureBytes(pattern.length);
@@ -148,7 +150,7 @@ function sorted(
       else sorter.add(bytesOf(textKey(text) + element), bytesOf(element));
       continue;
     }
-    // As C reads numbers: nothing is 0, and spaces may come first.
+    // As in Redis, a missing or empty value counts as 0, and spaces may come first.
     const number = text ? parseScore(bytesOf(text.trimStart())) : 0;
     if (number === null) areNumbers = false;
     else if (areNumbers) sorter.add(byScore(number, bytesOf(element)));
@@ -212,7 +214,7 @@ function sortIntoKey(state: State, key: Uint8Array, options: Options, to: Uint8A
   const wrong = sort(state, key, options, (value) => list.insert(list.count, bytesOf(value ?? '')));
   if (wrong !== null) return wrong;
   if (list.count === 0) state.delete(to);
-  else state.store(to, ValueType.List, list, false);
+  else state.saveCollection(to, ValueType.List, list, false);
   return integer(list.count);
 }
 

@@ -16,7 +16,7 @@ export const openList = (state: State, key: Uint8Array): List =>
   new List(state.blockAge, state.openElements(key));
 
 export const store = (state: State, key: Uint8Array, list: List): void =>
-  state.store(key, ValueType.List, list);
+  state.saveCollection(key, ValueType.List, list);
 
 const listCommand = { group: 'list', featureLevel: 7, exits: [] } as const;
 export const writing = { ...listCommand, flags: ['write', 'fast'] } as const;

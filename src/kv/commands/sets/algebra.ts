@@ -25,7 +25,7 @@ const algebra = { group: 'set', featureLevel: 7, exits: [], keys: ALL_KEYS } as 
 const reading = { ...algebra, flags: ['readonly'], access: READ } as const;
 const storing = { ...algebra, flags: ['write'], access: [WRITE, READ] } as const;
 
-/** `SUNIONSTORE destination key [key ...]` */
+/** For commands such as `SUNIONSTORE destination key [key ...]`. */
 const storingKeys = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: fields({ destination: 'bytes', keys: 'keys' }),
@@ -46,7 +46,7 @@ function setsOf(state: State, keys: readonly Uint8Array[]): readonly Members[] |
   return sets;
 }
 
-/** One after another: all of them at once could take gigabytes. */
+/** Copies the members one at a time, because all of them at once could take gigabytes. */
 function* namesOf(entries: Iterable<Entry>): Generator<Uint8Array, void> {
   for (const { nameBytes } of entries) yield nameBytes;
 }
@@ -110,7 +110,7 @@ function combine(state: State, keys: readonly Uint8Array[], how: Combine): Reply
   return 'kind' in sets ? sets : reply(state, how(state, sets).entries());
 }
 
-/** The result replaces whatever the destination had, with its deadline. */
+/** Stores the combination of the sets. It replaces the destination's value and removes its deadline. */
 function store(
   state: State,
   destination: Uint8Array,
@@ -121,7 +121,7 @@ function store(
   if ('kind' in sets) return sets;
   const found = how(state, sets);
   if (found.count === 0) state.delete(destination);
-  else state.store(destination, found.type, found, false);
+  else state.saveCollection(destination, found.type, found, false);
   return integer(found.count);
 }
 

@@ -17,7 +17,7 @@ import { oneKey, parsePop } from '../key-arguments.ts';
 import { ReplyList } from '../reply-list.ts';
 import { REPLY_BYTES_MAX } from '../reply-size.ts';
 
-/** Commands that read or change one set, and SMOVE. set-algebra.ts has those that combine sets. */
+/** Commands that read or change one set, and SMOVE. algebra.ts has those that combine sets. */
 
 // The cost of one member (kv/work.ts).
 const READ_UNITS = 0.2;
@@ -30,12 +30,12 @@ const isSorted = (state: State, key: Uint8Array): boolean =>
 export const setOf = (state: State, key: Uint8Array): Members =>
   new Members(state.blockAge, state.elements(key), isSorted(state, key));
 
-/** The same, to be changed and then stored. */
+/** The set of a key, to be changed and then stored. */
 const openSet = (state: State, key: Uint8Array): Members =>
   new Members(state.blockAge, state.openElements(key), isSorted(state, key));
 
 const store = (state: State, key: Uint8Array, set: Members): void =>
-  state.store(key, set.type, set);
+  state.saveCollection(key, set.type, set);
 
 const setCommand = { group: 'set', featureLevel: 7, exits: [] } as const;
 const writing = { ...setCommand, flags: ['write', 'fast'] } as const;
@@ -203,7 +203,7 @@ export const spop = defineCommand({
     if (exists && count > 0) {
       const set = openSet(state, key);
       const random = state.random();
-      // The next call returns the others.
+      // A reply that gets too long ends early. The next call returns the other members.
       for (let left = Math.min(count, set.count); left > 0; left--) {
         if (popped.bytes > REPLY_BYTES_MAX) break;
         const member = set.at(random.below(set.count));

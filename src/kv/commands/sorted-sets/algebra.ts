@@ -25,7 +25,7 @@ const MEMBER_UNITS = 1;
 
 const NOT_A_WEIGHT = error('ERR weight value is not a float');
 
-/** In the order of their codes. */
+/** The operations and aggregates, in the order of their codes in the log. */
 const OPERATIONS = ['union', 'inter', 'diff'] as const;
 const [UNION, INTER, DIFF] = [0, 1, 2] as const;
 const AGGREGATES = ['sum', 'min', 'max'] as const;
@@ -132,7 +132,7 @@ function sourcesOf(state: State, pairs: readonly Pair[]): readonly Source[] | Er
   return sources;
 }
 
-/** As in Redis, infinity minus infinity is 0. */
+/** Turns NaN into 0: as in Redis, infinity minus infinity is 0. */
 const orZero = (score: number): number => (Number.isNaN(score) ? 0 : score);
 
 function aggregated(aggregate: number, a: number, b: number): number {
@@ -141,7 +141,7 @@ function aggregated(aggregate: number, a: number, b: number): number {
   return aggregate === 1 ? Math.min(a, b) : Math.max(a, b);
 }
 
-/** The smallest set first, because the order changes how sums of scores are rounded. */
+/** Sorts the smallest set first, as Redis does. The order changes how sums of scores are rounded. */
 const bySize = (sources: readonly Source[]): readonly Source[] =>
   [...sources].sort((a, b) => a.count - b.count);
 

@@ -27,7 +27,7 @@ import { ITEM_BYTES } from '../reply-size.ts';
 import { isWord } from '../words.ts';
 import { parseScore } from './scores.ts';
 
-/** Commands about members of one sorted set. sorted-ranges.ts has those about ranges of them. */
+/** Commands about members of one sorted set. ranges.ts has those about ranges of them. */
 
 // The cost of one member (kv/work.ts).
 const READ_UNITS = 0.5;
@@ -37,12 +37,12 @@ const WRITE_UNITS = 2;
 export const sortedSetOf = (state: State, key: Uint8Array): SortedSet =>
   new SortedSet(state.blockAge, state.elements(key));
 
-/** The same, to be changed and then stored. */
+/** The sorted set of a key, to be changed and then stored. */
 export const openSortedSet = (state: State, key: Uint8Array): SortedSet =>
   new SortedSet(state.blockAge, state.openElements(key));
 
 export const storeSortedSet = (state: State, key: Uint8Array, set: SortedSet): void =>
-  state.store(key, ValueType.SortedSet, set);
+  state.saveCollection(key, ValueType.SortedSet, set);
 
 function addScored(list: ReplyList, entry: Entry): void {
   list.addName(entry);
@@ -81,7 +81,7 @@ const GT_AND_LT = error('ERR GT, LT, and/or NX options at the same time are not 
 const INCR_ONE = error('ERR INCR option supports a single increment-element pair');
 const NOT_A_NUMBER = error('ERR resulting score is not a number (NaN)');
 
-/** @param preset options that the command has by its name */
+/** @param preset the options that the command's name implies, such as INCR for ZINCRBY */
 const parseZadd =
   (preset: number): Parse<{ readonly kind: 'zadd' } & ZaddFields> =>
   (args, limits) => {

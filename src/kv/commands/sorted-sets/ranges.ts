@@ -37,7 +37,7 @@ const SCORES_BY_MEMBER = error(
   'ERR syntax error, WITHSCORES not supported in combination with BYLEX',
 );
 
-/** What the ends of a range are. */
+/** Whether the ends of a range are ranks, scores or members. */
 const [RANK, SCORE, MEMBER] = [0, 1, 2] as const;
 
 /** @returns an error if an end isn't valid. */
@@ -68,7 +68,8 @@ interface RangeFields {
   readonly by: number;
   readonly isReversed: boolean;
   readonly withScores: boolean;
-  /** How many members are skipped, and at most returned. Negative: none, and all. */
+  /** LIMIT: how many members to skip, and how many to return. A negative offset selects nothing, a
+   *  negative limit all. */
   readonly offset: Int64;
   readonly limit: Int64;
   readonly key: Uint8Array;
@@ -76,7 +77,7 @@ interface RangeFields {
   readonly max: Uint8Array;
 }
 
-/** What the name of a command says about its range. */
+/** The options that the name of a command implies, such as REV for ZREVRANGE. */
 interface Preset {
   readonly by?: number;
   readonly isReversed?: boolean;
@@ -248,10 +249,10 @@ export const zrangestore = defineCommand({
   },
 });
 
-/** The set replaces whatever the key had, with its deadline. */
+/** Stores a set as the key's new value, and removes the key's deadline. */
 export function replaceSortedSet(state: State, key: Uint8Array, set: SortedSet): Reply {
   if (set.count === 0) state.delete(key);
-  else state.store(key, ValueType.SortedSet, set, false);
+  else state.saveCollection(key, ValueType.SortedSet, set, false);
   return integer(set.count);
 }
 
@@ -292,7 +293,7 @@ export const zlexcount = defineAlias(zcount, {
   parse: parseCount(MEMBER),
 });
 
-/** The events, by what the ends of the range are. */
+/** The name of the key event for each kind of range. */
 const REMOVED = ['zremrangebyrank', 'zremrangebyscore', 'zremrangebylex'] as const;
 
 const parseRemove =

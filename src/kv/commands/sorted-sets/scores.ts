@@ -7,7 +7,7 @@ import type { Ranks } from '../ranks.ts';
 
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const INFINITE = /inf/i;
-/** A number that isn't 0, however small. */
+/** Matches the text of a number that isn't 0, however small. */
 const NOT_ZERO = /^[+-]?(?:0x)?[0.]*[1-9a-d]/i;
 
 /** @returns null if the text isn't a number, or one that a double can't hold, as 1e400 or 1e-400 */
@@ -28,7 +28,8 @@ function numberIn(text: string): number | null {
 const OPEN = 0x28;
 const CLOSED = 0x5b;
 
-/** One end of a range of scores: "5", or "(5" without 5 itself. Nothing counts as 0, as in Redis. */
+/** One end of a range of scores: "5" includes 5, and "(5" excludes it. Empty text counts as 0, as in
+ *  Redis. */
 interface ScoreLimit {
   readonly score: number;
   readonly isOpen: boolean;

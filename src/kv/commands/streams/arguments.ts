@@ -39,16 +39,16 @@ export const openStream = (state: State, key: Uint8Array): Stream =>
   new Stream(state.blockAge, state.openElements(key));
 
 export const storeStream = (state: State, key: Uint8Array, stream: Stream): void =>
-  state.store(key, ValueType.Stream, stream.save());
+  state.saveCollection(key, ValueType.Stream, stream.save());
 
-/** Whether the text is one character. */
+/** Whether the text consists of exactly this character. */
 export const isSign = (text: Uint8Array, sign: string): boolean =>
   text.length === 1 && text[0] === sign.charCodeAt(0);
 
-/** Numbers above 2^53 count as that. */
+/** Converts to a number, at most the greatest safe integer. */
 export const safe = (value: Int64): number => Math.min(Number(value), Number.MAX_SAFE_INTEGER);
 
-/** Null if one of the texts isn't an ID. */
+/** Parses IDs; null if one of the texts isn't an ID. */
 export function parseIds(texts: readonly Uint8Array[]): readonly StreamId[] | null {
   const ids: StreamId[] = [];
   for (const text of texts) {
@@ -64,8 +64,10 @@ export interface IdRange {
   readonly end: StreamId;
 }
 
-/** Reads one end of a range: "-", "+", an ID, or "(" before an ID that doesn't belong to it.
- *  @param open what is wrong with such an ID if there is none beside it */
+/**
+ * Parses one end of a range: "-", "+", an ID, or "(" before an ID that is excluded.
+ * @param open the error for an excluded ID that has no neighbour
+ */
 function parseLimit(text: Uint8Array, isStart: boolean, open: ErrorReply): StreamId | ErrorReply {
   if (isSign(text, '-')) return 0n;
   if (isSign(text, '+')) return ID_MAX;
@@ -89,9 +91,9 @@ export function parseRange(start: Uint8Array, end: Uint8Array): IdRange | ErrorR
 
 /** What a deletion does with entries that groups have still to acknowledge. */
 export interface References {
-  /** DELREF: they are no longer pending for any group. */
+  /** DELREF: deleted entries are also removed from the pending entries of all groups. */
   readonly removesPending: boolean;
-  /** ACKED: they stay, like those that a group has still to get. */
+  /** ACKED: an entry is only deleted if every group has received and acknowledged it. */
   readonly onlyAcknowledged: boolean;
 }
 
@@ -106,7 +108,7 @@ export function parseReferences(word: Uint8Array): References | null {
 
 export const KEEPREF: References = { removesPending: false, onlyAcknowledged: false };
 
-/** Whether a group has still to get the entry, or to acknowledge it. */
+/** Whether some group has not yet received the entry, or not yet acknowledged it. */
 export function isNeeded(stream: Stream, id: StreamId): boolean {
   for (const group of stream.groups())
     if (group.lastId < id || group.pending(id) !== undefined) return true;
@@ -183,6 +185,6 @@ export function parseTrimming(
   return { trimming: { lengthMax, idMin, countMax, ...(references ?? KEEPREF) }, end: i };
 }
 
-/** An ID with its fields. */
+/** An entry as replies have it: its ID, and then its fields and values. */
 export const entryReply = (entry: Entry): Reply =>
   array([bulk(idTextIn(entry)), array(fieldsIn(entry).map(bulk))]);

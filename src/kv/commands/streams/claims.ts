@@ -46,7 +46,7 @@ const CLAIM_UNITS = 5;
 /** XAUTOCLAIM looks at this many entries for each one that it may return. */
 const ATTEMPTS_PER_ENTRY = 10;
 const AUTOCLAIM_COUNT = 100;
-/** Of XAUTOCLAIM in Redis. */
+/** The highest COUNT that Redis accepts for XAUTOCLAIM. */
 const COUNT_MAX = (2n ** 63n - 1n) / 16n;
 
 const badCount = error('ERR COUNT must be > 0');
@@ -159,10 +159,10 @@ function claim(
 }
 
 interface ClaimOptions {
-  /** What the entries get as the time of their delivery: null for now. */
+  /** The delivery time that the claimed entries get; null: now. */
   time: Int64 | null;
   isIdleTime: boolean;
-  /** -1: one more than before. */
+  /** The delivery count that the claimed entries get; -1: one more than before. */
   deliveries: Int64;
   force: boolean;
   onlyIds: boolean;

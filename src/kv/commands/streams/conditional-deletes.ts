@@ -69,12 +69,12 @@ function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
 /** Deletes an entry if the options allow it. */
 function deleteIf(stream: Stream, id: StreamId, options: References): Reply {
   if (options.removesPending) acknowledgeInAll(stream, id);
-  // As in Redis, also if there is no such entry.
+  // As in Redis, this is the reply even if the entry doesn't exist.
   if (options.onlyAcknowledged && isNeeded(stream, id)) return STILL_NEEDED;
   return stream.delete(id) ? DELETED : MISSING;
 }
 
-/** Stores the stream, and tells of entries that it had before. */
+/** Stores the stream, and publishes `xdel` if it has lost entries. */
 function storeAfter(state: State, key: Uint8Array, stream: Stream, lengthBefore: number): void {
   storeStream(state, key, stream);
   if (stream.length < lengthBefore) state.notifyKeyEvent('t', 'xdel', key);

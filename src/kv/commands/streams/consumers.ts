@@ -1,7 +1,7 @@
 import type { Consumer, Group } from '../../collections/streams/group.ts';
 import type { State } from '../../state.ts';
 
-/** The consumer with this name, which is created if necessary. It has been seen now. */
+/** Finds or creates the consumer with this name, and sets the time at which it was last seen to now. */
 export function findConsumer(
   state: State,
   key: Uint8Array,

@@ -78,10 +78,10 @@ const fewerThanLength = error(
 
 const writing = { ...streamCommand, flags: ['write', 'fast'], access: WRITE } as const;
 
-/** Only the sequence number is to be chosen: "1700000000000-*". */
+/** Matches an ID whose sequence number the node has to choose, such as "1700000000000-*". */
 const ANY_SEQUENCE = /^(.+)-\*$/;
 
-/** The time in such an ID. */
+/** The time in an ID such as "1700000000000-*"; null for other text. */
 function timeIn(text: Uint8Array): bigint | null {
   const [, ms] = ANY_SEQUENCE.exec(byteString(text)) ?? [];
   const id = ms === undefined || ms.includes('-') ? null : parseId(text.subarray(0, ms.length));

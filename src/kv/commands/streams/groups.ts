@@ -27,7 +27,7 @@ import { createConsumer } from './consumers.ts';
 /** XGROUP and XACK. */
 
 const ACK_UNITS = 3;
-/** A group or a consumer is removed with its pending entries. */
+/** The cost of each pending entry that is removed with its group or consumer. */
 const REMOVE_UNITS = 1;
 
 const noKey = error(
@@ -72,14 +72,14 @@ function parsePlace(
   return elementsError(args.slice(1), limits) ?? { mkstream, entriesRead };
 }
 
-/** "$" is the last ID of the stream. SETID takes "-" and "+" as well. */
+/** Parses the position of a group. "$" is the last ID of the stream. SETID takes "-" and "+" as well. */
 function placeIn(lastId: StreamId, id: Uint8Array, isNew: boolean): StreamId | null {
   if (isSign(id, '$')) return lastId;
   if (!isNew && isSign(id, '-')) return 0n;
   return !isNew && isSign(id, '+') ? ID_MAX : parseId(id);
 }
 
-/** A group can't have read more than there was. */
+/** Converts ENTRIESREAD. A group can't have read more entries than were ever added. */
 const countOf = ({ entriesAdded }: Stream, entriesRead: Int64): number | null =>
   entriesRead < 0 ? null : Math.min(safe(entriesRead), entriesAdded);
 
@@ -188,7 +188,7 @@ export const xgroupDestroy = defineCommand({
   },
 });
 
-/** What the two commands about one consumer have in common. */
+/** The properties that XGROUP CREATECONSUMER and DELCONSUMER share. */
 const ofConsumer = <const K extends string>(kind: K) => ({
   ...managing,
   name: kind,

@@ -15,9 +15,10 @@ import { ReplyList } from '../reply-list.ts';
 import { isWord } from '../words.ts';
 import { entryReply, safe, streamCommand, streamOf } from './arguments.ts';
 
-/** XINFO. */
+/** The subcommands of XINFO, which describe a stream, its groups and their consumers. */
 
-/** Without COUNT, XINFO STREAM FULL returns at most this many of each. */
+/** Without COUNT, XINFO STREAM FULL returns at most this many entries, and as many pending ones in each
+ *  list. */
 const FULL_COUNT = 10;
 // The cost of one item (kv/work.ts).
 const ITEM_UNITS = 1;
@@ -59,7 +60,10 @@ function groupFacts(stream: Stream, group: Group): Readonly<Record<string, Reply
   };
 }
 
-/** @param countMax 0: all */
+/**
+ * Describes a group for XINFO STREAM FULL.
+ * @param countMax the most pending entries in each list; 0: all
+ */
 function wholeGroup(state: State, stream: Stream, group: Group, countMax: number): Reply {
   function* found(consumer?: number): Iterable<Reply> {
     let left = countMax;

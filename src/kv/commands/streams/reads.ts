@@ -33,7 +33,7 @@ import {
 import { findConsumer } from './consumers.ts';
 import { READ_UNITS } from './entries.ts';
 
-/** XREAD and XREADGROUP. */
+/** XREAD and XREADGROUP, which return the entries after an ID and can wait for new ones. */
 
 const DELIVER_UNITS = 4;
 
@@ -92,7 +92,7 @@ const keys = (from: number): KeyPositions => ({
 });
 
 interface ReadArguments {
-  /** 0: all. */
+  /** The most entries to return for each stream; 0: all. */
   readonly countMax: number;
   /** Keys with IDs. Entries after these are wanted. */
   readonly streams: readonly Pair[];
@@ -163,7 +163,7 @@ const reading = { ...streamCommand, access: READ, waiting } as const;
 /** XREAD returns the entries after this ID. @returns null if the text isn't an ID */
 function placeOf({ topId }: Stream, text: Uint8Array): StreamId | null {
   if (isSign(text, '$')) return ID_MAX; // nothing comes after the last entry
-  // The ID before that of the last entry.
+  // For "+", the ID just before the last entry, so that this entry is returned.
   return isSign(text, '+') ? (topId === 0n ? 0n : topId - 1n) : parseId(text);
 }
 
@@ -216,7 +216,7 @@ export const xread = defineCommand({
     }),
 });
 
-/** @param countMax 0: all */
+/** The entries after an ID. @param countMax the most to return; 0: all */
 function entriesAfter(state: State, stream: Stream, id: StreamId, countMax: number) {
   const { from, to } = stream.range(id + 1n);
   const end = countMax === 0 ? to : Math.min(to, from + countMax);
@@ -281,7 +281,7 @@ export const xreadgroup = defineCommand({
     }
     return found.length === 0 ? NULL_ARRAY : found.finish();
   },
-  // Without its group it finds an error.
+  // If the group is gone, the command stops waiting and returns an error.
   finds: (state, { streams, group: name }) =>
     streams.some(({ key }) => {
       if (state.hasOtherType(key, ValueType.Stream)) return true;

@@ -24,14 +24,14 @@ type Overflow = (typeof OVERFLOWS)[number];
 
 const ACTIONS = ['get', 'set', 'incrby'] as const;
 
-/** One step of the command. */
+/** One GET, SET or INCRBY of the command. */
 interface Step {
   readonly action: (typeof ACTIONS)[number];
   readonly isSigned: boolean;
   readonly width: number;
-  /** Of its first bit. */
+  /** The position of the integer's first bit. */
   readonly at: number;
-  /** To be stored or added. */
+  /** The number to store or add. */
   readonly operand: bigint;
   readonly overflow: Overflow;
 }
@@ -44,7 +44,7 @@ function parseType(text: Uint8Array): Pick<Step, 'isSigned' | 'width'> | ErrorRe
   return isValid && width >= 1 && width <= (isSigned ? 64 : 63) ? { isSigned, width } : badType;
 }
 
-/** @param bytesMax of the longest value that the node of the client allows */
+/** @param bytesMax the longest value that the client's node allows */
 function parseSteps(words: readonly Uint8Array[], bytesMax: number): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = 'wrap';
@@ -84,7 +84,7 @@ function write(bytes: Uint8Array, { at, width }: Step, value: bigint): void {
   }
 }
 
-/** @returns null if it doesn't fit, and the step then does nothing */
+/** Applies the overflow rule. @returns null if the value doesn't fit and the rule is FAIL */
 function fitted(value: bigint, { width, isSigned, overflow }: Step): bigint | null {
   const wrapped = isSigned ? BigInt.asIntN(width, value) : BigInt.asUintN(width, value);
   if (wrapped === value || overflow === 'wrap') return wrapped;
@@ -107,7 +107,7 @@ function runSteps(state: State, key: Uint8Array, steps: readonly Step[]): Reply 
   const replies = steps.map((step) => {
     const before = read(bytes, step);
     if (step.action === 'get') return narrow(before);
-    // As in Redis, a negative number counts as a large one where there are no negative ones.
+    // As in Redis, a negative operand for an unsigned integer counts as a very large one.
     const operand = step.isSigned ? step.operand : BigInt.asUintN(64, step.operand);
     const after = fitted(step.action === 'set' ? operand : before + step.operand, step);
     if (after === null) return NULL;

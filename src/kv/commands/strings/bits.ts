@@ -32,7 +32,8 @@ export function parseBitOffset(
   return offset >= 0 && offset + widthBits <= 8 * bytesMax ? offset : badOffset;
 }
 
-/** The log says which values its node allows, because limits can differ between nodes. */
+/** Whether the offset is within the longest value. The entry carries that limit, because it can differ
+ *  between nodes. */
 const isPlace = (offset: Int64, bytesMax: number): offset is number =>
   typeof offset === 'number' && offset >= 0 && offset < 8 * bytesMax;
 
@@ -121,8 +122,11 @@ interface Part {
 
 const WHOLE: Part = { start: 0, end: -1, isInBits: false };
 
-/** @param args `[start [end [BYTE | BIT]]]`
- *  @param endIsLast of two wrong arguments, the unit is named and not the end */
+/**
+ * Parses a range.
+ * @param args `[start [end [BYTE | BIT]]]`
+ * @param endIsLast if both the end and the unit are wrong, the error is about the unit
+ */
 function parsePart(args: readonly Uint8Array[], endIsLast = false): Part | ErrorReply {
   const [startText, endText, unit] = args;
   if (startText === undefined) return WHOLE;
@@ -136,7 +140,7 @@ function parsePart(args: readonly Uint8Array[], endIsLast = false): Part | Error
   return { start: safe(start), end: safe(end), isInBits };
 }
 
-/** Positions beyond all values are the same. */
+/** Clamps a position. All positions beyond the longest value have the same effect. */
 const safe = (position: Int64): number =>
   Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, Number(position)));
 
@@ -233,11 +237,11 @@ export const bitpos = defineCommand({
     const other = isSet ? 0 : 0xff;
     let at = from;
     while (at < to && bitAt(bytes, at) !== bit) {
-      // A byte in which all bits are the other one is skipped.
+      // Skips a whole byte if none of its bits is the one to find.
       at += at % 8 === 0 && bytes[at / 8] === other ? 8 : 1;
     }
     if (at < to) return integer(at);
-    // Zeros follow the value, but not a part whose end is given.
+    // The value counts as followed by zeros, unless the range has an explicit end.
     return integer(isSet || hasEnd || from >= to ? -1 : to);
   },
 });
@@ -254,7 +258,7 @@ interface Operator {
   readonly byte: (first: number, any: number, every: number, odd: number, two: number) => number;
 }
 
-/** In the order of their codes in the log. */
+/** The operators, in the order of their codes in the log. */
 const OPERATORS: readonly Operator[] = [
   { word: 'and', keysMin: 1, byte: (first, _any, every) => first & every },
   { word: 'or', keysMin: 1, byte: (first, any) => first | any },
@@ -270,7 +274,8 @@ const OPERATORS: readonly Operator[] = [
   },
 ];
 
-/** A month of the longest values. Combining them takes about 0.3 s, in which all other clients wait. */
+/** The most bytes that BITOP combines: 32 of the longest values. That takes about 0.3 s, in which all
+ *  other clients wait. */
 const COMBINED_BYTES_MAX = 32 * 1024 * 1024;
 const TOO_LONG_TOGETHER = error(
   `ERR the values together are longer than ${COMBINED_BYTES_MAX} bytes: combine fewer keys at once`,

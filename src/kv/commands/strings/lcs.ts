@@ -11,9 +11,9 @@ import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../words.ts';
 
-/** The product of the two lengths. Twice 4096 bytes take about 130 ms. */
+/** The limit on the product of the two lengths. Two values of 4096 bytes take about 130 ms. */
 const CELLS_MAX = 2 ** 24;
-/** How many of them cost one unit (kv/work.ts). */
+/** How many cells of the table cost one unit of work (kv/work.ts). */
 const CELLS_PER_UNIT = 128;
 
 const bothReplies = error('ERR If you want both the length and indexes, please just use IDX.');
@@ -112,11 +112,11 @@ function matchesOf(state: State, a: Uint8Array, b: Uint8Array): readonly Match[]
   return matches;
 }
 
-/** For each place in `a` and in `b`: 1 if what is up to there has more in common without the last byte
- *  of `a` than without that of `b`. */
+/** Fills the table of the dynamic program. A cell is 1 if the prefixes up to there have a longer common
+ *  subsequence without the last byte of `a` than without that of `b`. */
 function longerWithout(state: State, a: Uint8Array, b: Uint8Array): Uint8Array {
   const steps = new Uint8Array(a.length * b.length);
-  // The longest lengths up to the place in `a`, and to each one in `b`.
+  // The current row: the length of the longest common subsequence for each prefix of `b`.
   const lengths = new Uint16Array(b.length + 1);
   for (let i = 0, at = 0; i < a.length; i++) {
     const byte = a[i];

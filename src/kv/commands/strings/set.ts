@@ -289,7 +289,7 @@ function holds(
 
 interface SetOptions {
   condition: SetCondition;
-  /** The argument of the condition. */
+  /** The value, digest or revision that the condition compares with. */
   operand: Uint8Array;
   expiry: ExpiryOptions;
   get: boolean;

@@ -125,7 +125,7 @@ export const delex = defineCommand({
   },
 });
 
-/** DELEX with IFREV. */
+/** The log entry for DELEX with IFREV. */
 export const delrev = defineOperation({
   name: 'delrev',
   examples: ['delex lock IFREV 9'],
@@ -316,7 +316,7 @@ function overwrite(value: string, offset: number, part: Uint8Array): Uint8Array 
   return whole;
 }
 
-/** The position from the start, at least 0. */
+/** Converts a position that may count from the end into one from the start, at least 0. */
 function fromStart(position: Int64, length: number): number {
   const counted = position < 0 ? (addInt64(position, length) ?? 0) : position;
   return Math.max(0, Number(counted));

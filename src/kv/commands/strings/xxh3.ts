@@ -16,7 +16,7 @@ export function xxh3(bytes: Uint8Array): bigint {
   return avalanche64(secret64(56) ^ secret64(64));
 }
 
-/** 16 hexadecimal digits, in lower case. */
+/** The digest as 16 hexadecimal digits, in lower case. */
 export function xxh3Hex(bytes: Uint8Array): string {
   return xxh3(bytes).toString(16).padStart(16, '0');
 }
@@ -115,7 +115,7 @@ function mix16(bytes: Uint8Array, at: number, secretAt: number): bigint {
   );
 }
 
-/** 17 to 240 bytes. */
+/** Hashes an input of 17 to 240 bytes. */
 function hashMiddle(bytes: Uint8Array): bigint {
   const { length } = bytes;
   let sum = BigInt(length) * PRIME64_1;
