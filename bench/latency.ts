@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { usageError } from '../src/cli/exit.ts';
+import { usageError } from '../src/host/exit.ts';
 import { type Curve, lineChart } from './charts/line-chart.ts';
 import { fill, type LoadResult, runClean, runLoad, type Target, targetAt } from './load/load.ts';
 import { median } from './measure/statistics.ts';

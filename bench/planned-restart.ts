@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Client, connect } from '../src/api/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../src/client/errors.ts';
-import { type Client, connect } from '../src/node/client.ts';
 import { Histogram } from './load/histogram.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';

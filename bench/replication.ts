@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { usageError } from '../src/cli/exit.ts';
+import { usageError } from '../src/host/exit.ts';
 import { type LoadOrder, runClean, type Target, targetAt } from './load/load.ts';
 import { costOf, cpuMs } from './measure/processes.ts';
 import { median } from './measure/statistics.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { localTls } from '../src/cli/tls/local-certificates.ts';
+import { localTls } from '../src/host/tls/local-certificates.ts';
 import { fill, type LoadResult, runClean } from './load/load.ts';
 import type { LoadAccess } from './load/open-socket.ts';
 import { costOf, cpuMs } from './measure/processes.ts';

@@ -1,4 +1,4 @@
-import { usageError } from '../src/cli/exit.ts';
+import { usageError } from '../src/host/exit.ts';
 import { fill, runClean, targetAt } from './load/load.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, flag, text } from './runner/benchmark.ts';

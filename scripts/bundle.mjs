@@ -11,15 +11,15 @@ import { typesOf } from './types.mjs';
 
 /** What programs import, by `exports` in package.json. */
 const LIBRARY = {
-  client: 'src/node/client.ts',
-  index: 'src/node/database.ts',
-  server: 'src/cli/embedded/start-node.ts',
-  testing: 'src/node/testing.ts',
+  client: 'src/api/client.ts',
+  index: 'src/api/index.ts',
+  server: 'src/api/server.ts',
+  testing: 'src/api/testing.ts',
 };
 /** The scripts of threads and child processes. Their common code, and that of the library, is in files of
  *  its own. */
 const THREADS = {
-  'node-main': 'src/cli/embedded/node-main.ts',
+  'node-main': 'src/api/embedded/node-main.ts',
   worker: 'src/cli/sim/worker.ts',
   'core-worker': 'src/cli/sim/core-worker.ts',
 };

@@ -12,10 +12,10 @@ const { mutant, sound, from, seedsMax, judges, isCore, plot } = workerData;
  */
 async function load(build) {
   const module = (path) => import(pathToFileURL(join(build, 'src', path)).href);
-  const { installNodeNative } = await module('node/native.js');
+  const { installNodeNative } = await module('host/native.js');
   installNodeNative();
   if (isCore) {
-    const { runCores } = await module('sim/messages/run.js');
+    const { runCores } = await module('sim/core/run.js');
     return { run: (seed) => runCores({ seed }).failure, hasPlot: () => true };
   }
   const { runSeed } = await module('sim/run.js');

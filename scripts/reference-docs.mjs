@@ -31,9 +31,9 @@ const table = (head, rows) =>
 const code = (text) => `\`${text}\``;
 
 async function settingsPage() {
-  const { environmentName } = await built('cli/arguments/environment');
-  const { hasOptionalValue } = await built('cli/arguments/options');
-  const { serveOptions } = await built('cli/serve/serve-settings');
+  const { environmentName } = await built('host/settings/environment');
+  const { hasOptionalValue } = await built('host/settings/options');
+  const { serveOptions } = await built('server/settings/serve-settings');
   const { connectOptions, readsOption } = await built('cli/connect');
   const usage = (spec) =>
     `--${spec.name}${hasOptionalValue(spec) ? `[=${spec.placeholder}]` : ` ${spec.placeholder}`}`.trimEnd();
@@ -65,10 +65,10 @@ async function settingsPage() {
 }
 
 async function metricsPage() {
-  const { metrics } = await built('node/http/metrics');
+  const { metrics } = await built('server/http/metrics');
   return page(
     'Metrics',
-    '`src/node/http/metrics.ts`',
+    '`src/server/http/metrics.ts`',
     'A node with `--http` serves these at [`/metrics`](../operating/monitoring.md#metrics-and-health), in the format of\n' +
       'Prometheus. Each has the label `node`, and those about followers also `member`. Counters begin at the start of the process.',
     table(

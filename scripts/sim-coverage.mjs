@@ -104,9 +104,9 @@ async function runSeeds({ first, last, step, isCore, seconds }) {
   await session.post('Profiler.enable');
   // Before the program is loaded: what runs only once, at its start, counts too.
   await session.post('Profiler.startPreciseCoverage', { callCount: false, detailed: true });
-  const { installNodeNative } = await module('node/native.js');
+  const { installNodeNative } = await module('host/native.js');
   installNodeNative();
-  const { runCores } = await module('sim/messages/run.js');
+  const { runCores } = await module('sim/core/run.js');
   const { runSeed } = await module('sim/run.js');
   const { defaultSettings } = await module('sim/plan.js');
   for (let seed = first; seed <= last && !isStopped; seed += step) {

@@ -7,7 +7,7 @@ import { dirname, join, relative } from 'node:path';
 /**
  * @param {string} source the folder of the compiler's output
  * @param {string} target the folder for the declarations
- * @param {string[]} entries source files, such as src/node/client.ts
+ * @param {string[]} entries source files, such as src/api/client.ts
  * @returns {{ path: string, text: string }[]} the files to write
  */
 export function typesOf(source, target, entries) {

@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { Redis } from 'ioredis';
-import { connect } from '../../src/node/database.ts';
+import { connect } from '../../src/api/index.ts';
 
 /** The only argument of this program, as JSON. */
 export interface Task {

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
+import { connect } from '../../src/api/client.ts';
 import type { Client } from '../../src/client/client.ts';
-import { connect } from '../../src/node/client.ts';
 import { percentile } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { ms, type Report, table } from '../runner/report.ts';

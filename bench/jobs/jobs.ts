@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { usageError } from '../../src/cli/exit.ts';
+import { usageError } from '../../src/host/exit.ts';
 import { type Contender, startDkvs, startRedisWithWait } from '../peers/contenders.ts';
 import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
 import { perSecond, type Report, spread, table } from '../runner/report.ts';

@@ -44,7 +44,7 @@ function portOf(socket: net.Socket): number {
 
 type Reading = { readonly onread?: net.OnReadOpts };
 
-/** node/network.ts creates one for each incoming connection. */
+/** host/network.ts creates one for each incoming connection. */
 class NotedSocket extends net.Socket {
   constructor(options: net.SocketConstructorOpts & Reading) {
     const { onread } = options;

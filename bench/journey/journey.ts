@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { CliError, ExitCode } from '../../src/cli/exit.ts';
+import { CliError, ExitCode } from '../../src/host/exit.ts';
 import { type Lane, timeline } from '../charts/timeline.ts';
 import { fill, type LoadResult, runClean } from '../load/load.ts';
 import { startProbed } from '../measure/probed-nodes.ts';

@@ -69,7 +69,7 @@ const counted =
     return write(descriptor, bytes, from, length, ...rest);
   };
 
-// node/disk.ts calls these functions as properties of `fs`.
+// host/disk.ts calls these functions as properties of `fs`.
 const { fsync, fdatasync, write, writeSync } = fs;
 Object.assign(fs, {
   fsync: timed(fsync),

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { CliError, ExitCode, usageError } from '../../src/cli/exit.ts';
+import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 
 const execute = promisify(execFile);
@@ -36,7 +36,10 @@ export async function checkOut(context: BenchContext, commit: string): Promise<C
   });
   await git('worktree', 'add', '--detach', directory, commit);
   await install(directory);
-  const projects = ['src/cli', 'src/node'].map((layer) => join(directory, layer));
+  // Only older commits have the second one.
+  const projects = ['src/cli', 'src/node']
+    .map((layer) => join(directory, layer))
+    .filter(existsSync);
   const compiler = join(directory, 'node_modules', 'typescript', 'bin', 'tsc');
   await execute(process.execPath, [compiler, '-b', ...projects]).catch((error) => {
     throw new CliError(ExitCode.Other, `${title} does not build: ${error.stdout}${error.stderr}`);

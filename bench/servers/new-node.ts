@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
-import { listMembers } from '../../src/cli/member/member-list.ts';
+import { listMembers } from '../../src/server/joining/member-list.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { here } from './checkout.ts';
 import type { BenchCluster } from './cluster.ts';

@@ -1,9 +1,9 @@
 import { ReplyError, UnavailableError, UnknownOutcomeError, UsageError } from '../client/errors.ts';
 import type { Finding } from '../client/nodes/findings.ts';
+import { CliError, ExitCode } from '../host/exit.ts';
 import { missingRightIn } from '../kv/access/refusal.ts';
 import { flushNotAllowed } from '../kv/commands/errors.ts';
 import { errorCode, isUsageError, reasonIn } from '../protocol/errors.ts';
-import { CliError, ExitCode } from './exit.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
 /** What to do about a missing login or right, by the code of the reply. */

@@ -1,7 +1,7 @@
+import { didYouMean } from '../host/settings/suggest.ts';
 import { redisNames } from '../kv/access/redis-names.ts';
 import { commands } from '../protocol/commands/command-table.ts';
 import { plannedCommands } from '../protocol/commands/planned.ts';
-import { didYouMean } from './arguments/suggest.ts';
 
 /** Planned commands have their own message. */
 const isForeign = (name: string): boolean =>

@@ -1,6 +1,6 @@
 import type { Argument } from '../client/client.ts';
-import type { OptionSpec } from './arguments/options.ts';
-import type { Settings } from './arguments/settings.ts';
+import type { OptionSpec } from '../host/settings/options.ts';
+import type { Settings } from '../host/settings/settings.ts';
 import type { Io } from './output/io.ts';
 
 export interface CliCommand {
@@ -25,7 +25,8 @@ export interface CliCommand {
   readonly takesBytes?: boolean;
   /**
    * @returns the exit code.
-   * @throws CliError or an error of the client, like most functions of the command line. `main` reports it
+   * @throws CliError or an error of the client, like most functions of the command line. `main` reports
+   * it
    *   and derives the exit code.
    */
   run(args: CommandArguments, io: Io): Promise<number>;

@@ -1,15 +1,15 @@
 import { Client, type ClientOptions } from '../client/client.ts';
 import type { Login } from '../client/transport.ts';
-import { transportFor } from '../node/client-transport.ts';
-import type { ClientTls } from '../node/tls/settings.ts';
+import { transportFor } from '../host/client-transport.ts';
+import { usageError } from '../host/exit.ts';
+import { type OptionSpec, option } from '../host/settings/options.ts';
+import { listItems, type Settings } from '../host/settings/settings.ts';
+import { clientTls, tlsOptions } from '../host/settings/tls-options.ts';
+import type { ClientTls } from '../host/tls/settings.ts';
 import { READ_LEVELS, type ReadLevel } from '../protocol/read-level.ts';
-import { type OptionSpec, option } from './arguments/options.ts';
-import { listItems, type Settings } from './arguments/settings.ts';
-import { usageError } from './exit.ts';
 import { loginOf, loginOptions } from './login/options.ts';
 import type { Io } from './output/io.ts';
 import { outputOptions } from './output/reply-format.ts';
-import { clientTls, tlsOptions } from './tls/options.ts';
 
 /** Options for the addresses, the time limit and the security of a connection. */
 export const nodeOptions: readonly OptionSpec[] = [

@@ -1,6 +1,6 @@
-import { environmentName } from './arguments/environment.ts';
-import { hasOptionalValue, type OptionSpec } from './arguments/options.ts';
-import { commonOptions } from './arguments/settings.ts';
+import { environmentName } from '../host/settings/environment.ts';
+import { hasOptionalValue, type OptionSpec } from '../host/settings/options.ts';
+import { commonOptions } from '../host/settings/settings.ts';
 import { type CliCommand, dataSyntax } from './command.ts';
 import { table } from './output/reply-format.ts';
 import { syntaxParts } from './syntax-parts.ts';

@@ -1,19 +1,19 @@
 import type { Argument } from '../client/client.ts';
+import { version } from '../host/build-version.ts';
+import { ExitCode, usageError } from '../host/exit.ts';
+import { quote } from '../host/quoting.ts';
+import { hasOtherSettings } from '../host/settings/environment.ts';
+import type { OptionSpec } from '../host/settings/options.ts';
+import { exactArguments } from '../host/settings/process-text.ts';
+import { commonOptions, resolveSettings } from '../host/settings/settings.ts';
 import { argumentText, parseArguments, takesNextArgument } from './arguments/arguments.ts';
-import { hasOtherSettings } from './arguments/environment.ts';
-import type { OptionSpec } from './arguments/options.ts';
-import { exactArguments } from './arguments/process-text.ts';
-import { commonOptions, resolveSettings } from './arguments/settings.ts';
 import { asCliError } from './client-errors.ts';
 import { type CliCommand, type CommandArguments, dataSyntax } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
-import { ExitCode, usageError } from './exit.ts';
 import { commandHelp, dataOverview, overview } from './help.ts';
 import { refusedPasswordFlag } from './login/password-flag.ts';
 import { type Io, processIo } from './output/io.ts';
-import { quote } from './output/reply-format.ts';
 import { report } from './output/report-error.ts';
-import { version } from './version.ts';
 
 /** Runs the command line of this process, and exits. */
 export async function runProcess(argv: readonly string[]): Promise<never> {

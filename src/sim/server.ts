@@ -53,7 +53,7 @@ const LINGER_MS = 2;
 
 /**
  * One member's machine: a disk, a clock, a host in the network, and a process with a replica, which
- * it sets up like node/server.ts. A restart is a new process on the same disk.
+ * it sets up like server/open-server.ts. A restart is a new process on the same disk.
  */
 export class SimServer implements SimNode, ProcessHost {
   member: Member;
@@ -273,8 +273,8 @@ export class SimServer implements SimNode, ProcessHost {
   private open(process: SimProcess, clock: SimClock, network: SimNetwork): Replica | Failure {
     const { plan, observer } = this.world;
     const { name, host, port, peerPort } = this.member;
-    // With an empty directory, a joining node asks the cluster again (cli/joining/join-cluster.ts), and
-    // is refused, or becomes another member.
+    // With an empty directory, a joining node asks the cluster again (server/joining/join-cluster.ts),
+    // and is refused, or becomes another member.
     if (this.usesJoin && this.run > 1 && Storage.isEmpty(this.disk))
       return emptied(name, 'the cluster');
     return openNode({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { portableNative } from '../../src/base/native.ts';
-import { nodeNative } from '../../src/node/native.ts';
+import { nodeNative } from '../../src/host/native.ts';
 import { fc } from '../properties.ts';
 
 const bytes = fc.uint8Array({ maxLength: 1200 });

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
-import { type RunningServer, startServer } from '../../src/node/server.ts';
-import { Credentials } from '../../src/node/tls/credentials.ts';
-import { TlsPolicy } from '../../src/node/tls/policy.ts';
-import { DelayProxy } from '../node/delay-proxy.ts';
-import { issue, newAuthority } from '../node/tls/certificates.ts';
+import { Credentials } from '../../src/host/tls/credentials.ts';
+import { TlsPolicy } from '../../src/host/tls/policy.ts';
+import { openServer, type RunningServer } from '../../src/server/open-server.ts';
+import { DelayProxy } from '../host/delay-proxy.ts';
+import { issue, newAuthority } from '../host/tls/certificates.ts';
 import { members } from '../replica/peer-world.ts';
 import { FakeIo } from './fake-io.ts';
 import { freePorts } from './ports.ts';
@@ -32,7 +32,7 @@ for (const isTls of [false, true]) {
       const tls = new TlsPolicy({ mode: 'required', credentials: new Credentials(identity) });
       const port = await freePorts(1);
       const [member] = members(1);
-      server = await startServer({
+      server = await openServer({
         name: member!.name,
         members: [{ ...member!, host: HOST, port, peerPort: port + 10_000 }],
         dataDirectory: join(directory, 'data'),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { unknownFlags } from '../../src/cli/joining/join-command.ts';
 import { main } from '../../src/cli/main.ts';
+import { unknownFlags } from '../../src/server/joining/join-command.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { bulk, FakeServer } from './fake-server.ts';

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { packageRoot } from '../../src/node/package-root.ts';
+import { packageRoot } from '../../src/host/package-root.ts';
 
 const ROOT = fileURLToPath(packageRoot);
 const hasOwners = process.getuid !== undefined;

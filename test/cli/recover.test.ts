@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Entry } from '../../src/base/entry.ts';
 import { main } from '../../src/cli/main.ts';
-import { acquireDirectoryLock } from '../../src/node/lock.ts';
+import { acquireDirectoryLock } from '../../src/host/lock.ts';
 import { FakeIo } from './fake-io.ts';
 import { clusterOf, logOf, MemberDirectory, votersIn } from './member-directory.ts';
 

@@ -4,12 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { parseArguments } from '../../src/cli/arguments/arguments.ts';
-import type { OptionSpec } from '../../src/cli/arguments/options.ts';
-import { resolveSettings } from '../../src/cli/arguments/settings.ts';
-import { didYouMean, editDistance } from '../../src/cli/arguments/suggest.ts';
 import { nodesOf } from '../../src/cli/connect.ts';
-import { CliError } from '../../src/cli/exit.ts';
-import { isLoopback, parseEndpoint, parseMembers } from '../../src/cli/serve/members.ts';
+import { CliError } from '../../src/host/exit.ts';
+import type { OptionSpec } from '../../src/host/settings/options.ts';
+import { resolveSettings } from '../../src/host/settings/settings.ts';
+import { didYouMean, editDistance } from '../../src/host/settings/suggest.ts';
+import {
+  isLoopback,
+  parseEndpoint,
+  parseMembers,
+} from '../../src/server/settings/member-addresses.ts';
 
 const option = (name: string, kind: OptionSpec['kind'], fallback?: string): OptionSpec => ({
   name,

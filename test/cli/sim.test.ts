@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Settings } from '../../src/cli/arguments/settings.ts';
 import { main } from '../../src/cli/main.ts';
 import { clusterMode } from '../../src/cli/sim/clusters.ts';
 import { CoreReport, coreMode } from '../../src/cli/sim/cores.ts';
 import type { SimMode } from '../../src/cli/sim/mode.ts';
 import { runSeeds } from '../../src/cli/sim/seeds.ts';
-import type { CoreRunResult } from '../../src/sim/messages/run.ts';
+import { Settings } from '../../src/host/settings/settings.ts';
+import type { CoreRunResult } from '../../src/sim/core/run.ts';
 import type { RunFailure } from '../../src/sim/run-failure.ts';
 import { FakeIo } from './fake-io.ts';
 

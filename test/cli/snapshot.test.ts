@@ -15,7 +15,7 @@ import { after, describe, it } from 'node:test';
 import { restoredCluster, restoreMember } from '../../src/cli/backup/restore.ts';
 import { readSnapshotFile } from '../../src/cli/backup/snapshot-files.ts';
 import { main } from '../../src/cli/main.ts';
-import { numberedMembers, parseMembers } from '../../src/cli/serve/members.ts';
+import { numberedMembers, parseMembers } from '../../src/server/settings/member-addresses.ts';
 import {
   BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,
@@ -179,7 +179,8 @@ describe('dkvs restore', () => {
       await idOf(backup, CLUSTER.replace('10.0.0.3', '10.0.0.4')),
       await idOf(other, CLUSTER),
       await idOf(backup, CLUSTER, '--above=41'),
-      // What the released build derives. It doesn't raise the revision, so its members have another state.
+      // What the released build derives. It doesn't raise the revision, so its members have another
+      // state.
       '5cbdbfb2d5e4481141c4ddb69e1c9c44',
     ];
     assert.equal(new Set(ids).size, 6);

@@ -7,7 +7,7 @@ import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
 import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
 import { main } from '../../src/cli/main.ts';
-import { acquireDirectoryLock } from '../../src/node/lock.ts';
+import { acquireDirectoryLock } from '../../src/host/lock.ts';
 import { entryAt, setCommand } from '../kv/commands.ts';
 import { FakeIo } from './fake-io.ts';
 import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';

@@ -3,12 +3,12 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { commonOptions, resolveSettings } from '../../src/cli/arguments/settings.ts';
-import { textLines } from '../../src/cli/arguments/text-input.ts';
-import { CliError } from '../../src/cli/exit.ts';
 import { main } from '../../src/cli/main.ts';
-import { readPeerSecret } from '../../src/cli/serve/peer-secret.ts';
+import { CliError } from '../../src/host/exit.ts';
+import { commonOptions, resolveSettings } from '../../src/host/settings/settings.ts';
+import { textLines } from '../../src/host/settings/text-input.ts';
 import type { LogLine } from '../../src/platform/log.ts';
+import { readPeerSecret } from '../../src/server/settings/peer-secret.ts';
 import { FakeIo } from './fake-io.ts';
 import { FakeServer, keyspace } from './fake-server.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { type Client, connect } from '../../src/api/client.ts';
 import { runTypedLine } from '../../src/cli/prompt/typed-line.ts';
-import { type Client, connect } from '../../src/node/client.ts';
 import { bulk, FakeServer, keyspace } from './fake-server.ts';
 
 describe('a command line in the live page', () => {

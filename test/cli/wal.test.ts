@@ -9,6 +9,7 @@ import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
 import { index, nodeId, term } from '../../src/base/ids.ts';
 import { tearTail } from '../../src/cli/demo/logs.ts';
 import { main } from '../../src/cli/main.ts';
+import { acquireDirectoryLock } from '../../src/host/lock.ts';
 import {
   type Command,
   type CommandSession,
@@ -16,7 +17,6 @@ import {
   stampTime,
 } from '../../src/kv/commands/command.ts';
 import { encodeOperation } from '../../src/kv/commands/transaction.ts';
-import { acquireDirectoryLock } from '../../src/node/lock.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { compact, snapshotLimits, take } from '../storage/snapshots.ts';
 import { create, entries } from '../storage/world.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { OutputLost } from '../../src/cli/exit.ts';
 import { main } from '../../src/cli/main.ts';
+import { OutputLost } from '../../src/host/exit.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { bulk, FakeServer } from './fake-server.ts';

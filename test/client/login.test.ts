@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { inspect } from 'node:util';
+import { connect, UsageError } from '../../src/api/client.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { Transport } from '../../src/client/transport.ts';
-import { connect, UsageError } from '../../src/node/client.ts';
 import { FakeServer } from '../cli/fake-server.ts';
 import { until } from '../until.ts';
 import { FakeCluster, follows, leads, reset, type Script, silence } from './fake-cluster.ts';

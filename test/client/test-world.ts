@@ -1,7 +1,7 @@
 import { afterEach } from 'node:test';
 import type { CommandReport } from '../../src/client/reports.ts';
-import { reports } from '../../src/node/client-reports.ts';
-import { installNodeNative } from '../../src/node/native.ts';
+import { reports } from '../../src/host/client-reports.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import {
   type ClusterOptions,
   SimulatedCluster,

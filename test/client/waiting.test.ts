@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { testCluster } from '../../src/api/testing.ts';
 import { Client } from '../../src/client/client.ts';
 import { UnknownOutcomeError } from '../../src/client/errors.ts';
-import { testCluster } from '../../src/node/testing.ts';
 import { show } from '../replica/world.ts';
 import { FakeCluster, silence } from './fake-cluster.ts';
 

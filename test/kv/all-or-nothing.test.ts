@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits, type StateLimits } from '../../src/base/limits.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
-import { installNodeNative } from '../../src/node/native.ts';
 import { raiseLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { plain, Told } from './told.ts';
 

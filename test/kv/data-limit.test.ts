@@ -5,6 +5,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { index, revision, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { array, bulk, error, integer, OK } from '../../src/base/reply.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { configSet, parseMemory } from '../../src/kv/commands/cluster/settings.ts';
 import { encodeCommand, stampTime } from '../../src/kv/commands/command.ts';
 import { type Command, replicatedCommand } from '../../src/kv/commands/definitions.ts';
@@ -13,7 +14,6 @@ import { encodeOperation } from '../../src/kv/commands/transaction.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { encodeStateHeader } from '../../src/kv/snapshot/state-stream.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
-import { installNodeNative } from '../../src/node/native.ts';
 import { fc } from '../properties.ts';
 import { bytes, commandOver, olderCommandOver, setCommand } from './commands.ts';
 import {

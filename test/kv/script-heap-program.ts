@@ -1,9 +1,10 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { installNodeNative } from '../../src/node/native.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { Told } from './told.ts';
 
-/* A worker of script-heap.test.ts, with a small heap. It applies requests, and posts how each has ended. */
+/* A worker of script-heap.test.ts, with a small heap. It applies requests, and posts how each has
+/* ended. */
 
 export interface Task {
   readonly level: number;

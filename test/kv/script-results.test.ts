@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { sha1Hex } from '../../src/base/sha1.ts';
-import { installNodeNative } from '../../src/node/native.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { corpus } from './script-corpus.ts';
 import { golden } from './script-results.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { parentPort } from 'node:worker_threads';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { installNodeNative } from '../../src/node/native.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { Told } from './told.ts';

@@ -4,6 +4,7 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { revision } from '../../src/base/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { murmur3 } from '../../src/kv/murmur3.ts';
 import { itemShare, stateHash } from '../../src/kv/snapshot/state-hash.ts';
 import {
@@ -14,7 +15,6 @@ import {
   UnknownState,
 } from '../../src/kv/snapshot/state-stream.ts';
 import { StateVerifier } from '../../src/kv/snapshot/state-verifier.ts';
-import { installNodeNative } from '../../src/node/native.ts';
 import { applyLines, words } from './entry-lines.ts';
 import { changeWithoutStoring } from './half-change.ts';
 import { machineOfLevel, restoreState, streamOf, takeAll } from './snapshots.ts';

@@ -1,8 +1,9 @@
 import { bulk, OK } from '../../src/base/reply.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import { ScriptRunner } from '../../src/lua/redis/redis-script.ts';
-import { installNodeNative } from '../../src/node/native.ts';
 
-/* A program for memory.test.ts, which needs `--expose-gc` and a heap that nothing else uses. It prints what
+/* A program for memory.test.ts, which needs `--expose-gc` and a heap that nothing else uses. It
+/* prints what
  * each script keeps: the bytes that are counted, and the real ones. */
 
 export interface Probe {

@@ -1,6 +1,6 @@
-import { unknownNode } from '../../src/node/http/node-status.ts';
 import type { LiveCluster, LiveLog, LiveNode } from '../../src/page/live-cluster.ts';
 import type { Explanation } from '../../src/protocol/explain.ts';
+import { unknownNode } from '../../src/server/http/node-status.ts';
 
 export const logAt = (index: number, first = 1): LiveLog => ({
   first,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../src/base/ids.ts';
-import type { CoreClusterOptions } from '../../src/sim/messages/core-cluster.ts';
+import type { CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';
 import { entryOf, Harness } from './harness.ts';
 import {
   appendEntries,

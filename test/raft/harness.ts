@@ -4,8 +4,8 @@ import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base
 import { INDEX_ZERO, index, nodeId, term } from '../../src/base/ids.ts';
 import { LOG_START } from '../../src/base/snapshot.ts';
 import type { Message } from '../../src/raft/messages.ts';
-import { CoreCluster, type CoreClusterOptions } from '../../src/sim/messages/core-cluster.ts';
-import type { DurableImage } from '../../src/sim/messages/durable-image.ts';
+import { CoreCluster, type CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';
+import type { DurableImage } from '../../src/sim/core/durable-image.ts';
 
 /** A cluster of cores on a table, with what tests ask for besides. */
 export class Harness extends CoreCluster {

@@ -5,7 +5,7 @@ import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
 import { index, nodeId } from '../../src/base/ids.ts';
 import type { AppendEntries, Message } from '../../src/raft/messages.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
-import type { CoreClusterOptions } from '../../src/sim/messages/core-cluster.ts';
+import type { CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';
 import { entryOf, Harness } from './harness.ts';
 import { acknowledgement, appendEntries, refusal, requestVote, describe as say } from './say.ts';
 

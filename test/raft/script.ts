@@ -6,7 +6,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import type { Persist } from '../../src/base/persist.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { TraceEvent } from '../../src/raft/trace.ts';
-import type { CoreNode } from '../../src/sim/messages/core-node.ts';
+import type { CoreNode } from '../../src/sim/core/core-node.ts';
 import { entryOf, Harness, imageOf } from './harness.ts';
 import { appendEntries, describe } from './say.ts';
 

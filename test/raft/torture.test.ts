@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CoreReport, coreMode } from '../../src/cli/sim/cores.ts';
-import { CORE_MUST_HAPPEN } from '../../src/sim/messages/core-coverage.ts';
-import { runCores } from '../../src/sim/messages/run.ts';
+import { CORE_MUST_HAPPEN } from '../../src/sim/core/core-coverage.ts';
+import { runCores } from '../../src/sim/core/run.ts';
 import { amount } from '../amount.ts';
 
 // `npm test -- --all` takes more seeds. To run other ones, set RAFT_FIRST_SEED, or use `dkvs sim --core`.

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { LockKey } from '../../src/client/lock/lock-key.ts';
-import { uniqueName } from '../../src/node/unique-name.ts';
+import { uniqueName } from '../../src/host/unique-name.ts';
 import { sleep, until } from '../until.ts';
 import { type Cluster, USUAL_TIMING, withCluster } from './cluster.ts';
 import { DKVS, Program } from './program.ts';
@@ -132,7 +132,7 @@ describe('a lock', () => {
 
 /** A whole program that holds a lock until a key is set. */
 const HOLDER = `
-import { connect } from '${new URL('../../src/node/database.js', import.meta.url)}';
+import { connect } from '${new URL('../../src/api/index.js', import.meta.url)}';
 
 const db = connect();
 await db.withLock('report', { ttl: '3s' }, async ({ signal, token }) => {

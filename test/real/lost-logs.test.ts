@@ -5,8 +5,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { connect } from '../../src/api/client.ts';
 import type { Client } from '../../src/client/client.ts';
-import { connect } from '../../src/node/client.ts';
 import { freePorts } from '../cli/ports.ts';
 import { missingTool } from '../tools.ts';
 import { sleep, until } from '../until.ts';

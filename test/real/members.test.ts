@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { connect } from '../../src/api/client.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
-import { listMembers } from '../../src/cli/member/member-list.ts';
 import { askStatus } from '../../src/cli/monitor/node-status.ts';
-import { connect } from '../../src/node/client.ts';
+import { listMembers } from '../../src/server/joining/member-list.ts';
 import { defaultCheckLimits } from '../../src/sim/checker/linearizability.ts';
 import { until } from '../until.ts';
 import { Machines } from './machines.ts';

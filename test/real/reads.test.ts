@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
+import { connect } from '../../src/api/client.ts';
 import { textAt } from '../../src/cli/demo/writers.ts';
 import type { Client } from '../../src/client/client.ts';
-import { connect } from '../../src/node/client.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { sleep, until } from '../until.ts';
 import { Cluster, withCluster } from './cluster.ts';

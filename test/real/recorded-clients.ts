@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
+import { type Client, connect } from '../../src/api/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
-import { type Client, connect } from '../../src/node/client.ts';
 import type { Operation } from '../../src/sim/checker/history.ts';
 import { keyspace } from '../../src/sim/checker/keyspace-model.ts';
 import {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { connect } from '../../src/api/client.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import type { Client } from '../../src/client/client.ts';
-import { connect } from '../../src/node/client.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { show } from '../replica/world.ts';
 import { PATIENCE_MS, until } from '../until.ts';

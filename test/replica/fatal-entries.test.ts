@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import type { Entry } from '../../src/base/entry.ts';
+import { NodeHost } from '../../src/host/process-figures.ts';
 import { operationOf } from '../../src/kv/entry-operation.ts';
 import type { State } from '../../src/kv/state.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
-import { NodeHost } from '../../src/node/host.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { type Node, World } from './world.ts';
 

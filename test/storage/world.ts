@@ -12,7 +12,7 @@ import {
 } from '../../src/base/ids.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { HardState, Persist } from '../../src/base/persist.ts';
-import { installNodeNative } from '../../src/node/native.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import type { DiskError } from '../../src/platform/disk.ts';
 import { SimDisk } from '../../src/sim/platform/disk.ts';
 import type { RemovedCorruption } from '../../src/storage/recovery/recovered-log.ts';

@@ -4,15 +4,16 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { ExitCode } from '../../src/cli/exit.ts';
 import { main } from '../../src/cli/main.ts';
+import { ExitCode } from '../../src/host/exit.ts';
 import { errorCode, NOT_APPLIED_CODES, unknownOutcome } from '../../src/protocol/errors.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { allPages, page } from './documents.ts';
 import { OWN_TESTS, testOf } from './examples.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
-/** Compares what the documentation names with the code. test/real/basic/readme.test.ts runs its examples. */
+/** Compares what the documentation names with the code. test/real/basic/readme.test.ts runs its
+ *  examples. */
 
 const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const readme = page('README.md').text;

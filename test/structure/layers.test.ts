@@ -7,7 +7,7 @@ import { type Import, importsOf, layerOf, ROOT, type SourceFile, sourcesBelow } 
 const sources = sourcesBelow('src');
 
 const NODE = ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'service'];
-const ALL = [...NODE, 'node', 'client', 'sim', 'playground', 'cli'];
+const HOSTS = ['host', 'server', 'api', 'cli'];
 
 /** What each layer may import, types included. */
 const arrows: Record<string, readonly string[]> = {
@@ -20,34 +20,26 @@ const arrows: Record<string, readonly string[]> = {
   protocol: ['base', 'kv', 'platform', 'raft'],
   replica: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol'],
   service: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica'],
-  node: [...NODE, 'page'],
   client: ['base', 'protocol', 'platform'],
   sim: [...NODE, 'client'],
-  cli: [...ALL, 'page'],
   // In the browser. The HTTP server delivers it.
   page: ['protocol'],
   playground: [...NODE, 'client', 'sim'],
   // In the browser. Its worker runs the playground.
   'playground-page': ['playground', 'page'],
+  // Only these may use Node.js.
+  host: ['base', 'platform', 'protocol', 'client'],
+  server: [...NODE, 'client', 'page', 'host'],
+  api: ['base', 'platform', 'protocol', 'client', 'sim', 'host', 'server'],
+  cli: [...NODE, 'client', 'sim', 'page', 'playground', 'host', 'server', 'api'],
 };
 
-/** The client's host in Node: where the library that programs import is put together, and the HTTP server,
- *  which asks the nodes as a client. */
-const clientHost =
-  /^src\/node\/(client|database|client-reports|client-transport|http\/[\w-]+)\.ts$/;
-
-/** Where the cluster for the tests of programs is put together. */
-const clusterHost = 'src/node/testing.ts';
-
-const HOSTS = ['node', 'cli'];
 const BROWSERS = ['page', 'playground-page'];
 const isPortable = ({ path }: SourceFile) => !HOSTS.includes(layerOf(path));
 
 function mayImport(from: string, to: string): boolean {
   const layer = layerOf(from);
-  if (to === layer || arrows[layer]!.includes(to)) return true;
-  if (from === clusterHost && to === 'sim') return true;
-  return clientHost.test(from) && ['client', 'protocol'].includes(to);
+  return to === layer || arrows[layer]!.includes(to);
 }
 
 /** Files that import each other can be understood only together. */
@@ -92,7 +84,7 @@ describe('the layers of src/', () => {
     assert.deepEqual(wrong, []);
   });
 
-  it('name no package, and node: only in node/ and cli/', () => {
+  it('name no package, and node: only in host/ and later layers', () => {
     const wrong = sources
       .flatMap(importsOf)
       .filter(({ target }) => !target.startsWith('src/'))
@@ -103,7 +95,7 @@ describe('the layers of src/', () => {
 
   it('leave the code of the nodes out of the client library', () => {
     const imports = sources.flatMap(importsOf).filter(({ isType }) => !isType);
-    const reached = new Set(['src/node/database.ts']);
+    const reached = new Set(['src/api/index.ts']);
     for (const file of reached) {
       for (const { from, target } of imports) if (from === file) reached.add(target);
     }
@@ -169,7 +161,6 @@ describe('a portable layer', () => {
 
   it('references what it may import, and no more', () => {
     for (const [layer, others] of Object.entries(arrows)) {
-      if (layer === 'node') continue;
       const file = join(ROOT, 'src', layer, 'tsconfig.json');
       const { references } = JSON.parse(readFileSync(file, 'utf8'));
       const named = references.map(({ path }: { path: string }) => path.replace('../', ''));

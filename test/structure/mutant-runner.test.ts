@@ -27,12 +27,12 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 /** A build whose `runSeed` is this. */
 function build(name: string, runSeed: string): string {
   const files = {
-    'node/native.js': 'export const installNodeNative = () => {};',
+    'host/native.js': 'export const installNodeNative = () => {};',
     'sim/plan.js': 'export const defaultSettings = {};',
     'sim/draw-plan.js': `
       export const drawPlan = ({ seed }) => ({ faults: [{ kind: seed % 3 ? 'kill' : 'figure-8' }] });`,
     'sim/run.js': `export const runSeed = ({ seed }) => ({ failure: (${runSeed})(seed) });`,
-    'sim/messages/run.js': `export const runCores = ({ seed }) => ({ failure: (${runSeed})(seed) });`,
+    'sim/core/run.js': `export const runCores = ({ seed }) => ({ failure: (${runSeed})(seed) });`,
   };
   for (const [path, text] of Object.entries(files)) {
     const file = join(folder, name, 'src', path);

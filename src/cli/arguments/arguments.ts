@@ -1,9 +1,9 @@
 import type { Argument } from '../../client/client.ts';
-import { usageError } from '../exit.ts';
+import { usageError } from '../../host/exit.ts';
+import { quote } from '../../host/quoting.ts';
+import { hasOptionalValue, type OptionSpec } from '../../host/settings/options.ts';
+import { didYouMean, editDistance } from '../../host/settings/suggest.ts';
 import { refusedPasswordFlag } from '../login/password-flag.ts';
-import { quote } from '../output/reply-format.ts';
-import { hasOptionalValue, type OptionSpec } from './options.ts';
-import { didYouMean, editDistance } from './suggest.ts';
 
 export interface ParsedArguments {
   /** The values of each flag, in order. A flag without a value has `true`. */

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { byteString, concatBytes } from '../../base/bytes.ts';
-import { shellWord } from '../completion/words.ts';
-import { CliError, ExitCode } from '../exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { shellWord } from '../../host/quoting.ts';
 
 export type Chunks = AsyncIterable<Uint8Array>;
 

@@ -1,5 +1,5 @@
-import { usageError } from '../exit.ts';
-import { didYouMean } from './suggest.ts';
+import { usageError } from '../../host/exit.ts';
+import { didYouMean } from '../../host/settings/suggest.ts';
 
 /** For a command that takes only flags. @throws CliError if there is another argument. */
 export function checkNoArguments(command: string, positionals: readonly string[]): void {

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import { isAccessError, START_NODES } from '../client-errors.ts';
-import { CliError, ExitCode } from '../exit.ts';
 import {
   askAll,
   leaderAmong,

@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, fstatSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { systemText } from '../../host/system-error.ts';
 import type { Chunks } from '../arguments/compressed-input.ts';
-import { CliError, ExitCode } from '../exit.ts';
-import { systemText } from '../output/checked-stream.ts';
 import type { Io } from '../output/io.ts';
 
 /** The size of a read. No piece of a snapshot is larger. */

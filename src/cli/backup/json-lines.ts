@@ -1,8 +1,8 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import { utf8Encode } from '../../base/utf8.ts';
-import { textLines } from '../arguments/text-input.ts';
-import { usageError } from '../exit.ts';
-import { textOf } from '../output/reply-format.ts';
+import { usageError } from '../../host/exit.ts';
+import { textOf } from '../../host/quoting.ts';
+import { textLines } from '../../host/settings/text-input.ts';
 
 /** A key with its value, or with elements of its collection: one line of an export
  *  (docs/operating/backup.md). */

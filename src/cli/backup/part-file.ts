@@ -9,7 +9,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
-import { CliError, ExitCode, usageError } from '../exit.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { Target } from './target.ts';
 
 /**

@@ -1,6 +1,6 @@
+import { bytesText } from '../../host/texts.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
-import { bytesText } from '../output/texts.ts';
 
 /** Reports the progress of a backup, and nodes that fail, on standard error. */
 export class FetchProgress {

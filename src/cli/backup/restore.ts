@@ -5,12 +5,14 @@ import { ByteWriter, readU32 } from '../../base/bytes.ts';
 import type { Revision } from '../../base/ids.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { utf8Encode } from '../../base/utf8.ts';
+import { NodeDisk } from '../../host/disk.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { acquireDirectoryLock } from '../../host/lock.ts';
 import { RaisedState, raisedRevision } from '../../kv/snapshot/raised-state.ts';
-import { NodeDisk } from '../../node/disk.ts';
-import { acquireDirectoryLock } from '../../node/lock.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { CLUSTER_ID_BYTES, encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membersImage, restoredMembersImage } from '../../replica/peers/identity-book.ts';
+import { markAsRestored } from '../../server/directory/restored-mark.ts';
 import { DIRECTORY_ID_BYTES } from '../../storage/log/segment.ts';
 import {
   SNAPSHOT_NEXT_NAME,
@@ -18,10 +20,8 @@ import {
   snapshotName,
 } from '../../storage/snapshot/snapshot-file.ts';
 import { createDirectoryFromSnapshot } from '../../storage/state/create-directory.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import { isMemberDirectory, memberDirectoriesBelow } from '../wal/directory.ts';
 import type { BackupInput } from './backup-input.ts';
-import { markAsRestored } from './restored-mark.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';
 import type { WholeSnapshot } from './snapshot-stream.ts';

@@ -3,8 +3,9 @@ import { basename, dirname, join } from 'node:path';
 import { concatBytes, hex } from '../../base/bytes.ts';
 import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { formatAddress } from '../../client/address.ts';
+import { NodeDisk } from '../../host/disk.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
-import { NodeDisk } from '../../node/disk.ts';
 import { decodeConfiguration, type Member } from '../../raft/configuration.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -14,7 +15,6 @@ import {
 } from '../../storage/snapshot/snapshot-file.ts';
 import { peekSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
 import { CorruptGzip, compressorOf, decompressed } from '../arguments/compressed-input.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import { openToRead } from '../wal/directory.ts';
 import { type BackupInput, chunksOf, openFile, READ_BYTES, unreadable } from './backup-input.ts';
 import {

@@ -1,5 +1,5 @@
-import { type OptionSpec, option } from '../arguments/options.ts';
-import type { Settings } from '../arguments/settings.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';

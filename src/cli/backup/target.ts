@@ -1,4 +1,4 @@
-import { CliError, ExitCode } from '../exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Output } from '../output/io.ts';
 import type { BackupSink } from './fetch.ts';
 

@@ -1,13 +1,13 @@
-import { installNodeNative } from '../../node/native.ts';
-import { flag, type OptionSpec } from '../arguments/options.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { flag, type OptionSpec } from '../../host/settings/options.ts';
+import { bytesText, counted } from '../../host/texts.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import { configurationOf } from '../backup/snapshot-files.ts';
 import { readState, sourceOptions } from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { bytesText, counted } from '../output/texts.ts';
 
 export const forceOption: OptionSpec = flag('force', 'replace FILE if it exists');
 

@@ -1,12 +1,8 @@
 import { isIP } from 'node:net';
-import { option } from '../arguments/options.ts';
-import { onlyArgument } from '../arguments/positionals.ts';
-import { listItems } from '../arguments/settings.ts';
-import type { CliCommand } from '../command.ts';
-import { shellWord } from '../completion/words.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
-import { table } from '../output/reply-format.ts';
-import { ADMINISTRATOR } from '../serve/admin-password.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { shellWord } from '../../host/quoting.ts';
+import { option } from '../../host/settings/options.ts';
+import { listItems } from '../../host/settings/settings.ts';
 import {
   certificateFiles,
   createSecrets,
@@ -15,7 +11,11 @@ import {
   LOCAL_HOSTS,
   secretFiles,
   writeCertificates,
-} from '../tls/local-certificates.ts';
+} from '../../host/tls/local-certificates.ts';
+import { ADMINISTRATOR } from '../../server/settings/admin-password.ts';
+import { onlyArgument } from '../arguments/positionals.ts';
+import type { CliCommand } from '../command.ts';
+import { table } from '../output/reply-format.ts';
 
 /** Letters, digits and hyphens between dots; `*` may be the first part. */
 const HOST_NAME = /^(\*\.)?[a-z\d_]([a-z\d_-]*[a-z\d_])?(\.[a-z\d_]([a-z\d_-]*[a-z\d_])?)*$/i;

@@ -4,14 +4,23 @@ import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import type { Login } from '../../client/transport.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { harmless, shellWord } from '../../host/quoting.ts';
+import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificates.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
-import { flag, type OptionSpec, option } from '../arguments/options.ts';
-import type { Settings } from '../arguments/settings.ts';
+import type { MemberAddress } from '../../server/settings/member-addresses.ts';
+import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
+import {
+  followerModeOf,
+  followerOption,
+  readLevelOf,
+  readsOption,
+} from '../../server/settings/serve-settings.ts';
 import { isAccessError } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
-import { shellWord } from '../completion/words.ts';
 import { secureClient } from '../connect.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import {
   type HttpPort,
   httpPortOf,
@@ -31,17 +40,7 @@ import { ask, type MemberStatus } from '../monitor/node-status.ts';
 import { type Io, paint } from '../output/io.ts';
 import { lasting } from '../output/lasting-command.ts';
 import { LivePanel } from '../output/live-panel.ts';
-import { harmless } from '../output/reply-format.ts';
 import { ownCommand } from '../own-command.ts';
-import type { MemberAddress } from '../serve/members.ts';
-import { localPeerSecret, NO_OTHER_SECRETS } from '../serve/peer-secret.ts';
-import {
-  followerModeOf,
-  followerOption,
-  readLevelOf,
-  readsOption,
-} from '../serve/serve-settings.ts';
-import { type LocalTls, localTls, NO_TLS } from '../tls/local-certificates.ts';
 
 const HOST = '127.0.0.1';
 const SIZES = [1, 3, 5, 7];

@@ -1,9 +1,9 @@
-import { didYouMean } from '../arguments/suggest.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { didYouMean } from '../../host/settings/suggest.ts';
 import type { CliCommand } from '../command.ts';
 import { bashScript } from '../completion/bash.ts';
 import { fishScript } from '../completion/fish.ts';
 import { zshScript } from '../completion/zsh.ts';
-import { ExitCode, usageError } from '../exit.ts';
 
 const shells: Readonly<Record<string, (commands: readonly CliCommand[]) => string>> = {
   bash: bashScript,

@@ -1,16 +1,16 @@
+import type { Client } from '../../api/client.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import type { Argument, StaleReply } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { flag, type OptionSpec } from '../../host/settings/options.ts';
 import type { CommandGroup } from '../../kv/commands/command-info.ts';
 import type { ExitRule } from '../../kv/commands/exit-rules.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
-import type { Client } from '../../node/client.ts';
 import { type CommandSpec, commands } from '../../protocol/commands/command-table.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { flag, type OptionSpec } from '../arguments/options.ts';
 import type { CliCommand, CommandArguments } from '../command.ts';
 import { connectOptions, readLevelOf, readsOption, withClient } from '../connect.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import type { Io } from '../output/io.ts';
 import { formatAnswer, formatOf } from '../output/reply-format.ts';
 

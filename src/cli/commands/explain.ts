@@ -1,10 +1,10 @@
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { linesText } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { measure, recentCommands } from '../explain/measured-command.ts';
 import { recentLines, waterfallLines } from '../explain/waterfall.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { linesText } from '../output/texts.ts';
 
 export const command: CliCommand = {
   name: 'explain',

@@ -1,4 +1,8 @@
 import { formatDouble } from '../../base/double.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { option } from '../../host/settings/options.ts';
+import { counted } from '../../host/texts.ts';
 import { NO_DEADLINE, packedEntries } from '../../kv/collections/entry.ts';
 import { HASH_BYTES, SCORE_BYTES } from '../../kv/collections/sort-keys.ts';
 import { scoreIn } from '../../kv/collections/sorted-set.ts';
@@ -6,8 +10,6 @@ import { bytesIn } from '../../kv/collections/stored.ts';
 import { ValueType } from '../../kv/collections/value-type.ts';
 import { LARGE } from '../../kv/memory/cells.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
-import { installNodeNative } from '../../node/native.ts';
-import { option } from '../arguments/options.ts';
 import { type BackupInput, withBackup } from '../backup/backup-input.ts';
 import type { BackupSink } from '../backup/fetch.ts';
 import { type ExportedKey, encodeLine } from '../backup/json-lines.ts';
@@ -18,8 +20,6 @@ import { readState, sourceOptions } from '../backup/source.ts';
 import { StreamCommands } from '../backup/stream-commands.ts';
 import type { Target } from '../backup/target.ts';
 import type { CliCommand } from '../command.ts';
-import { ExitCode, usageError } from '../exit.ts';
-import { counted } from '../output/texts.ts';
 import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
 

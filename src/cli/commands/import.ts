@@ -1,10 +1,12 @@
 import { createReadStream } from 'node:fs';
-import { installNodeNative } from '../../node/native.ts';
-import { flag, option } from '../arguments/options.ts';
-import type { Settings } from '../arguments/settings.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { flag, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { systemText } from '../../host/system-error.ts';
+import { counted } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { clusterClock, type WallClock } from '../import/cluster-clock.ts';
 import { DryRun } from '../import/dry-run.ts';
 import type { Source } from '../import/found.ts';
@@ -14,10 +16,8 @@ import { foundOnServer } from '../import/redis/found-on-server.ts';
 import { serverAddressOf } from '../import/redis/server-address.ts';
 import { runImport, summaryOf } from '../import/run-import.ts';
 import { limitsOf, type SizeLimits, usualLimits } from '../import/size-limits.ts';
-import { systemText } from '../output/checked-stream.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { counted } from '../output/texts.ts';
 
 const DATABASE_MAX = 2 ** 31 - 1;
 

@@ -1,8 +1,8 @@
-import { SleepingClock } from '../../node/sleeping-clock.ts';
-import { flag, option } from '../arguments/options.ts';
+import { usageError } from '../../host/exit.ts';
+import { flag, option } from '../../host/settings/options.ts';
+import { SleepingClock } from '../../host/sleeping-clock.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { usageError } from '../exit.ts';
 import { LockLog } from '../lock/lock-log.ts';
 import { runLocked } from '../lock/run-locked.ts';
 import { Interruption } from '../output/interruption.ts';

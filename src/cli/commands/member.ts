@@ -1,22 +1,26 @@
 import type { Client } from '../../client/client.ts';
 import { UnavailableError } from '../../client/errors.ts';
-import { flag } from '../arguments/options.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { flag } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { tlsFilesOf } from '../../host/settings/tls-options.ts';
+import { linesText } from '../../host/texts.ts';
+import { joinCommand, unknownFlags } from '../../server/joining/join-command.ts';
+import {
+  type ListedMember,
+  listKnownMembers,
+  listMembers,
+} from '../../server/joining/member-list.ts';
+import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { actionOf } from '../arguments/positionals.ts';
-import type { Settings } from '../arguments/settings.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
-import { joinCommand, unknownFlags } from '../joining/join-command.ts';
 import { effectLines, effectOf } from '../member/effect.ts';
 import { followChange } from '../member/follow-change.ts';
 import { changeOf, type MemberChange } from '../member/member-change.ts';
-import { type ListedMember, listKnownMembers, listMembers } from '../member/member-list.ts';
 import { refusedChange } from '../member/refused-change.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption, table } from '../output/reply-format.ts';
-import { linesText } from '../output/texts.ts';
-import type { MemberAddress } from '../serve/members.ts';
-import { tlsFilesOf } from '../tls/options.ts';
 
 const ACTIONS = ['list', 'add', 'remove', 'replace', 'move'] as const;
 

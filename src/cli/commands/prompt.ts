@@ -1,6 +1,6 @@
-import { option } from '../arguments/options.ts';
+import { option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
-import type { Settings } from '../arguments/settings.ts';
 import type { CliCommand } from '../command.ts';
 import { connectOptions, nodesOf, readLevelOf, readsOption, securityOf } from '../connect.ts';
 import type { Io } from '../output/io.ts';

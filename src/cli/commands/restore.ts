@@ -1,11 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { hex } from '../../base/bytes.ts';
-import { installNodeNative } from '../../node/native.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { shellWord } from '../../host/quoting.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { counted } from '../../host/texts.ts';
+import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
 import type { Member } from '../../raft/configuration.ts';
-import { type OptionSpec, option } from '../arguments/options.ts';
+import {
+  isLoopback,
+  numberedMembers,
+  parseMembers,
+} from '../../server/settings/member-addresses.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
-import type { Settings } from '../arguments/settings.ts';
 import { type BackupInput, withBackup } from '../backup/backup-input.ts';
 import {
   checkHasNoMembers,
@@ -15,12 +24,7 @@ import {
 } from '../backup/restore.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import type { CliCommand } from '../command.ts';
-import { shellWord } from '../completion/words.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { counted } from '../output/texts.ts';
-import { isLoopback, numberedMembers, parseMembers } from '../serve/members.ts';
-import { certificateFiles, secretFiles } from '../tls/local-certificates.ts';
 import { clusterMembers, clusterOptions } from './cluster.ts';
 import { corruptError } from './snapshot.ts';
 

@@ -1,24 +1,25 @@
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
-import { checkNoArguments } from '../arguments/positionals.ts';
-import type { Settings } from '../arguments/settings.ts';
-import type { CliCommand } from '../command.ts';
-import { CliError, ExitCode } from '../exit.ts';
-import { adviseJoin, explained } from '../joining/join-advice.ts';
-import type { Io, StopSignal } from '../output/io.ts';
-import { lasting, onLostLogLines } from '../output/lasting-command.ts';
-import { LOG_LEVELS, logger } from '../serve/log-output.ts';
-import { isBug, prepareNode, runNode } from '../serve/run-node.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { adviseJoin, explained } from '../../server/joining/join-advice.ts';
+import { linesLost } from '../../server/log-lines.ts';
+import { LOG_LEVELS } from '../../server/log-output.ts';
+import { isBug, prepareNode, runNode } from '../../server/run-node.ts';
 import {
   CONNECT,
   CUT_OFF,
   type RunningServer,
   type ServeSettings,
   type StartServer,
-} from '../serve/serve-contract.ts';
-import { linesLost } from '../serve/serve-log-lines.ts';
-import { serveOptions } from '../serve/serve-settings.ts';
-import { startServer } from '../serve/start-server.ts';
+} from '../../server/serve-contract.ts';
+import { serveOptions } from '../../server/settings/serve-settings.ts';
+import { startServer } from '../../server/start-server.ts';
+import { checkNoArguments } from '../arguments/positionals.ts';
+import type { CliCommand } from '../command.ts';
+import type { Io, StopSignal } from '../output/io.ts';
+import { lasting, onLostLogLines } from '../output/lasting-command.ts';
+import { logger } from '../output/node-log.ts';
 
 /** Time limit for a clean stop after the supervisor has ended, in ms. */
 const ORPHAN_MS = 5000;

@@ -1,4 +1,4 @@
-import { flag, option } from '../arguments/options.ts';
+import { flag, option } from '../../host/settings/options.ts';
 import type { CliCommand } from '../command.ts';
 import { clusterMode, clusterOptions } from '../sim/clusters.ts';
 import { checkCoreSettings, coreMode } from '../sim/cores.ts';

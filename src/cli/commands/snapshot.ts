@@ -1,4 +1,6 @@
-import { installNodeNative } from '../../node/native.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { bytesText, counted } from '../../host/texts.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';
 import {
   configurationOf,
@@ -9,10 +11,8 @@ import {
 } from '../backup/snapshot-files.ts';
 import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
 import type { CliCommand } from '../command.ts';
-import { CliError, ExitCode } from '../exit.ts';
 import { type Io, paint } from '../output/io.ts';
 import { jsonOption, table } from '../output/reply-format.ts';
-import { bytesText, counted } from '../output/texts.ts';
 
 const ACTIONS = ['inspect', 'verify'] as const;
 

@@ -1,9 +1,10 @@
-import { option } from '../arguments/options.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { option } from '../../host/settings/options.ts';
+import { linesText } from '../../host/texts.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import { accessHint, accessProblem, START_NODES } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
-import { CliError, ExitCode } from '../exit.ts';
 import { joinHints } from '../monitor/join-hint.ts';
 import {
   askAll,
@@ -18,7 +19,6 @@ import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import { watchMembers } from '../monitor/watch-members.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { linesText } from '../output/texts.ts';
 
 const WATCH_MS = 1000;
 

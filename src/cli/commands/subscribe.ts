@@ -3,13 +3,14 @@ import { utf8Encode } from '../../base/utf8.ts';
 import type { Argument } from '../../client/client.ts';
 import { type Listener, MessageHub } from '../../client/messages/message-hub.ts';
 import type { Message } from '../../client/messages/message-stream.ts';
-import { flag } from '../arguments/options.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { quote } from '../../host/quoting.ts';
+import { flag } from '../../host/settings/options.ts';
 import type { CliCommand } from '../command.ts';
 import { connectOptions, withClient } from '../connect.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
-import { csvReply, formatOf, jsonText, type OutputFormat, quote } from '../output/reply-format.ts';
+import { csvReply, formatOf, jsonText, type OutputFormat } from '../output/reply-format.ts';
 
 /** At this interval, the client learns of new members, which may replace those that it knows. */
 const ASK_EVERY_MS = 5000;

@@ -1,8 +1,8 @@
 import { UnknownOutcomeError } from '../../client/errors.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
 import { unknownOutcome } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { refusedChange } from '../member/refused-change.ts';
 
 export const command: CliCommand = {

@@ -1,11 +1,12 @@
-import { type Change, type Client, TooOldError } from '../../node/client.ts';
-import { option } from '../arguments/options.ts';
+import { type Change, type Client, TooOldError } from '../../api/client.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { quote } from '../../host/quoting.ts';
+import { option } from '../../host/settings/options.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
-import { jsonOption, jsonText, quote } from '../output/reply-format.ts';
+import { jsonOption, jsonText } from '../output/reply-format.ts';
 
 export const command: CliCommand = {
   name: 'watch',

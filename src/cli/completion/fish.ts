@@ -1,5 +1,5 @@
+import type { OptionSpec } from '../../host/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
-import type { OptionSpec } from '../arguments/options.ts';
 import type { CliCommand } from '../command.ts';
 import {
   type CompletedCommand,

@@ -1,5 +1,5 @@
-import type { OptionSpec } from '../arguments/options.ts';
-import { commonOptions } from '../arguments/settings.ts';
+import type { OptionSpec } from '../../host/settings/options.ts';
+import { commonOptions } from '../../host/settings/settings.ts';
 import { type CliCommand, dataSyntax } from '../command.ts';
 
 export interface CompletedCommand {
@@ -44,12 +44,4 @@ export function allFlags(commands: readonly CompletedCommand[]): readonly Option
 
 function capitals(syntax: string): readonly string[] {
   return [...new Set(syntax.split(/[\s[\]|]+/).filter((word) => /^[A-Z][A-Z-]*$/.test(word)))];
-}
-
-/** The text as one word for a POSIX shell, quoted only if necessary. */
-export const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : shellQuoted(text);
-
-export function shellQuoted(text: string): string {
-  return `'${text.replaceAll("'", "'\\''")}'`;
 }

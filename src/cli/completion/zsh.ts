@@ -1,5 +1,6 @@
+import { shellQuoted } from '../../host/quoting.ts';
+import { hasOptionalValue, type OptionSpec } from '../../host/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
-import { hasOptionalValue, type OptionSpec } from '../arguments/options.ts';
 import type { CliCommand } from '../command.ts';
 import {
   allFlags,
@@ -7,7 +8,6 @@ import {
   completedCommands,
   FILE_PLACEHOLDERS,
   promptFlags,
-  shellQuoted,
 } from './words.ts';
 
 /** A script for zsh: save it as _dkvs in a directory of $fpath, or source it. */

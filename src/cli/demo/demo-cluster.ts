@@ -1,17 +1,17 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Client, connect } from '../../api/client.ts';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
-import { type Client, connect } from '../../node/client.ts';
-import { dkvsProgram } from '../../node/package-root.ts';
-import { withoutSettings } from '../arguments/environment.ts';
-import { CliError, ExitCode } from '../exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { dkvsProgram } from '../../host/package-root.ts';
+import { withoutSettings } from '../../host/settings/environment.ts';
+import { NO_TLS } from '../../host/tls/local-certificates.ts';
+import type { MemberAddress } from '../../server/settings/member-addresses.ts';
+import { NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import { NO_HTTP } from '../local/local-page.ts';
 import { exitText, Supervisor } from '../local/supervisor.ts';
 import { askAll, askStatus, leaderAmong } from '../monitor/node-status.ts';
-import type { MemberAddress } from '../serve/members.ts';
-import { NO_OTHER_SECRETS } from '../serve/peer-secret.ts';
-import { NO_TLS } from '../tls/local-certificates.ts';
 import { readLog } from './logs.ts';
 import { textAt, valuesOf } from './writers.ts';
 

@@ -3,8 +3,8 @@ import { assert } from '../../base/assert.ts';
 import { bytesEqual, bytesOf, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type Entry, EntryType, sealEntry } from '../../base/entry.ts';
 import { type Index, indexPlus } from '../../base/ids.ts';
+import { NodeDisk } from '../../host/disk.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
-import { NodeDisk } from '../../node/disk.ts';
 import {
   BATCH_HEADER_BYTES,
   BatchBuilder,

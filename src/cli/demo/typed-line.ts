@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createConnection, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorCode, NOT_APPLIED_CODES } from '../../protocol/errors.ts';
-import type { MemberAddress } from '../serve/members.ts';
+import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import type { Fate } from './ledger.ts';
 
 const ANSWER_MS = 5000;

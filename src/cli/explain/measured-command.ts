@@ -1,9 +1,9 @@
+import type { Argument, Client, RespValue } from '../../api/client.ts';
+import { ReplyError, UnavailableError } from '../../api/client.ts';
 import { byteString } from '../../base/bytes.ts';
-import type { Argument, Client, RespValue } from '../../node/client.ts';
-import { ReplyError, UnavailableError } from '../../node/client.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import { isUnknownCommand } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
-import { CliError, ExitCode } from '../exit.ts';
 
 /** An explanation, and how long this client has waited. */
 export interface MeasuredExplanation extends ExplainedReply {
@@ -65,8 +65,8 @@ async function findLeader(client: Client): Promise<string | null> {
   return leader?.[1]?.replace(/@.*/, '') ?? null;
 }
 
-/** The median. The first PING isn't counted: it opens the connection. Each returns about as many bytes as an
- *  explanation. */
+/** The median. The first PING isn't counted: it opens the connection. Each returns about as many bytes as
+ *  an explanation. */
 async function pingTime(client: Client, leader: string): Promise<number> {
   const ping = ['PING', 'x'.repeat(EXPLANATION_BYTES)];
   await client.commandTo(leader, ping);

@@ -1,7 +1,8 @@
+import { harmless } from '../../host/quoting.ts';
+import { counted } from '../../host/texts.ts';
 import { type ExplainedStep, type Explanation, stepTexts } from '../../protocol/explain.ts';
 import { type Io, paint } from '../output/io.ts';
-import { harmless, table } from '../output/reply-format.ts';
-import { counted } from '../output/texts.ts';
+import { table } from '../output/reply-format.ts';
 import type { MeasuredExplanation } from './measured-command.ts';
 
 const BAR_MIN = 10;

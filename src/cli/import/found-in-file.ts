@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
+import { usageError } from '../../host/exit.ts';
 import { decompressed, peek } from '../arguments/compressed-input.ts';
 import { decodeLine, linesOf } from '../backup/json-lines.ts';
-import { usageError } from '../exit.ts';
 import type { Found } from './found.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES, type RdbOptions } from './redis/rdb-file.ts';
 

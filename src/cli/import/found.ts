@@ -1,5 +1,5 @@
+import { quoteStart } from '../../host/quoting.ts';
 import type { ExportedKey } from '../backup/json-lines.ts';
-import { quoteStart } from '../output/reply-format.ts';
 
 /** What an import finds in its source, in order. */
 export type Found = FoundKey | Refusal;

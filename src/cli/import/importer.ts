@@ -1,10 +1,10 @@
 import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
 import type { Argument, Client } from '../../client/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Content, ExportedKey } from '../backup/json-lines.ts';
 import { asCliError } from '../client-errors.ts';
-import { CliError, ExitCode } from '../exit.ts';
 import { ADD_ELEMENTS, ADDING, FINISH } from './add-elements.ts';
 import type { WallClock } from './cluster-clock.ts';
 import { type FoundKey, placeOfKey } from './found.ts';

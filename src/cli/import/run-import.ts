@@ -1,8 +1,8 @@
-import { CliError, ExitCode } from '../exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { counted } from '../../host/texts.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
-import { counted } from '../output/texts.ts';
 import type { Found, FoundKey } from './found.ts';
 import type { ImportCounts } from './importer.ts';
 import { type SizeLimits, whyTooLong } from './size-limits.ts';

@@ -2,14 +2,14 @@ import { randomBytes } from 'node:crypto';
 import { majorityOf } from '../../base/majority.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
-import { nodeTransport, transportWithTls } from '../../node/client-transport.ts';
-import { type HttpServer, listenHttp } from '../../node/http/http-server.ts';
-import type { LocalCluster, Site } from '../../node/http/site.ts';
-import type { ClientTls } from '../../node/tls/settings.ts';
+import { nodeTransport, transportWithTls } from '../../host/client-transport.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import type { ClientTls } from '../../host/tls/settings.ts';
 import type { NodeAction } from '../../page/live-cluster.ts';
-import type { Settings } from '../arguments/settings.ts';
+import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
+import type { LocalCluster, Site } from '../../server/http/site.ts';
 import { isAccessError } from '../client-errors.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import {
   ASK_MS,
   askAll,

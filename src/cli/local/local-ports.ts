@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
-import { CliError, ExitCode, usageError } from '../exit.ts';
-import { type MemberAddress, PEER_PORT_OFFSET } from '../serve/members.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { type MemberAddress, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
 
 const HOST = '127.0.0.1';
 

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { assert } from '../../base/assert.ts';
 import { formatAddress } from '../../client/address.ts';
-import type { LocalCondition } from '../../node/http/site.ts';
-import { dkvsProgram } from '../../node/package-root.ts';
-import { CliError, ExitCode } from '../exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { dkvsProgram } from '../../host/package-root.ts';
+import type { LocalCondition } from '../../server/http/site.ts';
+import { CONNECT, CUT_OFF } from '../../server/serve-contract.ts';
+import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { eachLine } from '../output/each-line.ts';
-import type { MemberAddress } from '../serve/members.ts';
-import { CONNECT, CUT_OFF } from '../serve/serve-contract.ts';
 
 export interface NodeExit {
   readonly code: number | null;
@@ -27,7 +27,8 @@ export interface SupervisorOptions {
   readonly directory: string;
   /** Additional flags for `dkvs serve` of this member. */
   readonly flags?: (member: MemberAddress) => readonly string[];
-  /** The program to run instead of this `dkvs`, with its first arguments; a function is asked at each start. */
+  /** The program to run instead of this `dkvs`, with its first arguments; a function is asked at each
+   *  start. */
   readonly program?: Program | ((name: string) => Program);
   readonly onPid?: (name: string, pid: number) => void;
   readonly onExit?: (name: string, exit: NodeExit) => void;

@@ -1,6 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
+import { quote } from '../../host/quoting.ts';
 import { type Io, paint } from '../output/io.ts';
-import { jsonText, quote } from '../output/reply-format.ts';
+import { jsonText } from '../output/reply-format.ts';
 
 /** What `dkvs lock` reports. The field names and kinds are a stable contract of `--json`. */
 export type LockNews =

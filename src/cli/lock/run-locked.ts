@@ -3,10 +3,10 @@ import type { Argument, Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { GRACE, Lease, type LeaseClock, RENEW } from '../../client/lock/lease.ts';
 import { LockKey } from '../../client/lock/lock-key.ts';
-import { uniqueName } from '../../node/unique-name.ts';
+import { quoteStart } from '../../host/quoting.ts';
+import { uniqueName } from '../../host/unique-name.ts';
 import { isNotSupportedYet, isUnknownCommand } from '../../protocol/errors.ts';
 import { accessHint } from '../client-errors.ts';
-import { quoteStart } from '../output/reply-format.ts';
 import { Child, StartError } from './child.ts';
 import type { LockLog } from './lock-log.ts';
 

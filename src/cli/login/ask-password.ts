@@ -1,8 +1,8 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { CliError, ExitCode } from '../exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { harmless } from '../../host/quoting.ts';
 import type { Io } from '../output/io.ts';
-import { harmless } from '../output/reply-format.ts';
 
 /** Asks for a password on the terminal, and doesn't show it. @throws CliError after Ctrl-C or Ctrl-D */
 export async function askPassword(user: string, io: Io): Promise<string> {

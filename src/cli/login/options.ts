@@ -1,10 +1,10 @@
 import { DEFAULT_USER, givenLogin, SecretLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
-import { type OptionSpec, option } from '../arguments/options.ts';
-import type { Settings } from '../arguments/settings.ts';
-import { usageError } from '../exit.ts';
+import { usageError } from '../../host/exit.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import { passwordOf } from '../../host/settings/password.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import type { Io } from '../output/io.ts';
-import { passwordOf } from './password.ts';
 
 /** Options of every command that connects to a cluster as a client. */
 export const loginOptions: readonly OptionSpec[] = [

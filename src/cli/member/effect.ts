@@ -1,6 +1,6 @@
-import { counted } from '../output/texts.ts';
+import { counted } from '../../host/texts.ts';
+import type { ListedMember } from '../../server/joining/member-list.ts';
 import type { MemberChange } from './member-change.ts';
-import type { ListedMember } from './member-list.ts';
 
 /** The members that have a vote, before or after a change. */
 interface Voters {

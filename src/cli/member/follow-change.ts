@@ -1,11 +1,11 @@
 import type { Client } from '../../client/client.ts';
 import { DkvsError } from '../../client/errors.ts';
+import { type ListedMember, listMembers } from '../../server/joining/member-list.ts';
 import { ASK_MS, askAll, leaderAmong } from '../monitor/node-status.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import type { MemberChange } from './member-change.ts';
-import { type ListedMember, listMembers } from './member-list.ts';
 
 const ASK_EVERY_MS = 200;
 

@@ -1,6 +1,6 @@
 import { formatAddress } from '../../client/address.ts';
-import { usageError } from '../exit.ts';
-import { type MemberAddress, parseMember } from '../serve/members.ts';
+import { usageError } from '../../host/exit.ts';
+import { type MemberAddress, parseMember } from '../../server/settings/member-addresses.ts';
 
 /** What an operator wants to change. */
 export interface MemberChange {

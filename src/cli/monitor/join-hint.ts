@@ -1,5 +1,5 @@
 import { parseAddress } from '../../client/address.ts';
-import { formatEndpoint, PEER_PORT_OFFSET } from '../serve/members.ts';
+import { formatEndpoint, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
 import type { MemberReport } from './node-status.ts';
 
 /** What to change in the command of a member that still starts as if it were alone; empty: there is

@@ -1,11 +1,11 @@
+import { type Client, DkvsError, ReplyError, UnavailableError } from '../../api/client.ts';
 import { majorityOf } from '../../base/majority.ts';
 import { troubleText } from '../../client/nodes/findings.ts';
 import { NodeStatus } from '../../client/nodes/node-status.ts';
-import { type Client, DkvsError, ReplyError, UnavailableError } from '../../node/client.ts';
-import { membersIn, type NamedMember } from '../../node/http/node-status.ts';
+import { listed } from '../../host/texts.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
+import { membersIn, type NamedMember } from '../../server/http/node-status.ts';
 import { isAccessError } from '../client-errors.ts';
-import { listed } from '../output/texts.ts';
 
 /** Every node gets at least this time to answer, in ms, if the command has it. */
 export const ASK_MS = 500;

@@ -1,4 +1,4 @@
-import { listed } from '../output/texts.ts';
+import { listed } from '../../host/texts.ts';
 import type { MemberReport } from './node-status.ts';
 
 /** Why elections and writes take long, or never succeed; empty if nothing is slow. */

@@ -1,10 +1,10 @@
 import type { Client } from '../../client/client.ts';
-import type { Settings } from '../arguments/settings.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { linesText } from '../../host/texts.ts';
 import { nodesOf } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { Screen } from '../output/screen.ts';
-import { linesText } from '../output/texts.ts';
 import { FollowedNodes } from './followed-nodes.ts';
 import { type MemberReport, refusalIn } from './node-status.ts';
 import { type Change, Observer, type View } from './observer.ts';

@@ -1,8 +1,7 @@
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import { getSystemErrorMap } from 'node:util';
-import { OutputLost } from '../exit.ts';
+import { OutputLost } from '../../host/exit.ts';
 
 /**
  * Writes to a stream and keeps track of failures. After the first failure it writes nothing more,
@@ -61,12 +60,6 @@ export class CheckedStream {
   private failed(error: NodeJS.ErrnoException): void {
     if (!this.isBestEffort) this.failure ??= error;
   }
-}
-
-/** An error of the operating system in words: "no space left on device (ENOSPC)". */
-export function systemText({ errno, code, message }: NodeJS.ErrnoException): string {
-  const [, text] = getSystemErrorMap().get(errno ?? 0) ?? [];
-  return text === undefined ? message : `${text} (${code})`;
 }
 
 /**

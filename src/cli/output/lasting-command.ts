@@ -1,7 +1,7 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
+import { ExitCode } from '../../host/exit.ts';
 import type { CliCommand } from '../command.ts';
-import { ExitCode } from '../exit.ts';
 import type { Io } from './io.ts';
 import { LastingOutput, type LossReporter } from './lasting-output.ts';
 import { report } from './report-error.ts';

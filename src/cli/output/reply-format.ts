@@ -1,14 +1,14 @@
 import { unreachable } from '../../base/assert.ts';
 import { byteString, concatBytes } from '../../base/bytes.ts';
 import { utf8Encode } from '../../base/utf8.ts';
+import { usageError } from '../../host/exit.ts';
+import { harmless, quote, textOf } from '../../host/quoting.ts';
+import { flag, type OptionSpec } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { flag, type OptionSpec } from '../arguments/options.ts';
-import type { Settings } from '../arguments/settings.ts';
-import { usageError } from '../exit.ts';
 import type { Output } from './io.ts';
 
 const NEWLINE = new Uint8Array([10]);
-const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
  * Formats of replies. `human` looks like redis-cli. The others are stable contracts for programs.
@@ -164,60 +164,6 @@ function csvText(bytes: Uint8Array): Uint8Array {
   const text = Buffer.from(bytes).toString('latin1').replaceAll('"', '""');
   return Buffer.from(`"${text}"`, 'latin1');
 }
-
-/** Decodes UTF-8. Null if the bytes aren't valid. */
-export function textOf(bytes: Uint8Array): string | null {
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return null;
-  }
-}
-
-const ESCAPES = new Map([
-  ['\\', '\\\\'],
-  ['"', '\\"'],
-  ['\n', '\\n'],
-  ['\r', '\\r'],
-  ['\t', '\\t'],
-]);
-
-/** Quotes the first `charsMax` characters. If there are more, the total length follows. */
-export function quoteStart(bytes: Uint8Array, charsMax: number): string {
-  const text = textOf(bytes);
-  const chars = text === null ? null : [...text];
-  if ((chars ?? bytes).length <= charsMax) return quote(bytes);
-  const start = chars?.slice(0, charsMax).join('');
-  const shown = start === undefined ? bytes.subarray(0, charsMax) : utf8Encode(start);
-  return `${quote(shown)}… (${bytes.length} bytes)`;
-}
-
-/** Quotes bytes. Escapes everything that could control the terminal; other text stays readable. */
-export function quote(bytes: Uint8Array): string {
-  const text = textOf(bytes) ?? Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
-  const isText = textOf(bytes) !== null;
-  let quoted = '"';
-  for (const char of text) {
-    const code = char.codePointAt(0)!;
-    const isPlain = (code >= 0x20 && code < 0x7f) || (isText && code > 0x9f && !isInvisible(char));
-    const escaped = ESCAPES.get(char);
-    if (escaped !== undefined) quoted += escaped;
-    else if (isPlain) quoted += char;
-    else for (const byte of isText ? utf8Encode(char) : [code]) quoted += hexEscape(byte);
-  }
-  return `${quoted}"`;
-}
-
-/** Escapes control characters, because an error can contain text from another client. */
-export function harmless(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: these are escaped.
-  return text.replace(/[\x00-\x09\x0b-\x1f\x7f-\x9f]/g, (char) => hexEscape(char.charCodeAt(0)));
-}
-
-const hexEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
-
-/** Format and separator characters, which could reorder or hide the text around them. */
-const isInvisible = (char: string): boolean => /[\p{Cf}\p{Zl}\p{Zp}\p{Co}\p{Cn}]/u.test(char);
 
 /** Aligns cells in columns. @param right the columns that are aligned to the right. */
 export function table(

@@ -1,4 +1,4 @@
-import { CliError, ExitCode, OutputLost } from '../exit.ts';
+import { CliError, ExitCode, OutputLost } from '../../host/exit.ts';
 import type { Io } from './io.ts';
 import { paint } from './paint.ts';
 import { withSourceLines } from './source-lines.ts';

@@ -1,6 +1,6 @@
+import { linesText } from '../../host/texts.ts';
 import type { Io } from './io.ts';
 import { cut } from './live-panel.ts';
-import { linesText } from './texts.ts';
 
 const ENTER = '\x1b[?1049h\x1b[?25l';
 const LEAVE = '\x1b[?25h\x1b[?1049l';

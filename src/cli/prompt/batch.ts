@@ -1,8 +1,8 @@
 import { byteString } from '../../base/bytes.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { textLines } from '../../host/settings/text-input.ts';
 import { splitInline } from '../../protocol/resp/typed-line.ts';
-import { textLines } from '../arguments/text-input.ts';
 import { asCliError } from '../client-errors.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { formatReply } from '../output/reply-format.ts';

@@ -1,15 +1,16 @@
+import { type CliError, usageError } from '../../host/exit.ts';
+import { harmless } from '../../host/quoting.ts';
+import { listItems } from '../../host/settings/settings.ts';
+import { didYouMean } from '../../host/settings/suggest.ts';
+import { linesText } from '../../host/texts.ts';
 import type { CommandInfo } from '../../kv/commands/command-info.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { READ_LEVELS } from '../../protocol/read-level.ts';
-import { listItems } from '../arguments/settings.ts';
-import { didYouMean } from '../arguments/suggest.ts';
 import { commandHint } from '../command-hint.ts';
-import { type CliError, usageError } from '../exit.ts';
 import { askAll, leaderAmong, type MemberReport } from '../monitor/node-status.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import type { Io } from '../output/io.ts';
-import { harmless, type OutputFormat, outputFormats, table } from '../output/reply-format.ts';
-import { linesText } from '../output/texts.ts';
+import { type OutputFormat, outputFormats, table } from '../output/reply-format.ts';
 import { commandNames, specOf } from './completion.ts';
 import type { Session } from './session.ts';
 

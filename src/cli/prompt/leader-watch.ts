@@ -1,4 +1,4 @@
-import type { Client } from '../../node/client.ts';
+import type { Client } from '../../api/client.ts';
 import { FollowedNodes } from '../monitor/followed-nodes.ts';
 import { latest, leaderAmong, type MemberStatus, refusalIn } from '../monitor/node-status.ts';
 

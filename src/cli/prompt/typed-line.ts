@@ -1,7 +1,8 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
-import { CliError, usageError } from '../exit.ts';
-import { formatAnswer, textOf } from '../output/reply-format.ts';
+import { CliError, usageError } from '../../host/exit.ts';
+import { textOf } from '../../host/quoting.ts';
+import { formatAnswer } from '../output/reply-format.ts';
 import { failureText, isDotCommand } from './dot-commands.ts';
 import { withSuggestion } from './session.ts';
 import { wordsOf } from './words.ts';

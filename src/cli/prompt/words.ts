@@ -1,5 +1,5 @@
+import { quote, textOf } from '../../host/quoting.ts';
 import { splitInline } from '../../protocol/resp/typed-line.ts';
-import { quote, textOf } from '../output/reply-format.ts';
 import { typedBytes } from './typed-bytes.ts';
 
 /**

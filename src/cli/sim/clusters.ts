@@ -1,10 +1,10 @@
+import { usageError } from '../../host/exit.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import { listItems, type Settings } from '../../host/settings/settings.ts';
 import { linkTo } from '../../playground/story.ts';
 import { defaultSettings, type RunSettings } from '../../sim/plan.ts';
 import { type RunResult, runSeed } from '../../sim/run.ts';
 import { shrink } from '../../sim/shrink.ts';
-import { type OptionSpec, option } from '../arguments/options.ts';
-import { listItems, type Settings } from '../arguments/settings.ts';
-import { usageError } from '../exit.ts';
 import type { SimMode } from './mode.ts';
 import { commandOf, Report } from './report.ts';
 

@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
-import { installNodeNative } from '../../node/native.ts';
-import { type CoreRunSettings, runCores } from '../../sim/messages/run.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { type CoreRunSettings, runCores } from '../../sim/core/run.ts';
 
 /** A thread of `dkvs sim --core`. */
 installNodeNative();

@@ -1,7 +1,7 @@
-import { CORE_MUST_HAPPEN } from '../../sim/messages/core-coverage.ts';
-import { type CoreRunResult, runCores } from '../../sim/messages/run.ts';
-import type { Settings } from '../arguments/settings.ts';
-import { usageError } from '../exit.ts';
+import { usageError } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { CORE_MUST_HAPPEN } from '../../sim/core/core-coverage.ts';
+import { type CoreRunResult, runCores } from '../../sim/core/run.ts';
 import { clusterOptions } from './clusters.ts';
 import type { SimMode } from './mode.ts';
 import { Tally, whole } from './tally.ts';

@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
-import { installNodeNative } from '../../node/native.ts';
+import { installNodeNative } from '../../host/native.ts';
 
 /**
  * Limits inlining by V8. A run executes most of the program, and no part of it for long, so

@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import type { RunFailure } from '../../sim/run-failure.ts';
-import type { Settings } from '../arguments/settings.ts';
-import { ExitCode, usageError } from '../exit.ts';
 import { type Io, paint } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import type { SimMode } from './mode.ts';

@@ -1,9 +1,9 @@
 import { realpathSync } from 'node:fs';
 import { hex } from '../../base/bytes.ts';
-import { NodeDisk } from '../../node/disk.ts';
-import { lockHolder } from '../../node/lock.ts';
+import { NodeDisk } from '../../host/disk.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { lockHolder } from '../../host/lock.ts';
 import { judgeDirectory } from '../../replica/peers/identity.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import { memberDirectoriesBelow, openToRead } from '../wal/directory.ts';
 import { type MemberData, readMemberData } from './member-data.ts';
 
@@ -60,8 +60,8 @@ export async function readStoppedMembers(
 }
 
 /**
- * Why this is an old copy of a member's data, which may lack what the member has acknowledged since; '' if
- * nothing shows it. Members remember the directories and starts of each other
+ * Why this is an old copy of a member's data, which may lack what the member has acknowledged since; ''
+ * if nothing shows it. Members remember the directories and starts of each other
  * (docs/internals/admission.md).
  */
 function oldCopy({ directory, sequence, state }: MemberData, all: readonly MemberData[]): string {

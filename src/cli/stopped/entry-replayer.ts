@@ -2,17 +2,18 @@ import { getHeapStatistics } from 'node:v8';
 import { hex } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/entry.ts';
 import type { Index } from '../../base/ids.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { sessionOf } from '../../kv/commands/command.ts';
 import { operationOf, printedName } from '../../kv/entry-operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 
 /** An entry is named in advance when it has taken this part of the heap that was free. */
 const HEAP_SHARE = 1 / 4;
 
 /**
- * Applies the entries of a stopped member, except those that the operator wants left out. An entry that has
- * stopped the nodes may end this process too, so it is named: when it throws, and before it fills the heap.
+ * Applies the entries of a stopped member, except those that the operator wants left out. An entry that
+ * has stopped the nodes may end this process too, so it is named: when it throws, and before it fills the
+ * heap.
  */
 export class EntryReplayer {
   /** In words. */

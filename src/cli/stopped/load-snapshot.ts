@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { readU32 } from '../../base/bytes.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { type RestoredState, StateRestorer } from '../../kv/snapshot/state-restorer.ts';
 import { type ReadStream, salvageState } from '../../kv/snapshot/state-salvage.ts';
@@ -8,7 +9,6 @@ import { quotedKey } from '../../kv/snapshot/state-verifier.ts';
 import { StateMachine } from '../../kv/state-machine.ts';
 import { type Snapshot, snapshotName } from '../../storage/snapshot/snapshot-file.ts';
 import { readSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
-import { CliError, ExitCode } from '../exit.ts';
 import type { MemberData } from './member-data.ts';
 
 export interface Loaded {

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
@@ -7,7 +8,6 @@ import { SNAPSHOT_BLOCK_BYTES_MAX } from '../../storage/snapshot/snapshot-file.t
 import type { BackupSink } from '../backup/fetch.ts';
 import { SnapshotEncoder } from '../backup/snapshot-encoder.ts';
 import { SnapshotStream, type WholeSnapshot } from '../backup/snapshot-stream.ts';
-import { CliError, ExitCode } from '../exit.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { type Choice, choose } from './choose.ts';

@@ -1,12 +1,12 @@
 import { assert } from '../../base/assert.ts';
 import { decodeEntry, Entry } from '../../base/entry.ts';
 import type { Index } from '../../base/ids.ts';
+import { usageError } from '../../host/exit.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';
 import { LogScanner, manifestOf } from '../../storage/recovery/log-scanner.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';
 import { readSlots } from '../../storage/state/hard-state-files.ts';
-import { usageError } from '../exit.ts';
 import { EntryReplayer } from './entry-replayer.ts';
 import { loadSnapshot } from './load-snapshot.ts';
 import { type MemberData, termAt } from './member-data.ts';

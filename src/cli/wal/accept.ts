@@ -1,9 +1,9 @@
 import { defaultLimits } from '../../base/limits.ts';
-import { NodeDisk } from '../../node/disk.ts';
-import { acquireDirectoryLock } from '../../node/lock.ts';
+import { NodeDisk } from '../../host/disk.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { acquireDirectoryLock } from '../../host/lock.ts';
 import { acceptDataLoss } from '../../storage/recovery/accept-data-loss.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';
-import { CliError, ExitCode, usageError } from '../exit.ts';
 import { type Io, paint } from '../output/io.ts';
 import { openToRead } from './directory.ts';
 

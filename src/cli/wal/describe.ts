@@ -4,6 +4,8 @@ import { type Entry, EntryType } from '../../base/entry.ts';
 import { decodeFeatureLevel } from '../../base/feature-level.ts';
 import { startAgo } from '../../base/start-history.ts';
 import { formatAddress } from '../../client/address.ts';
+import { quoteStart } from '../../host/quoting.ts';
+import { counted } from '../../host/texts.ts';
 import {
   type CommandSession,
   decodeCommand,
@@ -22,8 +24,7 @@ import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import type { InspectItem } from '../../storage/recovery/inspect.ts';
 import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
 import type { StateImage } from '../../storage/state/hard-state.ts';
-import { jsonText, quoteStart } from '../output/reply-format.ts';
-import { counted } from '../output/texts.ts';
+import { jsonText } from '../output/reply-format.ts';
 
 const KEY_CHARS_MAX = 40;
 const VALUE_CHARS_MAX = 32;

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { NodeDisk } from '../../node/disk.ts';
+import { NodeDisk } from '../../host/disk.ts';
+import { type CliError, usageError } from '../../host/exit.ts';
 import { segmentIdOf } from '../../storage/log/segment.ts';
-import { type CliError, usageError } from '../exit.ts';
 
 /** @throws CliError if it isn't a data directory; DiskError if it can't be read. */
 export function openToRead(directory: string): NodeDisk {

@@ -1,7 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
+import { counted } from '../../host/texts.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import { type Io, paint } from '../output/io.ts';
-import { counted } from '../output/texts.ts';
 import { timeText } from './describe.ts';
 import type { Report } from './verdict.ts';
 

@@ -12,7 +12,8 @@ const VOTERS_MAX = 7;
 const PORTS = '7001@17001';
 
 /**
- * What an operator does with the members of a cluster (src/cli/member, src/cli/joining/join-cluster.ts).
+ * What an operator does with the members of a cluster (src/cli/member,
+ * src/server/joining/join-cluster.ts).
  */
 export const fleetErrands = (fleet: Fleet): readonly ((operator: Operator) => Errand)[] =>
   ERRANDS.map((errand) => (operator: Operator) => {

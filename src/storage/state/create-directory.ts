@@ -19,7 +19,7 @@ import {
  * While `state.new` exists and neither slot does, no node has used the directory.
  */
 export function isEmptyDirectory(disk: Pick<Disk, 'list'>): boolean {
-  // The lock files of node/lock.ts don't count.
+  // The lock files of host/lock.ts don't count.
   const names = disk.list().filter((name) => !name.startsWith('lock'));
   if (names.length === 0) return true;
   const leftovers = [NEW_STATE_NAME, segmentName(1)];

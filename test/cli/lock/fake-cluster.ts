@@ -1,5 +1,5 @@
+import type { Argument } from '../../../src/api/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../../src/client/errors.ts';
-import type { Argument } from '../../../src/node/client.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 
 const NULL: RespValue = { kind: 'null' };

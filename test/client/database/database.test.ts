@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { describe, it } from 'node:test';
-import { ANY_READ } from '../../../src/client/messages/message-stream.ts';
 import {
   ConflictError,
   connect,
@@ -11,7 +10,8 @@ import {
   ReplyError,
   type TypedChange,
   UsageError,
-} from '../../../src/node/database.ts';
+} from '../../../src/api/index.ts';
+import { ANY_READ } from '../../../src/client/messages/message-stream.ts';
 import { OneNode } from './one-node.ts';
 
 const node = new OneNode();

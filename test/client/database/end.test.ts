@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { DkvsError, LockedError, UnavailableError } from '../../../src/node/database.ts';
+import { DkvsError, LockedError, UnavailableError } from '../../../src/api/index.ts';
 import { aborted, killAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();

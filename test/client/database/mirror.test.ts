@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type Database, type Mirror, UnavailableError } from '../../../src/node/database.ts';
+import { type Database, type Mirror, UnavailableError } from '../../../src/api/index.ts';
 import { killAll, restartAll, worlds } from '../test-world.ts';
 
 const start = worlds();

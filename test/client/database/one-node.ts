@@ -4,13 +4,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before } from 'node:test';
-import { connect, type Database, type DatabaseOptions } from '../../../src/node/database.ts';
-import { type RunningServer, startServer } from '../../../src/node/server.ts';
+import { connect, type Database, type DatabaseOptions } from '../../../src/api/index.ts';
+import { openServer, type RunningServer } from '../../../src/server/open-server.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { members } from '../../replica/peer-world.ts';
 
 const PATIENCE_MS = 60_000;
-const library = new URL('../../../src/node/database.js', import.meta.url).href;
+const library = new URL('../../../src/api/index.js', import.meta.url).href;
 
 /** A cluster of one real node in this process, for all tests of a file. */
 export class OneNode {
@@ -24,7 +24,7 @@ export class OneNode {
       const port = await freePorts(1);
       const [member] = members(1);
       this.address = `127.0.0.1:${port}`;
-      this.server = await startServer({
+      this.server = await openServer({
         name: member!.name,
         members: [{ ...member!, host: '127.0.0.1', port, peerPort: port + 10_000 }],
         dataDirectory: directory,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { ReplyError, type StandardSchema, UsageError } from '../../../src/node/database.ts';
+import { ReplyError, type StandardSchema, UsageError } from '../../../src/api/index.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();

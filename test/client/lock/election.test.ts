@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Held } from '../../../src/node/database.ts';
+import type { Held } from '../../../src/api/index.ts';
 import { killAll, restartAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();

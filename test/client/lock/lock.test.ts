@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { LockedError, LockLostError, UnavailableError } from '../../../src/node/database.ts';
+import { LockedError, LockLostError, UnavailableError } from '../../../src/api/index.ts';
 import { OneNode } from '../database/one-node.ts';
 import { aborted, killAll, watch, worlds } from '../test-world.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { Subscription } from '../../../src/node/database.ts';
+import type { Subscription } from '../../../src/api/index.ts';
 import { killAll, worlds } from '../test-world.ts';
 
 const start = worlds();

@@ -3,7 +3,7 @@ import {
   ReplyError,
   type TransactionScope,
   type TypedMap,
-} from '../../../src/node/database.ts';
+} from '../../../src/api/index.ts';
 import { ending, type Stage, type Workload } from './stage.ts';
 
 const ACCOUNTS = ['account:a', 'account:b', 'account:c'];

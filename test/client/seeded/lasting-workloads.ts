@@ -1,4 +1,4 @@
-import type { Database, Held } from '../../../src/node/database.ts';
+import type { Database, Held } from '../../../src/api/index.ts';
 import { aborted } from '../test-world.ts';
 import { ending, type Stage, type Workload } from './stage.ts';
 

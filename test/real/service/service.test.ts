@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { connect } from '../../../src/node/database.ts';
+import { connect } from '../../../src/api/index.ts';
 import { amount } from '../../amount.ts';
 import { sleep } from '../../until.ts';
 import { type Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';

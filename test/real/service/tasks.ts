@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Database } from '../../../src/node/database.ts';
+import type { Database } from '../../../src/api/index.ts';
 import { until } from '../../until.ts';
 
 /** Something that a service does again and again, in a way that shows afterwards whether an effect is

@@ -1,8 +1,8 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { type Address, formatAddress } from '../../../client/address.ts';
+import { CliError, ExitCode } from '../../../host/exit.ts';
 import type { RequestWords } from '../../../protocol/resp/request-writer.ts';
-import { CliError, ExitCode } from '../../exit.ts';
 import type { Found, Source } from '../found.ts';
 import type { SizeLimits } from '../size-limits.ts';
 import { ByteInput, MalformedInput } from './byte-input.ts';

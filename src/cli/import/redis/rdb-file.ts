@@ -1,6 +1,6 @@
 import { byteString, readU32 } from '../../../base/bytes.ts';
-import { CliError, ExitCode } from '../../exit.ts';
-import { quoteStart } from '../../output/reply-format.ts';
+import { CliError, ExitCode } from '../../../host/exit.ts';
+import { quoteStart } from '../../../host/quoting.ts';
 import type { Found, Refusal } from '../found.ts';
 import type { SizeLimits } from '../size-limits.ts';
 import { ByteInput, MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';

@@ -1,6 +1,6 @@
-import type { Environment } from '../../arguments/environment.ts';
-import { usageError } from '../../exit.ts';
-import { inVariable } from '../../login/password.ts';
+import { usageError } from '../../../host/exit.ts';
+import type { Environment } from '../../../host/settings/environment.ts';
+import { inVariable } from '../../../host/settings/password.ts';
 
 /** A running server, from `redis://user:password@host:port/database`. */
 export interface ServerAddress {

@@ -1,7 +1,7 @@
 import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
 import type { Address } from '../../../client/address.ts';
+import { CliError, ExitCode } from '../../../host/exit.ts';
 import { encodeRequests, type RequestWords } from '../../../protocol/resp/request-writer.ts';
-import { CliError, ExitCode } from '../../exit.ts';
 import { type Found, placeOfKey } from '../found.ts';
 import type { SizeLimits } from '../size-limits.ts';
 import { type ByteInput, MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';

@@ -1,0 +1,70 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+// The line above stays in the declarations: without @types/node, programs need it for `await using`.
+import { Client, type ClientOptions } from '../client/client.ts';
+import { loginOf, transportFor } from '../host/client-transport.ts';
+import type { ClientTls } from '../host/tls/settings.ts';
+
+export type { Address } from '../client/address.ts';
+export {
+  type Change,
+  type ChangeEvent,
+  type ChangesOptions,
+  TooOldError,
+} from '../client/changes.ts';
+export type {
+  Argument,
+  Client,
+  ClientOptions,
+  CommandOptions,
+  StaleReply,
+} from '../client/client.ts';
+export {
+  DkvsError,
+  type ErrorCode,
+  ReplyError,
+  UnavailableError,
+  UnknownOutcomeError,
+  UsageError,
+} from '../client/errors.ts';
+export type {
+  Guard,
+  TransactionOptions,
+  ValueAndRevision,
+} from '../client/requests/transaction.ts';
+export type { ClientTls } from '../host/tls/settings.ts';
+export type { ReadLevel } from '../protocol/read-level.ts';
+export type { RespValue } from '../protocol/resp/reply-reader.ts';
+
+export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
+  /** Connects with TLS; `true` trusts the authorities that Node trusts. */
+  readonly tls?: boolean | ClientTls;
+  /** Logs in as this user on every connection. It needs the password. */
+  readonly user?: string;
+  /** Without a user, that of `default`. */
+  readonly password?: string | Uint8Array;
+}
+
+/**
+ * A client of one cluster, over Node's sockets. It connects when the first command needs it.
+ *
+ *     await using dkvs = connect(['127.0.0.1:7001', '127.0.0.1:7002', '127.0.0.1:7003']);
+ *     await dkvs.command(['SET', 'greeting', 'hello']);
+ *
+ * With TLS:
+ *
+ *     connect(['db1.example.org:7001'], { tls: { ca: readFileSync('ca.pem') } });
+ *
+ * As a user:
+ *
+ *     connect(['db1.example.org:7001'], { tls, user: 'app', password });
+ *
+ * @throws UsageError when `nodes` is empty, one of them is not `host:port`, a certificate can't be used,
+ * or
+ *   a user has no password.
+ */
+export function connect(
+  nodes: ClientOptions['nodes'],
+  { tls = false, user, password, ...options }: ConnectOptions = {},
+): Client {
+  return new Client(transportFor(tls, loginOf(user, password)), { ...options, nodes });
+}

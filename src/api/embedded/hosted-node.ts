@@ -1,0 +1,142 @@
+import { resolve } from 'node:path';
+import { settlable } from '../../base/settlable.ts';
+import { formatAddress } from '../../client/address.ts';
+import type { LogLine } from '../../platform/log.ts';
+import { markAsLeft } from '../../server/directory/left-mark.ts';
+import { unlistedMembers } from '../../server/joining/join-advice.ts';
+import { leaveCluster } from '../../server/joining/leave-cluster.ts';
+import { runListedNode } from '../../server/joining/listed-node.ts';
+import { linesLost } from '../../server/log-lines.ts';
+import { filtered, LOG_LEVELS, logRecord } from '../../server/log-output.ts';
+import { StartError } from '../../server/open-server.ts';
+import { type NodeOwner, prepareNode, runNode } from '../../server/run-node.ts';
+import type { ServeSettings } from '../../server/serve-contract.ts';
+import { othersThan } from '../../server/settings/member-addresses.ts';
+import { type StartedServer, startServer } from '../../server/start-server.ts';
+import type { FromNode, NodeSettings, ReadyNode } from './messages.ts';
+import { failureText, inOptionWords, settingsOf } from './options.ts';
+
+/** While the program's event loop is blocked, this many messages wait for it. Further log
+ *  lines are dropped. */
+const UNSENT_MAX = 10_000;
+
+/** An embedded node in its own process. It does what the program asks, and never waits for
+ *  the program. */
+export class HostedNode {
+  private readonly send: (message: FromNode, sent: () => void) => void;
+  private readonly stops = settlable<string>();
+  private serve: ServeSettings | null = null;
+  private server: StartedServer | null = null;
+  private isLeaving = false;
+  private hasLeft = false;
+  private unsent = 0;
+  private dropped = 0;
+
+  constructor(send: (message: FromNode, sent: () => void) => void) {
+    this.send = send;
+  }
+
+  /** Resolves when the node has ended, and the program was told. */
+  async run(settings: NodeSettings): Promise<void> {
+    const ending = await this.serveUntilStopped(settings).then(
+      (): FromNode => ({ kind: 'stopped', hasLeft: this.hasLeft }),
+      (error: Error): FromNode => ({ kind: 'failed', reason: failureText(error, this.serve) }),
+    );
+    await new Promise<void>((sent) => this.send(ending, sent));
+  }
+
+  stop(): void {
+    this.stops.resolve('the program has asked for it');
+  }
+
+  async leave(timeoutMs: number): Promise<void> {
+    const { serve, server } = this;
+    try {
+      if (serve === null || server === null || server.waitingFor().length > 0) {
+        throw new Error("the node can't leave, because it is no member of a cluster yet");
+      }
+      this.isLeaving = true;
+      await leaveCluster(server, serve.self.name, timeoutMs);
+      this.left(serve);
+      this.stops.resolve('it has left the cluster');
+    } catch (error) {
+      this.isLeaving = false;
+      this.tell({ kind: 'stays', reason: (error as Error).message });
+    }
+  }
+
+  private async serveUntilStopped(given: NodeSettings): Promise<void> {
+    const { settings, replaces } = settingsOf(given);
+    const name = settings.text('name');
+    const print = filtered(settings.word('log-level', LOG_LEVELS), (line) => this.log(line, name));
+    const serve = prepareNode(settings, print, {});
+    this.serve = serve;
+    const owner: NodeOwner<StartedServer> = {
+      stops: { first: this.stops.promise, second: new Promise(() => {}) },
+      started: (server) => {
+        this.server = server;
+        void adviseList(server, serve);
+      },
+      ready: (server) => this.tell({ kind: 'ready', node: readyNode(server, serve) }),
+    };
+    try {
+      if (serve.join === null) await runListedNode(serve, replaces, owner);
+      else await runNode(serve, startServer, owner);
+    } catch (error) {
+      // The node may hear of its removal before the command has its reply.
+      const isRemoved = error instanceof StartError && error.failure.code === 'removed';
+      if (!isRemoved || !this.isLeaving) throw error;
+      this.left(serve);
+    }
+  }
+
+  private left({ dataDirectory }: ServeSettings): void {
+    if (!this.hasLeft) markAsLeft(dataDirectory);
+    this.hasLeft = true;
+  }
+
+  private log(line: LogLine, name: string): void {
+    if (this.unsent >= UNSENT_MAX) {
+      this.dropped++;
+      return;
+    }
+    if (this.dropped > 0) {
+      const lost = linesLost(this.dropped, 'the program was busy');
+      this.tell({ kind: 'log', line: logRecord(lost, name) });
+      this.dropped = 0;
+    }
+    const message = inOptionWords(line.message);
+    this.tell({ kind: 'log', line: logRecord({ ...line, message }, name) });
+  }
+
+  private tell(message: FromNode): void {
+    this.unsent++;
+    this.send(message, () => this.unsent--);
+  }
+}
+
+/** Warns a node that is listed alone as soon as it has other members. */
+async function adviseList(server: StartedServer, serve: ServeSettings): Promise<void> {
+  if ((await unlistedMembers(server, serve)) === null) return;
+  const message =
+    `${serve.self.name} is no longer alone, so list the other members in \`cluster\`. If it lost its data ` +
+    'directory, its present options could begin a second, empty cluster';
+  serve.log({ level: 'warn', event: 'use-join', message, fields: {} });
+}
+
+function readyNode(server: StartedServer, { join, members, self, tls }: ServeSettings): ReadyNode {
+  const address = formatAddress(server.address);
+  const known = server.members();
+  // A listed node that is no member may belong to another cluster.
+  const listed = members.filter(({ name }) => known.some((member) => member.name === name));
+  const others =
+    join?.nodes.map((node) => node.replace(/@\d+$/, '')) ?? othersThan(self.name, listed);
+  if (tls === null) return { address, nodes: [...new Set([address, ...others])], tls };
+  const needed = Object.entries(tls.files).filter(([kind]) => {
+    return kind === 'ca' || tls.needsClientCertificate;
+  });
+  const files = Object.fromEntries(needed.map(([kind, file]) => [kind, resolve(file)]));
+  // The certificate names the node as the others reach it.
+  const nodes = [...new Set([formatAddress(self), ...others])];
+  return { address, nodes, tls: { mode: tls.mode, files } };
+}

@@ -1,0 +1,188 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+// The line above stays in the declarations: without @types/node, programs need it for `await using`.
+import { readFileSync } from 'node:fs';
+import { Client } from '../client/client.ts';
+import { listOf } from '../client/database/arguments.ts';
+import type { DatabaseHost } from '../client/database/caller.ts';
+import { clientOptions, Database } from '../client/database/database.ts';
+import { type OptionNames, UnknownOptions } from '../client/database/unknown-options.ts';
+import { type Duration, msOf } from '../client/duration.ts';
+import { UsageError } from '../client/errors.ts';
+import { loginOf, transportFor } from '../host/client-transport.ts';
+import { SleepingClock } from '../host/sleeping-clock.ts';
+import type { ClientTls } from '../host/tls/settings.ts';
+import { uniqueName } from '../host/unique-name.ts';
+import type { ReadLevel } from '../protocol/read-level.ts';
+
+export { type Change, type ChangeEvent, TooOldError } from '../client/changes.ts';
+export type { CommandOptions } from '../client/client.ts';
+export type { Plain } from '../client/database/arguments.ts';
+export type { HostSignal } from '../client/database/caller.ts';
+export type { Database, TextChange } from '../client/database/database.ts';
+export type { Feed, FeedOptions } from '../client/database/feed.ts';
+export type { Mirror, MirrorOptions } from '../client/database/mirror.ts';
+export type { PlainReply } from '../client/database/plain-reply.ts';
+export type { Schema, StandardSchema } from '../client/database/schema.ts';
+export type { TransactionScope } from '../client/database/transaction-scope.ts';
+export type {
+  MapOptions,
+  TypedChange,
+  TypedMap,
+  UpdateOptions,
+} from '../client/database/typed-map.ts';
+export type { DeleteOptions, Entry, SetOptions, Values } from '../client/database/values.ts';
+export type { Duration } from '../client/duration.ts';
+export {
+  ConflictError,
+  DkvsError,
+  type ErrorCode,
+  LockedError,
+  LockLostError,
+  ReplyError,
+  UnavailableError,
+  UnknownOutcomeError,
+  UsageError,
+} from '../client/errors.ts';
+export type { Election, ElectOptions } from '../client/lock/election.ts';
+export type { Held, Lock, LockOptions } from '../client/lock/lock.ts';
+export type {
+  ReceivedMessage,
+  SubscribeOptions,
+  Subscription,
+} from '../client/messages/subscription.ts';
+export type { CommandReport, ConnectionReport, LeaderReport } from '../client/reports.ts';
+export type { ClientTls } from '../host/tls/settings.ts';
+export type { ReadLevel } from '../protocol/read-level.ts';
+export type { RespValue } from '../protocol/resp/reply-reader.ts';
+
+export interface DatabaseOptions {
+  /** Connects with TLS; `true` trusts the authorities that Node trusts. */
+  readonly tls?: boolean | ClientTls;
+  readonly user?: string;
+  readonly password?: string | Uint8Array;
+  /** How long a call may take, elections included, before it fails. Default: 10 s. */
+  readonly timeout?: Duration;
+  /** `index`, the default, reads from any node and is linearizable, as `log` is; `stale` may return old
+   *  values. */
+  readonly reads?: ReadLevel;
+}
+
+const OPTIONS: OptionNames<DatabaseOptions> = {
+  tls: true,
+  user: true,
+  password: true,
+  timeout: true,
+  reads: true,
+};
+const warn = (message: string): void => process.emitWarning(message, 'DkvsWarning');
+const unknownOptions = new UnknownOptions(warn);
+
+const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
+const TIMEOUT = '10s';
+/** The longest that Node accepts. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+const URL_FORM = /^(dkvs|redis)(s?):\/\/(?:([^:@/]*)(?::([^@/]*))?@)?([^/?#]+)\/?$/i;
+
+/**
+ * Connects to a cluster. It returns at once; the first call opens the connections.
+ *
+ *     await using db = connect();
+ *     await db.set('greeting', 'hello');
+ *
+ * @param where one or more nodes: `host:port,host:port`, a list, or `dkvs://user:password@host:port`,
+ * with
+ *   `dkvss` for TLS. Default: the variable DKVS_CONNECT, or a cluster on this machine. Only then do
+ *   DKVS_USER, DKVS_PASSWORD and DKVS_TLS_CA apply, so that they never go to another cluster.
+ * @throws UsageError
+ */
+export function connect(
+  where?: string | readonly string[],
+  options: DatabaseOptions = {},
+): Database {
+  unknownOptions.check('connect', options, OPTIONS);
+  const { env } = process;
+  const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
+  const target =
+    typeof given === 'string' ? targetOf(given) : { nodes: listOf(given, 'the nodes') };
+  const { reads = 'index', timeout = TIMEOUT, ...security } = options;
+  const fromEnvironment = where === undefined ? securityIn(env) : {};
+  const { password, tls = false, user } = { ...fromEnvironment, ...target.security, ...security };
+  const deadlineMs = msOf(timeout, 'timeout');
+  const client = new Client(
+    transportFor(
+      tls,
+      loginOf(user, password instanceof Uint8Array ? new Uint8Array(password) : password),
+      false,
+    ),
+    {
+      ...clientOptions,
+      nodes: target.nodes,
+      reads,
+      deadlineMs,
+    },
+  );
+  return new Database(client, new NodeHost(), deadlineMs);
+}
+
+type Security = Pick<DatabaseOptions, 'tls' | 'user' | 'password'>;
+
+interface Target {
+  readonly nodes: readonly string[];
+  readonly security?: Security;
+}
+
+/** @throws UsageError */
+function targetOf(text: string): Target {
+  const nodesIn = (list: string) => list.split(/[\s,]+/).filter((node) => node !== '');
+  if (!text.includes('://')) return { nodes: nodesIn(text) };
+  const [, , secure, user, password, hosts] = URL_FORM.exec(text.trim()) ?? [];
+  // The text may contain a password.
+  if (hosts === undefined) throw new UsageError('the URL must be dkvs://[user:password@]host:port');
+  return {
+    nodes: nodesIn(hosts),
+    security: {
+      ...(secure === '' ? {} : { tls: true }),
+      ...(user ? { user: decodeURIComponent(user) } : {}),
+      ...(password ? { password: decodeURIComponent(password) } : {}),
+    },
+  };
+}
+
+function securityIn(env: NodeJS.ProcessEnv): Security {
+  const { DKVS_PASSWORD: password, DKVS_TLS_CA: ca, DKVS_USER: user } = env;
+  return {
+    ...(ca ? { tls: { ca: readFileSync(ca) } } : {}),
+    ...(password ? { password } : {}),
+    ...(user ? { user } : {}),
+  };
+}
+
+class NodeHost implements DatabaseHost {
+  private readonly sleepingClock = new SleepingClock();
+  // The client's own clock stands still while the process is blocked, so it can't time a lease.
+  readonly leaseClock: DatabaseHost['leaseClock'] = {
+    now: () => this.sleepingClock.now(),
+    timer: (atMs, callback) => {
+      const timeout = setTimeout(callback, Math.max(0, atMs - this.sleepingClock.now()));
+      return { cancel: () => clearTimeout(timeout) };
+    },
+  };
+
+  newOwner(): string {
+    return uniqueName();
+  }
+
+  newAbort(): ReturnType<DatabaseHost['newAbort']> {
+    const controller = new AbortController();
+    return { signal: controller.signal, abort: (reason) => controller.abort(reason) };
+  }
+
+  keepRunning(): () => void {
+    const timer = setInterval(() => {}, TIMER_MS_MAX);
+    return () => clearInterval(timer);
+  }
+
+  warn(message: string): void {
+    warn(message);
+  }
+}

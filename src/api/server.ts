@@ -1,0 +1,173 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+// The line above stays in the declarations: without @types/node, programs need it for `await using`.
+import { readFileSync } from 'node:fs';
+import { hostname, networkInterfaces } from 'node:os';
+import type { Database } from '../client/database/database.ts';
+import { type Duration, msOf } from '../client/duration.ts';
+import { UsageError } from '../client/errors.ts';
+import type { NodeLogLine, NodeSettings, ReadyNode } from './embedded/messages.ts';
+import { NodeProcess } from './embedded/node-process.ts';
+import { type ClientTls, connect, type DatabaseOptions } from './index.ts';
+
+export type { NodeLogLine } from './embedded/messages.ts';
+
+export interface NodeOptions {
+  /** The data directory, which is created if it is missing. */
+  readonly data: string;
+  /** Each member's address by its name, such as `{ n1: '10.0.0.1:7001', … }`. Edit it as the cluster
+   *  grows: a node without data joins the others. Default: only this node, at 127.0.0.1:7001. */
+  readonly cluster?: Readonly<Record<string, string>>;
+  /** Which member this node is. Default: the one whose address belongs to this machine. */
+  readonly name?: string;
+  /** Instead of `cluster`: some members of a running cluster, which this node joins. */
+  readonly join?: readonly string[];
+  /** With `join`: where the others reach this node. */
+  readonly address?: string;
+  /** If the data directory is empty: the lost member whose place this node takes, such as
+   *  its own name. */
+  readonly replace?: string;
+  /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret' }`. */
+  readonly settings?: Readonly<Record<string, string | number | boolean | undefined>>;
+  /** Gets each line of the node's log. Default: warnings and errors go to standard error. */
+  readonly log?: (line: NodeLogLine) => void;
+}
+
+/** The node has refused to start, or has ended by itself. The message says why, and what to do. */
+export class NodeError extends Error {
+  override readonly name = 'NodeError';
+  readonly code = 'NODE';
+}
+
+const ALONE = { n1: '127.0.0.1:7001' };
+const LEAVE_TIMEOUT = '30s';
+const LOG_LEVELS_SHOWN: readonly string[] = ['warn', 'error'];
+
+/**
+ * Starts a node for this program, in a child process that ends with it:
+ *
+ *     const node = await startNode({ data: './data' });
+ *     const db = node.connect();
+ *     …
+ *     await node.stop();
+ *
+ * It is a node like that of `dkvs serve`, with the same data directory and guarantees.
+ * @throws NodeError if it can't start, UsageError
+ */
+export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
+  const cluster = options.cluster ?? ALONE;
+  const name = options.name ?? (options.join === undefined ? nameIn(cluster) : hostname());
+  const child = processWith(settingsIn(options, name, cluster), options.log ?? show);
+  const outcome = await Promise.race([child.ready, child.ended]);
+  if (!('kind' in outcome)) return new EmbeddedNode(child, name, outcome);
+  throw new NodeError(outcome.kind === 'failed' ? outcome.reason : 'the node has stopped');
+}
+
+/** A node that runs inside this program. */
+export class EmbeddedNode {
+  readonly name: string;
+  /** `host:port` for clients. */
+  readonly address: string;
+  /** Resolves with the reason if the node ends by itself, for example because its disk has failed. */
+  readonly failed: Promise<NodeError>;
+  private readonly child: NodeProcess;
+  private readonly ready: ReadyNode;
+  private leaving: Promise<string | null> | null = null;
+  private isStopping = false;
+
+  constructor(child: NodeProcess, name: string, ready: ReadyNode) {
+    this.child = child;
+    this.ready = ready;
+    this.name = name;
+    this.address = ready.address;
+    this.failed = new Promise((resolve) => {
+      void child.ended.then((ending) => {
+        if (ending.kind === 'failed' && !this.isStopping) resolve(new NodeError(ending.reason));
+      });
+    });
+  }
+
+  /** A client of the whole cluster. It goes on if another node leads, or this one has
+   *  stopped. It uses TLS as the node does, unless the options say otherwise. */
+  connect(options: DatabaseOptions = {}): Database {
+    const { nodes, tls } = this.ready;
+    return connect(nodes, { ...options, tls: options.tls ?? clientTls(tls) });
+  }
+
+  /** Hands the leadership over, answers what is pending, and ends the node. It stays a member. */
+  async stop(): Promise<void> {
+    this.isStopping = true;
+    await this.child.stop();
+  }
+
+  /**
+   * Removes this node from the cluster, and then stops it. If it is started again, it joins
+   * as a new member.
+   * @param timeout how long to try, for example while there is no leader. Default: 30 s.
+   * @throws NodeError if it is still a member, such as the last one. Then it keeps running.
+   */
+  async leave({ timeout = LEAVE_TIMEOUT }: { readonly timeout?: Duration } = {}): Promise<void> {
+    this.leaving ??= this.child.leave(msOf(timeout, 'timeout')).finally(() => {
+      this.leaving = null;
+    });
+    const reason = await this.leaving;
+    if (reason !== null) throw new NodeError(reason);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+}
+
+/** @throws NodeError */
+function processWith(settings: NodeSettings, log: (line: NodeLogLine) => void): NodeProcess {
+  try {
+    return new NodeProcess(settings, log);
+  } catch (error) {
+    throw new NodeError((error as Error).message, { cause: error });
+  }
+}
+
+/** @throws UsageError */
+function settingsIn(
+  { address, data, join, replace, settings = {} }: NodeOptions,
+  name: string,
+  cluster: Readonly<Record<string, string>>,
+): NodeSettings {
+  if (typeof data !== 'string' || data === '') throw new UsageError('data must name a directory');
+  const members = Object.entries(cluster).map(([member, at]) => `${member}=${at}`);
+  const place = join === undefined ? { cluster: members } : { join, address };
+  const all = [...Object.entries({ name, data, replace, ...place }), ...Object.entries(settings)];
+  const given = all.filter(([, value]) => value !== undefined);
+  return Object.fromEntries(given.map(([setting, value]) => [setting, String(value)]));
+}
+
+/** Reads the files for each client, because certificates are renewed. @throws UsageError */
+function clientTls(tls: ReadyNode['tls']): ClientTls | false {
+  if (tls === null) return false;
+  try {
+    const pems = Object.entries(tls.files).map(([kind, file]) => [
+      kind,
+      readFileSync(file, 'latin1'),
+    ]);
+    return { mode: tls.mode, ...Object.fromEntries(pems) };
+  } catch (error) {
+    throw new UsageError(`can't use TLS: ${(error as Error).message}`);
+  }
+}
+
+/** The only member at an address of this machine. @throws UsageError */
+function nameIn(cluster: Readonly<Record<string, string>>): string {
+  const own = new Set([hostname(), 'localhost']);
+  for (const addresses of Object.values(networkInterfaces())) {
+    for (const { address } of addresses ?? []) own.add(address);
+  }
+  const hostOf = (address: string) => address.replace(/:\d+(@\d+)?$/, '').replace(/^\[|\]$/g, '');
+  const here = Object.entries(cluster).filter(([, address]) => own.has(hostOf(address)));
+  if (here.length === 1) return here[0]![0];
+  const why = here.length === 0 ? 'no member is' : 'several members are';
+  throw new UsageError(`set the name of this node, because ${why} at an address of this machine`);
+}
+
+function show({ event, level, message }: NodeLogLine): void {
+  if (LOG_LEVELS_SHOWN.includes(level)) process.stderr.write(`dkvs: ${event}: ${message}\n`);
+}

@@ -1,0 +1,120 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+// The line above stays in the declarations: without @types/node, programs need it for `await using`.
+import { type AddressInfo, createServer, type Socket } from 'node:net';
+import timers from 'node:timers';
+import { reports } from '../host/client-reports.ts';
+import { LoopTurns } from '../host/loop-turns.ts';
+import { installNodeNative } from '../host/native.ts';
+import {
+  type ClusterHost,
+  type ClusterOptions,
+  SimulatedCluster,
+} from '../sim/test-cluster/simulated-cluster.ts';
+
+export type { ClusterOptions, NodeChoice } from '../sim/test-cluster/simulated-cluster.ts';
+
+/** A port of this machine. */
+export interface TestPort {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** See `testCluster`. */
+export class TestCluster extends SimulatedCluster {
+  private readonly whenClosed: (() => void)[] = [];
+
+  constructor(options: ClusterOptions) {
+    const turns = new LoopTurns();
+    super({ ...HOST, soon: (callback) => turns.next(callback) }, options);
+    this.whenClosed.push(() => turns.close());
+  }
+
+  /**
+   * Opens a port for programs that use another client, such as ioredis:
+   *
+   *     const redis = new Redis(await cluster.listen());
+   */
+  async listen(): Promise<TestPort> {
+    const sockets = new Set<Socket>();
+    const server = createServer((socket) => {
+      sockets.add(socket);
+      socket.on('close', () => sockets.delete(socket));
+      this.connectTo(socket);
+    });
+    await new Promise<void>((resolve, reject) => {
+      server.on('error', reject).listen(0, '127.0.0.1', resolve);
+    });
+    this.whenClosed.push(() => {
+      server.close();
+      for (const socket of sockets) socket.destroy();
+    });
+    return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  }
+
+  override close(): void {
+    super.close();
+    for (const close of this.whenClosed.splice(0)) close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+    return Promise.resolve();
+  }
+
+  /** Passes bytes between a real socket and a node. */
+  private connectTo(socket: Socket): void {
+    const stream = this.dial({
+      onOpen: () => {},
+      onBytes: (chunk) => void socket.write(chunk.slice()),
+      onEnd: () => void socket.end(),
+      onDrain: () => {},
+      onClose: () => void socket.destroy(),
+    });
+    socket.on('error', () => {});
+    if (stream === null) {
+      socket.destroy();
+      return;
+    }
+    socket.on('data', (chunk) => {
+      stream.write(new Uint8Array(chunk));
+      this.stir();
+    });
+    socket.on('close', () => {
+      stream.destroy();
+      this.stir();
+    });
+  }
+}
+
+/**
+ * Starts a cluster in memory, for the tests of a program that uses DKVS:
+ *
+ *     await using cluster = await testCluster();
+ *     const db = cluster.connect();
+ *     await db.set('session', 'alice', { ttl: '30m' });
+ *     cluster.kill('leader');
+ *     await cluster.advance('31m');
+ *     assert.equal(await db.get('session'), null);
+ */
+export async function testCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  installNodeNative();
+  const cluster = new TestCluster(options);
+  await cluster.start();
+  return cluster;
+}
+
+/** Tests may replace the timers later. */
+const { clearTimeout: clearRealTimeout, setTimeout: setRealTimeout } = timers;
+
+const HOST: Omit<ClusterHost, 'soon'> = {
+  reports,
+  newAbort: () => {
+    const controller = new AbortController();
+    return { signal: controller.signal, abort: (reason) => controller.abort(reason) };
+  },
+  realTimer: (ms, callback) => {
+    const timeout = setRealTimeout(callback, Math.min(ms, 2 ** 31 - 1));
+    return { cancel: () => clearRealTimeout(timeout) };
+  },
+  warn: (message) => process.emitWarning(message, 'DkvsWarning'),
+};

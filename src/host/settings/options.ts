@@ -1,0 +1,47 @@
+/**
+ * A setting of a command. Its value comes from the first of these sources that has one: the flag
+ * `--name`, the environment variable `DKVS_NAME`, "name" in the JSON file of `--config`, the
+ * default.
+ */
+export interface OptionSpec {
+  readonly name: string;
+  /**
+   * `text` has a value, and `flag` has none; `every` is a flag with an optional interval in seconds, as
+   * in `--watch` or `--watch=5`; `mode` is one with an optional word, as in `--tls` or `--tls=optional`.
+   */
+  readonly kind: 'text' | 'flag' | 'every' | 'mode';
+  /** The name of the value in the help. Empty for flags. */
+  readonly placeholder: string;
+  readonly summary: string;
+  /** The default, as a user would type it. */
+  readonly fallback?: string;
+  /**
+   * The flag can be repeated, and `Settings.texts` returns all values. For any other setting the
+   * last value counts. In the environment, commas separate the values.
+   */
+  readonly repeats?: boolean;
+  /**
+   * Only the command line can have this setting. In the environment and the file, the name belongs
+   * to a setting of another command.
+   */
+  readonly flagOnly?: boolean;
+}
+
+/** @param usage its name and the name of the value, as in `node NAME` */
+export function option(usage: string, summary: string, fallback?: string | number): OptionSpec {
+  const [name = '', ...placeholder] = usage.split(' ');
+  const more = fallback === undefined ? {} : { fallback: String(fallback) };
+  return { name, kind: 'text', placeholder: placeholder.join(' '), summary, ...more };
+}
+
+export const flag = (name: string, summary: string): OptionSpec => ({
+  name,
+  kind: 'flag',
+  placeholder: '',
+  summary,
+});
+
+/** Whether the flag can have a value, but only after an equals sign. */
+export const hasOptionalValue = ({ kind }: OptionSpec): boolean => {
+  return kind === 'every' || kind === 'mode';
+};

@@ -1,0 +1,44 @@
+import { readFileSync } from 'node:fs';
+import { passwordIn } from '../../client/nodes/login.ts';
+import { usageError } from '../exit.ts';
+import { systemText } from '../system-error.ts';
+import type { Environment } from './environment.ts';
+import { invalidBytesOf } from './process-text.ts';
+import type { Settings } from './settings.ts';
+
+/**
+ * The bytes that a file or an environment variable has for a password (client/login.ts); null: there are
+ * none. As for other settings, a flag comes before the environment, and that before the --config file.
+ * @param option names the file
+ */
+export function passwordOf(
+  settings: Settings,
+  option: string,
+  env: Environment,
+  variable: string,
+): Uint8Array | null {
+  const given = settings.isTyped(option) ? null : inVariable(variable, env);
+  const file = settings.has(option) ? settings.text(option) : '';
+  return given ?? (file === '' ? null : inFile(file));
+}
+
+export function inVariable(name: string, env: Environment): Uint8Array | null {
+  const text = env[name] ?? '';
+  const given = invalidBytesOf(name, text) ?? new Uint8Array(Buffer.from(text));
+  return passwordIn(given).length === 0 ? null : given;
+}
+
+function inFile(file: string): Uint8Array {
+  let given: Buffer;
+  try {
+    given = readFileSync(file);
+  } catch (error) {
+    const why = systemText(error as NodeJS.ErrnoException);
+    throw usageError(`can't read the password file ${file}: ${why}`);
+  }
+  if (/^(\xff\xfe|\xfe\xff)/.test(given.toString('latin1', 0, 2))) {
+    throw usageError(`the password file ${file} is UTF-16`, 'save it as UTF-8');
+  }
+  if (passwordIn(given).length === 0) throw usageError(`the password file ${file} is empty`);
+  return new Uint8Array(given);
+}

@@ -1,0 +1,66 @@
+import { mkdirSync } from 'node:fs';
+import { NodeDisk } from '../../host/disk.ts';
+import { acquireDirectoryLock } from '../../host/lock.ts';
+import type { Log } from '../../platform/log.ts';
+import type { Failure } from '../../replica/failure.ts';
+import type { DirectoryClaim } from '../../replica/start/directory-claim.ts';
+import { errorRemedy } from '../../storage/recovery/refusal.ts';
+
+/** A data directory that is this process's alone. */
+export interface OpenDirectory {
+  readonly disk: NodeDisk;
+  readonly claim: DirectoryClaim;
+  /** Lets other processes in. */
+  release(): void;
+}
+
+/**
+ * Makes the directory if there is none, and locks it.
+ * @param onLost called at once if another process takes the directory while this one runs
+ */
+export async function openDataDirectory(
+  path: string,
+  log: Log,
+  onLost: (failure: Failure) => void,
+): Promise<OpenDirectory | Failure> {
+  try {
+    mkdirSync(path, { recursive: true });
+    const onWait = (message: string) => log({ level: 'warn', event: 'lock', message, fields: {} });
+    const lock = await acquireDirectoryLock(path, { onWait });
+    if ('heldBy' in lock) return { code: 'locked', message: lock.heldBy, remedy: lock.remedy };
+    let loss = takenOver(path);
+    lock.onLost = (error) => {
+      if (error !== null) loss = unusable(path, error);
+      onLost(loss);
+    };
+    return {
+      disk: new NodeDisk(path, 'write', () => lock.isHeld()),
+      claim: {
+        check: () => (lock.isHeld() ? null : loss),
+        verify: () => (lock.verify() ? null : loss),
+      },
+      release: () => lock.release(),
+    };
+  } catch (error) {
+    return unusable(path, error as NodeJS.ErrnoException);
+  }
+}
+
+const takenOver = (path: string): Failure => ({
+  code: 'locked',
+  message:
+    `another process has taken over the data directory ${path} while this one was suspended or had no ` +
+    'access to it',
+  remedy:
+    'The node runs in that other process now, so there is nothing to repair. Make sure that only one ' +
+    'process is started on a data directory.',
+});
+
+function unusable(path: string, error: NodeJS.ErrnoException): Failure {
+  const { code, message } = error;
+  return {
+    code: 'directory',
+    message: `the data directory ${path} can't be used: ${message}`,
+    remedy: errorRemedy(code ?? ''),
+  };
+}

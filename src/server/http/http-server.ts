@@ -1,0 +1,84 @@
+import { createServer, type Server, type ServerOptions } from 'node:http';
+import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
+import { settlable } from '../../base/settlable.ts';
+import { NodeListener } from '../../host/listener.ts';
+import { SharedLookup } from '../../host/lookup.ts';
+import type { Credentials } from '../../host/tls/credentials.ts';
+import type { Address } from '../../platform/network.ts';
+import { httpLimits } from './limits.ts';
+import { Routes } from './routes.ts';
+import type { Site } from './site.ts';
+
+/** How the server uses TLS. */
+export interface HttpTls {
+  readonly credentials: Credentials;
+  /** Visitors need a certificate from an authority that the node trusts. */
+  readonly needsClientCertificate: boolean;
+}
+
+export interface HttpServer {
+  readonly address: Address;
+  /** Closes all connections. */
+  close(): void;
+}
+
+/** @throws Error with a code such as EADDRINUSE as its message */
+export async function listenHttp(
+  address: Address,
+  tls: HttpTls | null,
+  site: Site,
+): Promise<HttpServer> {
+  const scheme = tls === null ? 'http' : 'https';
+  const routes = new Routes(site, scheme, tls?.needsClientCertificate ?? false);
+  const servers: (Server | SecureServer)[] = [];
+  const make = () => {
+    const server = makeServer(tls);
+    server.on('request', (request, response) => void routes.answer(request, response));
+    servers.push(server);
+    return server;
+  };
+  const close = () => {
+    listener.close();
+    for (const server of servers) server.closeAllConnections();
+    routes.close();
+  };
+  const listening = settlable<string | null>();
+  const listener = new NodeListener(address, new SharedLookup(), make, listening.resolve);
+  const error = await listening.promise;
+  if (error === null) return { address: listener.address, close };
+  close();
+  throw new Error(error);
+}
+
+const options: ServerOptions = {
+  maxHeaderSize: httpLimits.headerBytesMax,
+  headersTimeout: httpLimits.requestMs,
+  requestTimeout: httpLimits.requestMs,
+  connectionsCheckingInterval: 1000,
+  keepAliveTimeout: httpLimits.idleMs,
+  noDelay: true,
+  // Health checks may leave it out. `Routes` refuses every other request without it.
+  requireHostHeader: false,
+};
+
+function makeServer(tls: HttpTls | null): Server | SecureServer {
+  const server = tls === null ? createServer(options) : makeSecureServer(tls);
+  server.maxConnections = httpLimits.connectionsMax;
+  server.maxHeadersCount = httpLimits.headersMax;
+  // A connection that can't be accepted is lost, and the server goes on. `NodeListener` handles errors of
+  // the start.
+  server.on('error', () => {});
+  return server;
+}
+
+function makeSecureServer({ credentials, needsClientCertificate }: HttpTls): SecureServer {
+  const server = createSecureServer({
+    ...options,
+    handshakeTimeout: httpLimits.requestMs,
+    requestCert: needsClientCertificate,
+    // `Routes` refuses a visitor without a certificate, except for health checks.
+    rejectUnauthorized: false,
+  });
+  credentials.serve(server, needsClientCertificate);
+  return server;
+}

@@ -1,0 +1,160 @@
+import { Client } from '../../client/client.ts';
+import { ReplyError } from '../../client/errors.ts';
+import { givenLogin } from '../../client/nodes/login.ts';
+import type { Login } from '../../client/transport.ts';
+import { httpLimits } from './limits.ts';
+import { HttpError } from './reply.ts';
+import type { Site } from './site.ts';
+
+/** A client with the login of a visitor. Requests share it. */
+export interface Visit {
+  readonly client: Client;
+  /** Must be called once, when the visitor no longer needs the client. */
+  release(): void;
+}
+
+interface Entry {
+  /** Resolves once a node has checked the password, or didn't answer in time. */
+  readonly client: Promise<Client>;
+  users: number;
+  isForgotten: boolean;
+  readonly timer: NodeJS.Timeout;
+}
+
+/**
+ * The clients that ask the nodes, one for each login. So the nodes themselves check what a visitor may
+ * see. After a while, the next request logs in again.
+ */
+export class Visitors {
+  private readonly site: Site;
+  /** By the header Authorization; empty: without a login. */
+  private readonly entries = new Map<string, Entry>();
+
+  constructor(site: Site) {
+    this.site = site;
+  }
+
+  /** @throws HttpError, also if the nodes refuse the login */
+  async visit(authorization: string): Promise<Visit> {
+    const entry = this.entries.get(authorization) ?? this.open(authorization);
+    const release = () => {
+      entry.users--;
+      closeIfUnused(entry);
+    };
+    entry.users++;
+    try {
+      return { client: await entry.client, release };
+    } catch (error) {
+      this.forget(authorization);
+      release();
+      throw error;
+    }
+  }
+
+  /** The nodes have refused this login. */
+  forget(authorization: string): void {
+    const entry = this.entries.get(authorization);
+    if (entry === undefined) return;
+    clearTimeout(entry.timer);
+    this.entries.delete(authorization);
+    entry.isForgotten = true;
+    closeIfUnused(entry);
+  }
+
+  close(): void {
+    for (const [authorization, { client }] of this.entries) {
+      this.forget(authorization);
+      void close(client);
+    }
+  }
+
+  private open(authorization: string): Entry {
+    const login = authorization === '' ? null : loginIn(authorization);
+    if (this.entries.size >= httpLimits.loginsMax) {
+      throw new HttpError(503, 'Too many users at the same time. Try again in a minute.');
+    }
+    const client = login === null ? Promise.resolve(this.clientWith(null)) : this.logIn(login);
+    const timer = setTimeout(() => this.forget(authorization), httpLimits.loginMs).unref();
+    const entry = { client, users: 0, isForgotten: false, timer };
+    this.entries.set(authorization, entry);
+    return entry;
+  }
+
+  private clientWith(login: Login | null): Client {
+    const nodes = this.site.nodes.map(({ address }) => address);
+    return new Client({ ...this.site.transport, login }, { nodes });
+  }
+
+  /**
+   * A proxy in front of this server may have a login of its own, and pass it on. If the nodes don't know
+   * it, the visitor sees what everybody may see.
+   * @throws HttpError if that is nothing
+   */
+  private async logIn(login: Login): Promise<Client> {
+    const client = this.clientWith(login);
+    const refusal = await this.greet(client).then(() => null, refusalAmong);
+    if (refusal === null) return client;
+    client.close();
+    const anonymous = this.clientWith(null);
+    const isOpen = await this.greet(anonymous).then(
+      () => true,
+      () => false,
+    );
+    if (isOpen) return anonymous;
+    anonymous.close();
+    throw refusal;
+  }
+
+  /** Resolves once a node has accepted the login of the client. @throws AggregateError */
+  private async greet(client: Client): Promise<void> {
+    const options = { deadlineMs: httpLimits.passwordMs };
+    const questions = this.site.nodes.map(async ({ address }) => {
+      await client.commandTo(address, ['PING'], options).catch((error: Error) => {
+        if (!isMissingRight(error)) throw error;
+      });
+    });
+    await Promise.any(questions);
+  }
+}
+
+/** Null: no node has refused the login, and none has answered. */
+const refusalAmong = ({ errors }: AggregateError): HttpError | null =>
+  errors.map(accessErrorOf).find((error) => error !== null) ?? null;
+
+function closeIfUnused({ client, isForgotten, users }: Entry): void {
+  if (isForgotten && users === 0) void close(client);
+}
+
+/** A client that was refused is closed already. */
+const close = (client: Promise<Client>): Promise<void> => {
+  return client.then(
+    (opened) => opened.close(),
+    () => {},
+  );
+};
+
+/** The name and password of HTTP Basic. @throws HttpError if there are none */
+function loginIn(authorization: string): Login {
+  const [, encoded] = /^basic +([a-z0-9+/=]+)$/i.exec(authorization) ?? [];
+  const bytes = Buffer.from(encoded ?? '', 'base64');
+  const colon = bytes.indexOf(':');
+  if (colon <= 0) throw needsLogin('The login is not in the form of HTTP Basic.');
+  const password = new Uint8Array(bytes.subarray(colon + 1));
+  return givenLogin(bytes.toString('utf8', 0, colon), password);
+}
+
+const needsLogin = (message: string): HttpError =>
+  new HttpError(401, message, { 'WWW-Authenticate': 'Basic realm="DKVS", charset="UTF-8"' });
+
+/** The user is known, but may not do this. */
+const isMissingRight = (error: unknown): boolean =>
+  error instanceof ReplyError && error.replyCode === 'NOPERM';
+
+const ACCESS_CODES: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM']);
+
+/** For an error reply about the visitor's login or rights: the browser asks for another login. Null for
+ *  any other error. */
+export function accessErrorOf(error: unknown): HttpError | null {
+  const isAccess = error instanceof ReplyError && ACCESS_CODES.has(error.replyCode);
+  return isAccess ? needsLogin(error.message) : null;
+}

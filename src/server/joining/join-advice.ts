@@ -1,0 +1,86 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { shellWord } from '../../host/quoting.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import type { FailureCode } from '../../replica/failure.ts';
+import { newDirectory } from '../directory/new-directory.ts';
+import { StartError } from '../open-server.ts';
+import type { RunningServer, ServeSettings } from '../serve-contract.ts';
+import { othersThan } from '../settings/member-addresses.ts';
+import { joinCommand, type NewNode } from './join-command.ts';
+
+const LOOK_MS = 1000;
+
+/**
+ * A cluster that was begun with one node has grown. With its first command and an empty data
+ * directory, that node would begin another cluster, if it returns before the others
+ * (docs/internals/admission.md). So its operator gets the command that can't do this, at each start
+ * and as soon as another member joins.
+ */
+export async function adviseJoin(
+  server: Pick<RunningServer, 'members'>,
+  serve: ServeSettings,
+  settings: Settings,
+): Promise<void> {
+  const { dataDirectory, log, self } = serve;
+  const join = await unlistedMembers(server, serve);
+  if (join === null) return;
+  const node = { self, join, replaces: null, dataDirectory, others: settings };
+  const command = joinCommand(node);
+  const message =
+    `${self.name} is no longer alone, so start it with --join from now on. If it lost its data directory, its ` +
+    `present command could begin a second, empty cluster: ${command}`;
+  log({ level: 'warn', event: 'use-join', message, fields: { command } });
+}
+
+/** Waits until a node that was started alone has other members. @returns their addresses; null at once
+ *  for any other node */
+export async function unlistedMembers(
+  server: Pick<RunningServer, 'members'>,
+  { join, members, self }: ServeSettings,
+): Promise<readonly string[] | null> {
+  if (join !== null || members.length > 1) return null;
+  const others = () => othersThan(self.name, server.members());
+  while (others().length === 0) await pause(LOOK_MS, undefined, { ref: false });
+  return others();
+}
+
+/** After these failures, the node can continue with a new data directory, which the cluster fills. */
+const REJOINS: Partial<Record<FailureCode, { readonly isMember: boolean }>> = {
+  emptied: { isMember: true },
+  foreign: { isMember: true },
+  missing: { isMember: true },
+  removed: { isMember: false },
+  rot: { isMember: true },
+  second: { isMember: true },
+  stale: { isMember: true },
+  state: { isMember: true },
+};
+
+/** How the node can get a new place in its cluster after this failure; null: that can't help. */
+export function rejoinAfter(error: Error, serve: ServeSettings): Omit<NewNode, 'others'> | null {
+  if (!(error instanceof StartError)) return null;
+  const { code } = error.failure;
+  const rejoins = REJOINS[code];
+  const { dataDirectory, self } = serve;
+  const known = othersThan(self.name, error.members);
+  const join =
+    known.length > 0 ? known : (serve.join?.nodes ?? othersThan(self.name, serve.members));
+  if (rejoins === undefined || join.length === 0) return null;
+  return {
+    self,
+    join,
+    replaces: rejoins.isMember ? self.name : null,
+    dataDirectory: code === 'emptied' ? dataDirectory : newDirectory(dataDirectory),
+  };
+}
+
+/** What to print about a failure. It includes the command that gives the node a new place in its
+ *  cluster, if that can help. */
+export function explained(error: Error, serve: ServeSettings, settings: Settings): string {
+  const node = rejoinAfter(error, serve);
+  if (node === null) return error.message;
+  const exporting = ['dkvs', 'export', `${node.self.name}.jsonl`, '--data', serve.dataDirectory];
+  const isSecond = error instanceof StartError && error.failure.code === 'second';
+  const first = isSecond ? `  ${exporting.map(shellWord).join(' ')}\n` : '';
+  return `${error.message}\n${first}  ${joinCommand({ ...node, others: settings })}`;
+}

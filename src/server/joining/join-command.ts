@@ -1,0 +1,50 @@
+import { shellWord } from '../../host/quoting.ts';
+import { Settings } from '../../host/settings/settings.ts';
+import { formatEndpoint, isLoopback, type MemberAddress } from '../settings/member-addresses.ts';
+
+/** A node that is to become a member of a running cluster. */
+export interface NewNode {
+  readonly self: MemberAddress;
+  /** Some other members, as `host:port`. */
+  readonly join: readonly string[];
+  /** The member whose place it takes; null: none. */
+  readonly replaces: string | null;
+  readonly dataDirectory: string;
+  /** Its other flags, such as `unknownFlags`; or the settings with which it was started before. */
+  readonly others: readonly string[] | Settings;
+}
+
+/** What the command says itself. A supervisor is the parent of the process that ends now. */
+const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised'];
+
+/** The command that starts the node, for a POSIX shell. */
+export function joinCommand({ self, join, replaces, dataDirectory, others }: NewNode): string {
+  const words = [
+    ...['dkvs', 'serve', '--name', self.name, '--address', formatEndpoint(self)],
+    ...['--join', join.join(',')],
+    ...(replaces === null ? [] : ['--replace', replaces]),
+    ...['--data', dataDirectory],
+    ...(others instanceof Settings ? others.flagsWithout(SAID) : others),
+  ];
+  return words.map(shellWord).join(' ');
+}
+
+/** What a client knows of the cluster. */
+export interface KnownSecurity {
+  readonly hasTls: boolean;
+  readonly hasUsers: boolean;
+}
+
+/** The flags that the node needs because the others have them. The user has to fill in the files. */
+export function unknownFlags(
+  { host }: MemberAddress,
+  { hasTls, hasUsers }: KnownSecurity,
+): readonly string[] {
+  const names = [
+    // Beyond loopback, a node needs the secret of the others.
+    ...(isLoopback(host) ? [] : ['peer-secret-file']),
+    ...(hasTls ? ['tls-ca', 'tls-cert', 'tls-key'] : []),
+    ...(hasUsers ? ['admin-password-file'] : []),
+  ];
+  return names.flatMap((name) => [`--${name}`, 'FILE']);
+}

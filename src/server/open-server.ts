@@ -1,0 +1,293 @@
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { byteString, readU32 } from '../base/bytes.ts';
+import type { NodeId } from '../base/ids.ts';
+import { defaultLimits, type Limits } from '../base/limits.ts';
+import { Prng } from '../base/prng.ts';
+import { settlable } from '../base/settlable.ts';
+import { START_ID_BYTES } from '../base/start-history.ts';
+import { utf8Encode } from '../base/utf8.ts';
+import { NodeClock } from '../host/clock.ts';
+import { CutOffNetwork } from '../host/cut-off-network.ts';
+import { SharedLookup } from '../host/lookup.ts';
+import { installNodeNative } from '../host/native.ts';
+import { NodeNetwork } from '../host/network.ts';
+import { NodePasswords } from '../host/passwords.ts';
+import { NodeHost } from '../host/process-figures.ts';
+import type { TlsPolicy } from '../host/tls/policy.ts';
+import type { Log } from '../platform/log.ts';
+import type { Address, Network } from '../platform/network.ts';
+import { NONCE_BYTES, type PeerAuth } from '../protocol/peer/peer-proof.ts';
+import { CLUSTER_ID_BYTES, type Member, type Place } from '../raft/configuration.ts';
+import { defaultTiming } from '../raft/timing.ts';
+import type { Failure } from '../replica/failure.ts';
+import { Replica } from '../replica/replica.ts';
+import type { NodeView } from '../replica/status.ts';
+import { whyNotReady, whyNotVoting } from '../service/admin/readiness.ts';
+import { openNode } from '../service/open-node.ts';
+import { defaultRequestTiming, type NodeOptions } from '../service/options.ts';
+import { Storage } from '../storage/storage.ts';
+import { type OpenDirectory, openDataDirectory } from './directory/data-directory.ts';
+import { clearLeftDirectory, hasLeft } from './directory/left-mark.ts';
+import { listenFailure } from './listen-error.ts';
+
+const ACCEPT_LOG_MS = 10_000;
+
+const ON_WINDOWS: Failure = {
+  code: 'directory',
+  message: "a node can't run on Windows, where Node.js can't sync a directory",
+  remedy: 'Platforms: Linux; macOS untested; on Windows, WSL.',
+};
+
+/** What a node is told and what it may be told. The rest of its options comes from this process. */
+type Given = Pick<
+  NodeOptions,
+  'name' | 'members' | 'place' | 'listenClients' | 'listenPeers' | 'log'
+>;
+type Optional = Pick<
+  NodeOptions,
+  | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits')
+  | ('raftTiming' | 'reads' | 'requestTiming' | 'trace')
+>;
+
+/** The settings of `dkvs serve`. */
+export interface ServerSettings extends Given, Partial<Optional> {
+  /** Adds the node to a running cluster and returns the configuration. Called if the directory is new,
+   *  or its node has left (left-mark.ts). */
+  readonly join?: () => Promise<Uint8Array>;
+  readonly dataDirectory: string;
+  /** The secret by which members recognize each other; null if they don't authenticate. */
+  readonly peerSecret: Uint8Array | null;
+  /** The secret before a change, which some members may still have; null or absent: there is none. */
+  readonly oldPeerSecret?: Uint8Array | null;
+  /** The user that a new cluster begins with. Default: admin. */
+  readonly adminUser?: string;
+  /** Absent: no connection uses TLS. */
+  readonly tls?: TlsPolicy;
+  /** Allows `setCutOff`. Default: false. */
+  readonly canBeCutOff?: boolean;
+}
+
+/** The leader that this node hears, and whether this node reaches it, too. */
+export interface LeaderContact {
+  readonly leader: Member;
+  readonly isConnected: boolean;
+  /** Why not (protocol/dial-trouble.ts); null: unknown. */
+  readonly trouble: string | null;
+}
+
+/** A node that accepts clients. */
+export interface RunningServer {
+  readonly address: Address;
+  /** This node, as the cluster knows it. */
+  readonly self: Member;
+  /** 32 hexadecimal digits; all 0 until the cluster has had a leader. */
+  clusterId(): string;
+  hasLeader(): boolean;
+  /** False for a new member that is still getting the data. */
+  hasVote(): boolean;
+  /** Null while no leader is known. */
+  leaderContact(): LeaderContact | null;
+  /** Why a client of this node can't write now, as a sentence; null if it can. */
+  whyNotReady(): string | null;
+  /** Why the cluster can't count on this node's vote yet; null if it can. */
+  whyNotVoting(): string | null;
+  /** Tells the node where a member is, if the log doesn't know it. */
+  locate(member: NodeId, place: Place): void;
+  /** All members that this node knows. */
+  members(): readonly Member[];
+  /** Resolves once the node may vote and acknowledge: at once, unless this is a first start that waits
+   *  for other members. Never rejects, and stays pending if the node stops or fails before. */
+  readonly joined: Promise<void>;
+  /** The members that a first start still waits for, by name; empty once `joined` has resolved. */
+  waitingFor(): readonly string[];
+  /** Whether the node loses all bytes from and to other members. Needs `canBeCutOff`. */
+  setCutOff(isCutOff: boolean): void;
+  /** Hands leadership over, drains and closes. */
+  stop(): Promise<void>;
+  /** Settles, with the reason, only if the node can't go on: the process should then exit at once. */
+  readonly failure: Promise<Failure>;
+}
+
+/** A start that was refused: what is wrong, where, and what to do about it. */
+export class StartError extends Error {
+  override readonly name = 'StartError';
+  readonly failure: Failure;
+  /** The members of the cluster, as far as the node knew them; empty if it has not started. */
+  readonly members: readonly Member[];
+
+  constructor(failure: Failure, members: readonly Member[] = []) {
+    super(`${failure.message}\n${failure.remedy}`);
+    this.failure = failure;
+    this.members = members;
+  }
+}
+
+/**
+ * Starts one node on real files, sockets and time.
+ * @throws StartError when the directory, the settings or the addresses don't allow it.
+ */
+export async function openServer(settings: ServerSettings): Promise<RunningServer> {
+  if (process.platform === 'win32') throw new StartError(ON_WINDOWS);
+  installNodeNative();
+  const { promise: failure, resolve: failed } = settlable<Failure>();
+  const directory = await openDataDirectory(settings.dataDirectory, settings.log, failed);
+  if ('remedy' in directory) throw new StartError(directory);
+  const { promise: joined, resolve: established } = settlable();
+  const configuration = await joinedBy(settings, directory);
+  const options = [acceptLogger(settings.log), new SharedLookup(), settings.tls ?? null] as const;
+  const peerPort = settings.canBeCutOff === true ? settings.listenPeers?.port : undefined;
+  const cutOff = peerPort === undefined ? null : new CutOffNetwork(peerPort, ...options);
+  const network = cutOff ?? new NodeNetwork(...options);
+  const replica = openReplica(settings, configuration, directory, network, established, failed);
+  const stop = () =>
+    new Promise<void>((resolve) => {
+      replica.stop(resolve);
+      // A node that was removed has stopped by itself.
+      void failure.then(({ code }) => code === 'removed' && resolve());
+    }).then(directory.release);
+  const unheard = await listen(replica, replica.view.self);
+  if (unheard !== null) {
+    // `stop` never ends if the replica has failed meanwhile.
+    await Promise.race([stop(), failure]);
+    throw new StartError(unheard);
+  }
+  return {
+    address: replica.clientAddress,
+    self: replica.view.self,
+    clusterId: () => replica.view.clusterId,
+    hasLeader: () => replica.view.leader !== null,
+    hasVote: () => replica.view.voters.some(({ id }) => id === replica.view.self.id),
+    leaderContact: () => leaderContact(replica.view),
+    whyNotReady: () => whyNotReady(replica.view),
+    whyNotVoting: () => whyNotVoting(replica.view),
+    setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
+    locate: (member, place) => replica.locate(member, place),
+    members: () => replica.knownMembers,
+    joined,
+    waitingFor: () => replica.waitingFor,
+    failure,
+    stop,
+  };
+}
+
+function leaderContact(view: NodeView): LeaderContact | null {
+  const { leader } = view;
+  if (leader === null) return null;
+  const isConnected = view.isConnectedTo(leader.id);
+  return { leader, isConnected, trouble: view.troubleWith(leader.id) };
+}
+
+/** Null when the replica accepts peers and clients; otherwise the reason why it can't. */
+function listen(replica: Replica, self: Member): Promise<Failure | null> {
+  return new Promise((resolve) => {
+    replica.start((error, audience, address) => {
+      resolve(error === null ? null : listenFailure(self, audience, address, error));
+    });
+  });
+}
+
+/** The configuration with which a new directory joins a running cluster; null: it doesn't. */
+async function joinedBy(
+  { dataDirectory, join }: ServerSettings,
+  { disk, release }: OpenDirectory,
+): Promise<Uint8Array | null> {
+  if (join === undefined) return null;
+  try {
+    if (hasLeft(dataDirectory)) {
+      // The old data stays until the cluster has shown that it still exists.
+      const configuration = await join();
+      clearLeftDirectory(disk);
+      return configuration;
+    }
+    Storage.clearUnused(disk);
+    return Storage.isEmpty(disk) ? await join() : null;
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
+function openReplica(
+  settings: ServerSettings,
+  joined: Uint8Array | null,
+  { disk, claim, release }: OpenDirectory,
+  network: Network,
+  onEstablished: () => void,
+  onFatal: (reason: Failure) => void,
+): Replica {
+  const seed = randomBytes(8);
+  const limits = withDescriptors(settings.limits ?? defaultLimits, settings.log);
+  const replica = openNode({
+    raftTiming: defaultTiming,
+    requestTiming: defaultRequestTiming,
+    trace: null,
+    ...settings,
+    limits,
+    adminUser: byteString(utf8Encode(settings.adminUser ?? 'admin')),
+    joined,
+    disk,
+    claim,
+    network,
+    clock: new NodeClock(),
+    host: new NodeHost(),
+    random: new Prng(readU32(seed, 0) + (readU32(seed, 4) & 0x1fffff) * 2 ** 32),
+    freshDirectoryId: randomBytes(CLUSTER_ID_BYTES),
+    freshClusterId: randomBytes(CLUSTER_ID_BYTES),
+    freshStartId: randomBytes(START_ID_BYTES),
+    peerAuth: peerAuthOf(settings),
+    passwords: new NodePasswords(),
+    probe: null,
+    onEstablished,
+    onFatal,
+  });
+  if (replica instanceof Replica) return replica;
+  release();
+  throw new StartError(replica);
+}
+
+/** Logs at most one line in ACCEPT_LOG_MS, because without free descriptors every connection fails. */
+function acceptLogger(log: Log): (error: Error) => void {
+  let loggedMs = Number.NEGATIVE_INFINITY;
+  return (error) => {
+    if (performance.now() - loggedMs < ACCEPT_LOG_MS) return;
+    loggedMs = performance.now();
+    const message = `Can't accept connections: ${error.message}`;
+    log({ level: 'warn', event: 'accept', message, fields: {} });
+  };
+}
+
+/**
+ * Lowers the limit of clients if the process may not open enough files. So clients never use the
+ * descriptors that files and peers need. (Node has already raised the soft limit to the hard one.)
+ */
+function withDescriptors(limits: Limits, log: Log): Limits {
+  const descriptors = descriptorLimit();
+  const room = Math.max(1, descriptors - limits.descriptorsReserved);
+  if (limits.clientsMax <= room) return limits;
+  log({
+    level: 'warn',
+    event: 'max-clients',
+    message:
+      `Accepts at most ${room} clients, not ${limits.clientsMax}, because this process may only open ` +
+      `${descriptors} files. Raise that limit (ulimit -n), or lower --max-clients`,
+    fields: { clients: room, descriptors },
+  });
+  return { ...limits, clientsMax: room };
+}
+
+/** The number of files that this process may open; infinity if it is unknown. */
+function descriptorLimit(): number {
+  try {
+    const limits = readFileSync('/proc/self/limits', 'latin1');
+    return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** The nonces must be unpredictable, or a recorded handshake could be replayed. */
+function peerAuthOf({ peerSecret: secret, oldPeerSecret = null }: ServerSettings): PeerAuth | null {
+  const nonce = () => randomBytes(NONCE_BYTES);
+  return secret === null ? null : { secret, oldSecret: oldPeerSecret, nonce };
+}

@@ -1,0 +1,64 @@
+import type { Limits } from '../base/limits.ts';
+import type { Address } from '../client/address.ts';
+import type { Log } from '../platform/log.ts';
+import type { ReadLevel } from '../protocol/read-level.ts';
+import type { FollowerMode } from '../service/options.ts';
+import type { JoinSettings } from './joining/join-cluster.ts';
+import type { RunningServer as NodeServer } from './open-server.ts';
+import type { ServerTlsFiles } from './server-tls.ts';
+import type { Administrator } from './settings/admin-password.ts';
+import type { MemberAddress } from './settings/member-addresses.ts';
+import type { PeerSecrets } from './settings/peer-secret.ts';
+
+/** Lines that a supervisor writes to the standard input of its nodes. Older builds ignore them. */
+export const CUT_OFF = 'cut-off';
+export const CONNECT = 'connect';
+
+/** The settings that `dkvs serve` passes to the server. */
+export interface ServeSettings extends PeerSecrets {
+  /** This node, at the address by which the others can reach it. */
+  readonly self: MemberAddress;
+  /** The first members of the cluster, with this node; empty for a node that joins a running cluster. */
+  readonly members: readonly MemberAddress[];
+  /** See `ReplicaOptions`. Default: false. */
+  readonly isListEditable?: boolean;
+  /** Null: the node starts with `members`. */
+  readonly join: JoinSettings | null;
+  readonly dataDirectory: string;
+  readonly listen: Address;
+  readonly listenPeers: Address;
+  /** Where to listen for browsers and monitoring; null: nowhere. */
+  readonly http: Address | null;
+  /** The user with which a new cluster begins, and this node changes its cluster; null: without users. */
+  readonly administrator: Administrator | null;
+  /** Other machines can reach this node, and --insecure doesn't allow a lack of protection. */
+  readonly isExposed: boolean;
+  /** Null: no connection uses TLS. */
+  readonly tls: ServerTlsFiles | null;
+  readonly log: Log;
+  readonly limits: Limits;
+  readonly timing: ServeTiming;
+  readonly follower: FollowerMode;
+  readonly reads: ReadLevel;
+  /** Another `dkvs` runs this node, and may cut it off from the others. */
+  readonly isSupervised: boolean;
+}
+
+export interface ServeTiming {
+  readonly heartbeatMs: number;
+  /** The minimum; the actual value is random, up to twice this (§5.2). */
+  readonly electionTimeoutMs: number;
+}
+
+/** What `dkvs serve` needs of a running node. */
+export interface RunningServer
+  extends Pick<NodeServer, 'address' | 'joined' | 'waitingFor' | 'setCutOff' | 'stop'> {
+  members(): readonly MemberAddress[];
+  /** Resolves with the reason if the server can't continue, for example after a failed fsync. */
+  readonly failed: Promise<Error>;
+}
+
+/** Resolves when the node listens. Rejects with an error message for the operator. */
+export type StartServer<Server extends RunningServer = RunningServer> = (
+  settings: ServeSettings,
+) => Promise<Server>;

@@ -1,0 +1,81 @@
+import { formatAddress } from '../client/address.ts';
+import { usageError } from '../host/exit.ts';
+import type { TlsFiles } from '../host/settings/tls-options.ts';
+import { Credentials } from '../host/tls/credentials.ts';
+import { readPemFiles } from '../host/tls/pem-files.ts';
+import { TlsPolicy } from '../host/tls/policy.ts';
+import { CertificateReloader } from '../host/tls/reload.ts';
+import type { TlsNotice } from '../host/tls/settings.ts';
+import type { Log, LogLine } from '../platform/log.ts';
+import { TLS_TROUBLES } from '../protocol/dial-trouble.ts';
+
+/** How `dkvs serve` uses TLS, for clients and members. */
+export interface ServerTlsFiles extends TlsFiles {
+  readonly needsClientCertificate: boolean;
+}
+
+export interface ServerTls {
+  readonly policy: TlsPolicy;
+  readonly credentials: Credentials;
+  /** For a client in this process that dials some hosts at another address than their certificate's. */
+  policyWith(names: ReadonlyMap<string, string>): TlsPolicy;
+  /** Stops following changes of the files. */
+  stop(): void;
+}
+
+/**
+ * Reads the certificates, and follows their files.
+ * @param host where the others reach this node
+ * @throws CliError if they can't be used
+ */
+export async function loadServerTls(
+  tls: ServerTlsFiles,
+  host: string,
+  log: Log,
+): Promise<ServerTls> {
+  const { mode, files, needsClientCertificate } = tls;
+  try {
+    const identity = await readPemFiles(files);
+    const credentials = new Credentials(identity);
+    const onNotice = (notice: TlsNotice) => log(noticeLine(notice));
+    const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice });
+    const reloader = new CertificateReloader(files, identity, credentials, host, log);
+    if (mode === 'optional') log(STILL_OPTIONAL);
+    const policyWith = (names: ReadonlyMap<string, string>) =>
+      new TlsPolicy({ mode, credentials, names, onNotice });
+    return { policy, credentials, policyWith, stop: () => reloader.stop() };
+  } catch (error) {
+    throw usageError(`can't use TLS: ${(error as Error).message}`);
+  }
+}
+
+const STILL_OPTIONAL: LogLine = {
+  level: 'warn',
+  event: 'tls-optional',
+  message:
+    'Connections without TLS are allowed too. Once all nodes and clients use it, start this node with ' +
+    '--tls=required',
+  fields: {},
+};
+
+function noticeLine(notice: TlsNotice): LogLine {
+  const { kind, detail } = notice;
+  if (kind === 'accepted') {
+    const { host } = notice;
+    return {
+      level: 'warn',
+      event: 'tls-refused',
+      message: `Refused a connection from ${host}: ${detail}`,
+      fields: { host },
+      news: { about: 'tls-refused', state: `${host} ${detail}` },
+    };
+  }
+  const { trouble, isPlain } = notice;
+  const address = formatAddress(notice.address);
+  const why = TLS_TROUBLES[trouble] + (trouble === 'not-tls' ? '' : ` (${detail})`);
+  const message = isPlain
+    ? `Connecting to ${address} without TLS: ${why}. --tls=required would not do that`
+    : `Can't connect to ${address} with TLS: ${why}`;
+  const news = { about: `tls ${address}`, state: trouble };
+  return { level: 'warn', event: 'tls-dial', message, fields: { address, trouble }, news };
+}

@@ -1,0 +1,31 @@
+import { givenLogin, type SecretLogin } from '../../client/nodes/login.ts';
+import type { Environment } from '../../host/settings/environment.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import { passwordOf } from '../../host/settings/password.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+
+/** The user that a new cluster begins with, unless it is told another name. */
+export const ADMINISTRATOR = 'admin';
+
+export const adminPasswordOption: OptionSpec = option(
+  'admin-password-file FILE',
+  'file with the password of the administrator, whom a new cluster begins with, and who adds this node to a ' +
+    'running one; DKVS_ADMIN_PASSWORD can hold the password itself',
+);
+
+export const adminUserOption: OptionSpec = option(
+  'admin-user NAME',
+  'the administrator, if that is another user than admin',
+  ADMINISTRATOR,
+);
+
+/** The password itself, for containers. It has no flag, because the list of processes shows those. */
+const VARIABLE = 'DKVS_ADMIN_PASSWORD';
+
+export type Administrator = SecretLogin<Uint8Array>;
+
+/** The login of the administrator; null: there is no password. @throws CliError */
+export function administratorOf(settings: Settings, env: Environment): Administrator | null {
+  const password = passwordOf(settings, adminPasswordOption.name, env, VARIABLE);
+  return password === null ? null : givenLogin(settings.text(adminUserOption.name), password);
+}

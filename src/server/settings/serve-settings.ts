@@ -1,0 +1,268 @@
+import { defaultLimits, type Limits } from '../../base/limits.ts';
+import { type Address, parseAddress } from '../../client/address.ts';
+import { usageError } from '../../host/exit.ts';
+import type { Environment } from '../../host/settings/environment.ts';
+import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
+import { listItems, type Settings } from '../../host/settings/settings.ts';
+import { didYouMean } from '../../host/settings/suggest.ts';
+import { tlsFilesOf, tlsOptions } from '../../host/settings/tls-options.ts';
+import type { Log } from '../../platform/log.ts';
+import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
+import type { FollowerMode } from '../../service/options.ts';
+import { isUnused } from '../directory/new-directory.ts';
+import { isRestored } from '../directory/restored-mark.ts';
+import type { JoinSettings } from '../joining/join-cluster.ts';
+import { LOG_LEVELS } from '../log-output.ts';
+import type { ServeSettings } from '../serve-contract.ts';
+import type { ServerTlsFiles } from '../server-tls.ts';
+import { administratorOf, adminPasswordOption, adminUserOption } from './admin-password.ts';
+import {
+  isLoopback,
+  type MemberAddress,
+  parseEndpoint,
+  parseMember,
+  parseMembers,
+} from './member-addresses.ts';
+import { refuseOpenCluster, refuseOpenNetwork } from './open-network.ts';
+import { peerSecretOptions, peerSecretsOf } from './peer-secret.ts';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+const FOLLOWER_MODES = ['redirect', 'proxy'] as const satisfies readonly FollowerMode[];
+
+/** For `dkvs serve`, and for all nodes of `dkvs cluster`. */
+export const followerOption: OptionSpec = option(
+  `follower ${FOLLOWER_MODES.join('|')}`,
+  "redirect clients to the leader, or forward their commands if they can't follow redirects",
+  'redirect',
+);
+
+export const readsOption: OptionSpec = option(
+  `reads ${READ_LEVELS.join('|')}`,
+  'how to answer the reads of clients that ask for no level (docs/building/read-consistency.md)',
+  'log',
+);
+
+export const serveOptions: readonly OptionSpec[] = [
+  option('name NAME', 'name of this node, one of --cluster'),
+  option(
+    'cluster NAME=HOST:PORT,…',
+    'all members, at addresses that the others can reach; the peer port is PORT + 10000 unless @PEERPORT follows',
+  ),
+  option('join HOST:PORT,…', 'instead of --cluster: join the running cluster of these nodes'),
+  option(
+    'address HOST:PORT[@PEERPORT]',
+    'with --join: the address at which the others can reach this node',
+  ),
+  option('replace NAME', 'with --join: take the place of this member, which is lost'),
+  option('data DIR', 'data directory of this node'),
+  option(
+    'listen HOST:PORT[@PEERPORT]',
+    'listen here instead of at the address in --cluster or --address',
+  ),
+  option(
+    'http [HOST:]PORT',
+    'serve the live page, metrics and health checks here; without a host, only to this machine',
+  ),
+  followerOption,
+  readsOption,
+  ...peerSecretOptions,
+  adminPasswordOption,
+  adminUserOption,
+  ...tlsOptions,
+  flag('tls-client-auth', 'accept only clients with a certificate from an authority in --tls-ca'),
+  flag(
+    'insecure',
+    'allow a network without a secret, TLS or users: anyone who can connect can read and change everything',
+  ),
+  option(
+    'max-clients N',
+    'maximum number of connected clients; lower if the system allows fewer open files',
+    defaultLimits.clientsMax,
+  ),
+  flag(
+    'supervised',
+    'stop at the end of standard input, that is, when the parent process has ended',
+  ),
+  option('heartbeat TIME', 'interval of heartbeats from the leader', '50ms'),
+  option(
+    'election-timeout TIME',
+    'minimum election timeout; the actual value is random, up to twice this',
+    '300ms',
+  ),
+  option('key-bytes-max BYTES', 'maximum size of a key', defaultLimits.keyBytesMax),
+  option('value-bytes-max BYTES', 'maximum size of a value', defaultLimits.valueBytesMax),
+  flag('allow-flushall', 'allow clients of this node to delete all keys with FLUSHALL and FLUSHDB'),
+  option(`log-level ${LOG_LEVELS.join('|')}`, 'minimum log level', 'info'),
+];
+
+export const followerModeOf = (settings: Settings): FollowerMode =>
+  settings.word(followerOption.name, FOLLOWER_MODES);
+
+export const readLevelOf = (settings: Settings): ReadLevel =>
+  settings.word(readsOption.name, READ_LEVELS);
+
+/** @throws CliError for settings that are missing, invalid or contradictory. */
+export function serveSettings(settings: Settings, log: Log, env: Environment): ServeSettings {
+  const join = joinSettings(settings);
+  const members = join === null ? parseMembers(settings.text('cluster')) : [];
+  const self = join?.self ?? memberNamed(settings.text('name'), members);
+  const endpoint = settings.has('listen') ? parseEndpoint(settings.text('listen')) : self;
+  const secrets = peerSecretsOf(settings, log);
+  const administrator = administratorOf(settings, env);
+  const dataDirectory = settings.text('data');
+  if (dataDirectory === '') throw usageError('--data must name a directory');
+  const http = httpAddressOf(settings);
+  const isOpenToPeers = !isLoopback(endpoint.host);
+  const isOpen = isOpenToPeers || (http !== null && !isLoopback(http.host));
+  const isExposed = isOpen && !settings.flag('insecure');
+  if (isExposed) {
+    const has = { secret: secrets.peerSecret !== null, password: administrator !== null };
+    const cluster = { endpoint: isOpenToPeers ? endpoint : http!, self, dataDirectory, members };
+    if (join === null && isUnused(dataDirectory)) {
+      refuseOpenCluster({ ...cluster, has, settings, isRestored: false });
+    } else if (isRestored(dataDirectory)) {
+      refuseOpenCluster({ ...cluster, has, settings, isRestored: true });
+    } else if (isOpenToPeers) refuseOpenNetwork(endpoint, has.secret);
+  }
+  const heartbeatMs = settings.duration('heartbeat', 1);
+  const electionTimeoutMs = settings.duration('election-timeout', 2);
+  // raft/timing.ts asserts the same relation.
+  if (electionTimeoutMs < 3 * heartbeatMs) {
+    throw usageError(
+      `an election timeout of ${electionTimeoutMs} ms is too short for heartbeats every ${heartbeatMs} ms`,
+      'a single lost heartbeat would start an election: make it at least three times as long',
+    );
+  }
+  return {
+    self,
+    members,
+    join,
+    dataDirectory,
+    listen: { host: endpoint.host, port: endpoint.port },
+    listenPeers: { host: endpoint.host, port: endpoint.peerPort },
+    http,
+    ...secrets,
+    administrator,
+    isExposed,
+    tls: serverTlsOf(settings),
+    log,
+    limits: {
+      ...limitsFor(
+        settings.count('key-bytes-max', 1, MIB),
+        settings.count('value-bytes-max', 1, 64 * MIB),
+      ),
+      allowFlushall: settings.flag('allow-flushall'),
+      clientsMax: settings.count('max-clients', 1, 1_000_000),
+    },
+    timing: { heartbeatMs, electionTimeoutMs },
+    follower: followerModeOf(settings),
+    reads: readLevelOf(settings),
+    isSupervised: settings.flag('supervised'),
+  };
+}
+
+/** Null: off. @throws CliError */
+function httpAddressOf(settings: Settings): Address | null {
+  if (settings.isOff('http')) return null;
+  const text = settings.text('http');
+  const address = parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
+  if (address !== null) return address;
+  throw usageError(
+    `--http must be a port or host:port, not ${JSON.stringify(text)}`,
+    'for this machine only: --http 7100; for all: --http 0.0.0.0:7100',
+  );
+}
+
+function memberNamed(name: string, members: readonly MemberAddress[]): MemberAddress {
+  const self = members.find((member) => member.name === name);
+  if (self !== undefined) return self;
+  const names = members.map((member) => member.name);
+  throw usageError(
+    `no member is named ${JSON.stringify(name)} (members: ${names.join(', ')})`,
+    didYouMean(name, names),
+  );
+}
+
+/** Null if the node doesn't join a running cluster. */
+function joinSettings(settings: Settings): JoinSettings | null {
+  if (!settings.has('join')) {
+    const alone = ['address', 'replace'].find((option) => settings.has(option));
+    if (alone === undefined) return null;
+    throw usageError(
+      `--${alone} needs --join`,
+      'name a node of the running cluster: --join 10.0.0.1:7001',
+    );
+  }
+  if (settings.has('cluster')) {
+    // The command line overrides the environment and the configuration file.
+    const isTyped = settings.isTyped('join');
+    if (isTyped !== settings.isTyped('cluster')) return isTyped ? joinOf(settings) : null;
+    throw usageError(
+      "--join and --cluster can't be combined",
+      'with --join, the node gets the members from the running cluster',
+    );
+  }
+  return joinOf(settings);
+}
+
+function joinOf(settings: Settings): JoinSettings {
+  const nodes = listItems(settings.text('join'));
+  for (const node of nodes) parseEndpoint(node);
+  if (nodes.length === 0) throw usageError('--join names no node');
+  return {
+    nodes,
+    self: parseMember(`${settings.text('name')}=${settings.text('address')}`),
+    replaces: settings.has('replace') ? settings.text('replace') : null,
+  };
+}
+
+/** @throws CliError if a certificate is missing */
+function serverTlsOf(settings: Settings): ServerTlsFiles | null {
+  const needsClientCertificate = settings.flag('tls-client-auth');
+  const tls = tlsFilesOf(settings);
+  if (tls === null) {
+    if (!needsClientCertificate) return null;
+    throw usageError('--tls-client-auth needs TLS', 'add --tls-cert, --tls-key and --tls-ca');
+  }
+  const { ca, cert, key } = tls.files;
+  if (cert === undefined || key === undefined) {
+    throw usageError(
+      'with TLS, a node needs --tls-cert and --tls-key',
+      '`dkvs certificates DIR` creates certificates for local use',
+    );
+  }
+  if (needsClientCertificate && ca === undefined) {
+    throw usageError('--tls-client-auth needs --tls-ca, the authority of the clients');
+  }
+  return { ...tls, needsClientCertificate };
+}
+
+/** The default limits, raised as far as larger keys and values need it (base/limits.ts). */
+export function limitsFor(keyBytesMax: number, valueBytesMax: number): Limits {
+  const atLeast = (bytes: number, needed: number) => Math.max(bytes, Math.ceil(needed / 512) * 512);
+  const d = defaultLimits;
+  const entryBytesMax = atLeast(d.entryBytesMax, 2 * valueBytesMax + keyBytesMax + KIB);
+  const batchBytesMax = atLeast(d.batchBytesMax, entryBytesMax + KIB);
+  const peerFrameBytesMax = atLeast(
+    d.peerFrameBytesMax,
+    entryBytesMax + d.appendEntriesBytesMax + KIB,
+  );
+  const clientOutputBytesMax = atLeast(d.clientOutputBytesMax, 2 * valueBytesMax + KIB);
+  const clientStrangersBytesMax = atLeast(d.clientStrangersBytesMax, 4 * entryBytesMax);
+  return {
+    ...d,
+    keyBytesMax,
+    valueBytesMax,
+    entryBytesMax,
+    batchBytesMax,
+    segmentBytes: atLeast(d.segmentBytes, batchBytesMax + 2 * KIB),
+    peerFrameBytesMax,
+    peerOutputBytesMax: atLeast(d.peerOutputBytesMax, d.inflightBytesMax + peerFrameBytesMax),
+    clientOutputBytesMax,
+    subscriberOutputBytesMax: atLeast(d.subscriberOutputBytesMax, 2 * entryBytesMax),
+    clientStrangersBytesMax,
+    clientsBytesMax: atLeast(d.clientsBytesMax, clientStrangersBytesMax + clientOutputBytesMax),
+  };
+}

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { Redis } from 'ioredis';
+import { UnknownOutcomeError } from '../../src/api/index.ts';
+import { testCluster } from '../../src/api/testing.ts';
+
+/** Enough for several simulated minutes, if time races. */
+async function manyTurns(): Promise<void> {
+  for (let turn = 0; turn < 2000; turn++) await new Promise(setImmediate);
+}
+
+describe('a cluster for tests', () => {
+  it('serves at once, and time passes only on request', async () => {
+    await using cluster = await testCluster({ seed: 7 });
+    const db = cluster.connect();
+    await db.set('session', 'alice', { ttl: '30m' });
+    await new Promise((resolve) => setTimeout(resolve, 20));
+    assert.equal(await db.get('session'), 'alice');
+    cluster.kill('leader');
+    assert.equal(await db.get('session'), 'alice');
+    await cluster.advance('31m');
+    assert.equal(await db.get('session'), null);
+  });
+
+  it('takes little memory, as empty logs do', async () => {
+    const before = process.memoryUsage().arrayBuffers;
+    await using cluster = await testCluster();
+    await cluster.connect().set('large', 'x'.repeat(1024 * 1024));
+    const takenMiB = (process.memoryUsage().arrayBuffers - before) / 1024 / 1024;
+    assert.ok(takenMiB < 60, `${takenMiB} MiB`);
+  });
+
+  it('goes on through failures of its nodes', async () => {
+    await using cluster = await testCluster();
+    const db = cluster.connect();
+    for (const fail of ['kill', 'freeze', 'cutOff'] as const) {
+      const name = cluster[fail]('leader');
+      await db.increment('n');
+      assert.notEqual(cluster.leader, name);
+      cluster.reconnect();
+      if (fail === 'kill') cluster.restart(name);
+      else cluster.resume(name);
+      await cluster.advance('10s');
+    }
+    assert.equal(await db.get('n'), '3');
+    await cluster.clear();
+    assert.equal(await db.get('n'), null);
+  });
+
+  it('makes an unknown outcome on demand', async () => {
+    await using cluster = await testCluster();
+    const db = cluster.connect({ timeout: '1s' });
+    await assert.rejects(
+      cluster.loseReply(() => db.increment('n')),
+      UnknownOutcomeError,
+    );
+    assert.equal(await db.get('n'), '1');
+  });
+
+  it('delivers messages and changes', async () => {
+    await using cluster = await testCluster({ nodes: 1 });
+    const [db, other] = [cluster.connect(), cluster.connect()];
+    const news = await db.subscribe('news');
+    const changes = await db.changes();
+    await other.publish('news', 'hello');
+    await other.set('a', 1);
+    for await (const message of news) {
+      assert.equal(message, 'hello');
+      break;
+    }
+    for await (const { key } of changes) {
+      assert.equal(key, 'a');
+      break;
+    }
+  });
+
+  it('lets time pass while a call waits for a lock, or for a node that has to catch up', async () => {
+    await using cluster = await testCluster();
+    const [db, other] = [cluster.connect(), cluster.connect()];
+    const lock = await db.lock('report', { ttl: '1m' });
+    const waiting = other.lock('report');
+    await db.set('a', 1);
+    db.close();
+    assert.equal(lock.signal.aborted, false);
+    assert.ok((await waiting).token > lock.token);
+    cluster.restart(cluster.kill('n1'));
+    const news = await other.subscribe('news');
+    await other.publish('news', 'hello');
+    for await (const message of news) {
+      assert.equal(message, 'hello');
+      break;
+    }
+  });
+
+  it('has all commands at once, even if a node fails first', async () => {
+    await using cluster = await testCluster();
+    cluster.kill('leader');
+    assert.equal((await cluster.connect().command(['RPUSH', 'jobs', 'mail'])).kind, 'integer');
+  });
+
+  it('works under fake timers', async (test) => {
+    test.mock.timers.enable();
+    await using cluster = await testCluster();
+    const db = cluster.connect();
+    await db.set('session', 'alice', { ttl: '1m' });
+    await cluster.advance('61s');
+    assert.equal(await db.get('session'), null);
+  });
+
+  it('lets no time pass for an endless pop', async () => {
+    await using cluster = await testCluster();
+    const db = cluster.connect();
+    await db.set('session', 'alice', { ttl: '1m' });
+    const popped = db.command(['BLPOP', 'jobs', '0']);
+    await manyTurns();
+    assert.equal(await db.get('session'), 'alice');
+    await db.command(['RPUSH', 'jobs', 'mail']);
+    assert.equal((await popped).kind, 'array');
+  });
+
+  it('lets an endless pop find a healthy node', async () => {
+    for (const fail of ['kill', 'freeze', 'cutOff'] as const) {
+      for (const name of ['n1', 'n2', 'n3']) {
+        await using cluster = await testCluster();
+        const db = cluster.connect();
+        cluster[fail](name);
+        await cluster.advance('20s');
+        const popped = db.command(['BLPOP', 'jobs', '0']);
+        await db.command(['RPUSH', 'jobs', 'mail']);
+        assert.equal((await popped).kind, 'array');
+      }
+    }
+  });
+
+  it('lets time pass for a wait with a time limit, unless the test forbids it', async () => {
+    await using usual = await testCluster({ nodes: 1 });
+    assert.notEqual((await usual.connect().command(['BLPOP', 'jobs', '30'])).kind, 'array');
+
+    await using cluster = await testCluster({ autoAdvance: false });
+    const db = cluster.connect();
+    for (let i = 0; i < 5; i++) cluster.connect().elect('cleanup', {}, () => {});
+    await db.lock('report');
+    let ended = 0;
+    const waits = [db.command(['BLPOP', 'jobs', '30']), db.lock('report', { wait: '30s' })];
+    const all = Promise.allSettled(waits.map((wait) => wait.finally(() => ended++)));
+    await manyTurns();
+    assert.equal(ended, 0);
+    await cluster.advance('31s');
+    await all;
+  });
+
+  it('is open to other clients', async () => {
+    await using cluster = await testCluster();
+    const redis = new Redis(await cluster.listen());
+    try {
+      assert.equal(await redis.set('a', '1'), 'OK');
+      assert.equal(await cluster.connect().get('a'), '1');
+    } finally {
+      redis.disconnect();
+    }
+  });
+});
