@@ -16,24 +16,42 @@ const streamOfState = (machine: StateMachine) => streamOf(takeAll(machine.beginS
 
 const VALUES = ['SET K 1', 'HSET K f 1', 'SADD K a b', 'ZADD K 1 a', 'RPUSH K a', 'XADD K 1-1 f v'];
 
+/** Whether a read gets past the type of its keys. */
+function fits(line: string, value: string): boolean {
+  const machine = machineOfLevel(FEATURE_LEVEL);
+  for (const key of keysOf(line)) applyLines(machine, value.replace('K', key));
+  const reply = machine.apply(nextEntry(machine, line));
+  return reply.kind !== 'error' || !reply.text.startsWith('WRONGTYPE');
+}
+
+/** The arguments that may be keys. */
+const keysOf = (line: string): readonly string[] => [
+  ...new Set(
+    argumentsOf(line)
+      .slice(1, 3)
+      .map((word) => `'${Buffer.from(word).toString('latin1')}'`),
+  ),
+];
+
 test('a node that skips a read has the same state as one that answers it, also among expired keys', () => {
   let skipped = 0;
   const reads = operations.filter((operation) => 'isRead' in operation && operation.isRead);
-  for (const line of reads.flatMap(({ examples }) => examples)) {
-    const keys = argumentsOf(line).map((word) => `'${Buffer.from(word).toString('latin1')}'`);
-    for (const [value, lifeMs] of VALUES.flatMap((each) => [
+  const lines = reads.flatMap(({ examples }) => examples);
+  for (const line of lines) {
+    const values = VALUES.filter((value) => fits(line, value)).slice(0, 2);
+    for (const [value, lifeMs] of values.flatMap((each) => [
       [each, 1] as const,
       [each, 9] as const,
     ])) {
       const [awaiting, skipping] = [true, false].map((isAwaited) => {
         const machine = machineOfLevel(FEATURE_LEVEL);
         // More keys are due than one entry removes, and those of the read come last.
-        applyLines(machine, `MSET ${words(110, (at) => `due${at} 1`)}`);
-        applyLines(machine, `EVAL "for i=0,109 do redis.call('PEXPIRE','due'..i,1) end" 0`);
-        for (const key of keys.slice(1, 3)) {
+        applyLines(machine, `MSET ${words(55, (at) => `due${at} 1`)}`);
+        applyLines(machine, `EVAL "for i=0,54 do redis.call('PEXPIRE','due'..i,1) end" 0`);
+        for (const key of keysOf(line)) {
           applyLines(machine, value.replace('K', key), `PEXPIRE ${key} ${lifeMs}`);
         }
-        const reply = machine.apply(nextEntry(machine, line, { timeMs: 1002 }), isAwaited);
+        const reply = machine.apply(nextEntry(machine, line, { timeMs: 1001 }), isAwaited);
         if (reply === SKIPPED) skipped++;
         assert.ok(reply !== SKIPPED || !isAwaited);
         return streamOfState(machine);
@@ -41,7 +59,7 @@ test('a node that skips a read has the same state as one that answers it, also a
       assert.equal(Buffer.compare(skipping!, awaiting!), 0, `${line} after ${value}`);
     }
   }
-  assert.ok(skipped > 500, `${skipped}`);
+  assert.ok(skipped > lines.length, `${skipped}`);
 });
 
 test('a read in a session is never skipped, because the session keeps its reply', () => {

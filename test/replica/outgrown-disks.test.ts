@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { amount } from '../amount.ts';
 import { type SimClient, show, smallLimits, World } from './world.ts';
 
 // Everything is 128 times smaller than on a real node: disks of 100 MB, and a list of 25 MB.
@@ -50,4 +51,43 @@ describe('a short command that adds more than the disks can store', () => {
     const replies = client.replies.slice(before).map((reply) => show(reply).split(' ')[0]);
     assert.deepEqual(replies, [':1', ':1', ...Array(4).fill('-MISCONF')]);
   });
+});
+
+describe('a cluster that has too much data for its disks lets DEL through, and recovers', () => {
+  // Before level 8 there is no ceiling.
+  const LEVEL = 7;
+  for (let seed = 1; seed <= amount('DKVS_DISK_SEEDS', 4, 24); seed++) {
+    const copies = 1 + (seed % 4);
+    test(`seed ${seed}: ${copies} copies`, () => {
+      const { world, client } = withList(seed, LEVEL);
+      push(client, 24);
+      const keys = Array.from({ length: copies }, (_, at) => `copy${at}`);
+      const before = client.replies.length;
+      for (const key of keys) client.send('COPY', 'list', key);
+      assert.ok(world.until(() => client.replies.length === before + copies));
+      /** @returns the first reply of a leader */
+      const ask = (...words: string[]) => {
+        let reply = '';
+        for (let tries = 0; tries < 5 && !/^[+:$]|kept for deletes/.test(reply); tries++) {
+          world.until(() => world.leader !== null);
+          const other = world.client(world.leader ?? world.nodes[0]!);
+          reply = other.ask(...words);
+          other.end();
+        }
+        return reply;
+      };
+      // Entries that add no data would fill the disks, since no snapshot fits.
+      let reply = ':0';
+      for (let i = 0; i < 120 && reply === ':0'; i++) reply = ask('PUBLISH', 'news', ELEMENT);
+      assert.match(reply, /^-TRYAGAIN .* kept for deletes/);
+      assert.equal(ask('READS', 'INDEX', 'LLEN', 'list'), ':24');
+      world.run(3000);
+      for (const key of keys) assert.equal(ask('DEL', key), ':1', key);
+      world.run(3000);
+      assert.equal(ask('SET', 'again', '1'), '+OK');
+      for (let i = 0; i < 120; i++) assert.equal(ask('PUBLISH', 'news', ELEMENT), ':0');
+      assert.equal(ask('LLEN', 'list'), ':24');
+      assert.ok(world.nodes.every(({ failure }) => failure === null));
+    });
+  }
 });

@@ -167,6 +167,11 @@ export class SnapshotTaker {
 
   private begin(nowMs: number): void {
     const { machine, storage, random } = this;
+    if (this.context.room.wouldWasteReserve) {
+      this.context.operatorLog.snapshotPostponed('the data is too large for the disk');
+      this.notBeforeMs = nowMs + TIGHT_RETRY_MS;
+      return;
+    }
     const index = machine.lastApplied;
     const id = random.u32() * 2 ** 21 + (random.u32() >>> 11);
     const meta = { index, term: this.raft.termAt(index), id, configuration: this.configuration! };

@@ -24,6 +24,10 @@ const ESTIMATE_SHARE = 0.75;
 const MARGIN_SHARE = 0.25;
 /** If a snapshot takes longer, the disk may be broken. */
 const WAIT_MS_MAX = 10_000;
+/** When no snapshot can shorten the log, this part of its last segment is kept for deletes. */
+const DELETES_SHARE = 0.5;
+/** What a node reports as its usable bytes then. Older builds read it as a disk without room for more data. */
+export const ROOM_FOR_DELETES = 1;
 /** Operators are warned when the data can grow only by this part. */
 export const LOW_SHARE = 0.25;
 
@@ -41,6 +45,10 @@ export const LOW_SHARE = 0.25;
  *
  * When the reserve would have to be touched, a snapshot is taken early (`needsSnapshot`), and old
  * files go (snapshots/snapshot-relief.ts).
+ *
+ * The data may outgrow the disk anyway, for example if other programs take the space. Then no snapshot fits
+ * until keys are deleted, so the node keeps room for those deletes and for the snapshot after them
+ * (`hasRoomOnlyForDeletes`, `wouldWasteReserve`).
  */
 export class DiskRoom {
   private readonly storage: Storage;
@@ -95,9 +103,56 @@ export class DiskRoom {
     this.diskBytes = Math.max(...this.samples);
   }
 
-  /** What other members need to know: `diskBytes`, or 0 if the log has no room at all. */
+  /** What other members need to know: `diskBytes`, ROOM_FOR_DELETES, or 0 if the log has no room at all. */
   get usableBytes(): number {
-    return this.storage.space === 'full' ? 0 : this.diskBytes;
+    if (this.storage.space === 'full') return 0;
+    return this.hasRoomOnlyForDeletes ? ROOM_FOR_DELETES : this.diskBytes;
+  }
+
+  /** The log has almost all the space that it may take, and nothing will shorten it. */
+  private get hasRoomOnlyForDeletes(): boolean {
+    const { nextSegmentBytes, segmentRoomBytes } = this.storage;
+    if (nextSegmentBytes === 0 || segmentRoomBytes >= DELETES_SHARE * this.segmentBytes)
+      return false;
+    const freeBytes = this.expectedFreeBytes + (this.writing?.writtenBytes ?? 0);
+    if (freeBytes >= nextSegmentBytes + this.afterDeletesBytes) return false;
+    return !this.maySnapshot(freeBytes) && !this.hasOldFiles;
+  }
+
+  /** What the snapshot needs once the data has shrunk to what the disk can hold. */
+  private get afterDeletesBytes(): number {
+    return OVERSHOOT * Math.min(this.allowedBytes, this.machine.snapshotBytes);
+  }
+
+  /** Whether a snapshot now would take more space than it frees, and leave too little for one after deletes. */
+  get wouldWasteReserve(): boolean {
+    const { machine, storage } = this;
+    const { snapshotBytes } = machine;
+    if (snapshotBytes <= OVERSHOOT * this.allowedBytes) return false;
+    const logBytes = storage.bytesAfter(machine.lastApplied) + storage.nextSegmentBytes;
+    const replacedBytes = storage.snapshots.newest?.bytes ?? 0;
+    const takesMore = snapshotBytes > replacedBytes + storage.bytesBefore(machine.lastApplied);
+    return takesMore && snapshotBytes + logBytes + this.afterDeletesBytes > this.diskBytes;
+  }
+
+  /** Whether the next snapshot can be expected to succeed, if so much is free. */
+  private maySnapshot(freeBytes: number): boolean {
+    const mayFit = freeBytes >= ESTIMATE_SHARE * this.machine.snapshotBytes;
+    return mayFit && !this.snapshotFailed && !this.wouldWasteReserve;
+  }
+
+  /** Whether a member that can use so much of its disk has room for snapshots of the data, if only just. */
+  holdsData(diskBytes: number): boolean {
+    return OVERSHOOT * this.allowedOn(diskBytes) >= this.machine.snapshotBytes;
+  }
+
+  /** How long the snapshots of this node may become. */
+  private get allowedBytes(): number {
+    return this.allowedOn(this.diskBytes);
+  }
+
+  private allowedOn(diskBytes: number): number {
+    return Math.max(0, diskBytes - SEGMENTS * this.segmentBytes) / SNAPSHOTS;
   }
 
   /**
@@ -110,9 +165,7 @@ export class DiskRoom {
 
   /** The same, but negative if there is too much data already. */
   marginOn(diskBytes: number): number {
-    const { machine, segmentBytes } = this;
-    const forSnapshots = diskBytes - SEGMENTS * segmentBytes;
-    return forSnapshots / SNAPSHOTS - machine.snapshotBytes;
+    return this.allowedOn(diskBytes) - this.machine.snapshotBytes;
   }
 
   /** The same for this node. */
@@ -177,8 +230,7 @@ export class DiskRoom {
 
   /** The data can grow before a snapshot begins, as far as `growthOn` allows. */
   private get largestSnapshotBytes(): number {
-    const allowedBytes = (this.diskBytes - SEGMENTS * this.segmentBytes) / SNAPSHOTS;
-    return OVERSHOOT * Math.max(allowedBytes, this.machine.snapshotBytes);
+    return OVERSHOOT * Math.max(this.allowedBytes, this.machine.snapshotBytes);
   }
 
   /** What the next snapshot may still need. */
@@ -211,18 +263,18 @@ export class DiskRoom {
    * otherwise and no snapshot would help.
    */
   private judge({ freeBytes, missingBytes, isWaiting }: SegmentRequest): ReturnType<SegmentRule> {
-    const { machine, writing } = this;
+    const { writing } = this;
     const isUnlimited = freeBytes === Number.POSITIVE_INFINITY;
     this.isFreeingSpace = false;
     if (isUnlimited) return 'take';
     const sparesNext = writing === null || this.leavesRoom(writing.index, missingBytes);
     if (sparesNext && freeBytes >= missingBytes + this.reservedBytes) return 'take';
-    const mayFit = freeBytes >= ESTIMATE_SHARE * machine.snapshotBytes && !this.snapshotFailed;
     // A snapshot can begin as soon as this node has applied the first entry of the current segment.
-    const willFree = this.wouldFree || this.storage.bytesBefore(this.storage.lastIndex) > 0;
+    const hasMore = this.wouldFree || this.storage.bytesBefore(this.storage.lastIndex) > 0;
+    const willFree = hasMore && this.maySnapshot(freeBytes);
     // Space that is there already is worth waiting for only if more will come.
     const wantedBytes = willFree ? missingBytes : Math.max(missingBytes, freeBytes + 1);
-    if (writing !== null || (mayFit && willFree) || this.isFreeing(wantedBytes)) {
+    if (writing !== null || willFree || this.isFreeing(wantedBytes)) {
       // The space must be there before the current segment is full.
       this.changed();
       this.isFreeingSpace = true;
@@ -234,11 +286,14 @@ export class DiskRoom {
 
   /** Whether files are about to be removed, or are just being removed, that take up so much. */
   private isFreeing(bytes: number): boolean {
-    const { expectedFreeBytes, storage } = this;
-    const { newest } = storage.snapshots;
-    if (newest !== null && (storage.snapshots.hasOlder || storage.bytesBefore(newest.index) > 0)) {
-      return true;
-    }
-    return Number.isFinite(expectedFreeBytes) && expectedFreeBytes >= bytes;
+    const { expectedFreeBytes } = this;
+    return this.hasOldFiles || (Number.isFinite(expectedFreeBytes) && expectedFreeBytes >= bytes);
+  }
+
+  /** Whether the newest snapshot has made files needless that are still there. */
+  private get hasOldFiles(): boolean {
+    const { storage } = this;
+    const { newest, hasOlder } = storage.snapshots;
+    return newest !== null && (hasOlder || storage.bytesBefore(newest.index) > 0);
   }
 }

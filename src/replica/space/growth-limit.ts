@@ -9,7 +9,8 @@ import type { AppendEntriesResponse } from '../../raft/messages.ts';
 import type { Progress } from '../../raft/progress.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { SILENT_AFTER_MS } from '../status.ts';
-import type { DiskRoom } from './disk-room.ts';
+import { type DiskRoom, ROOM_FOR_DELETES } from './disk-room.ts';
+import { mayShrink } from './may-shrink.ts';
 
 const NONE: readonly NodeId[] = [];
 /** What the disks have is measured again after this time. */
@@ -46,6 +47,9 @@ export class GrowthLimit {
   /** How large the data may become, and until when that holds. */
   private ceilingBytes = 0;
   private ceilingUntilMs = Number.NEGATIVE_INFINITY;
+  /** Whether only deletes may enter the log, and until when that holds. */
+  private isSparing = false;
+  private sparingUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(raft: Raft, room: DiskRoom, machine: Machine) {
     this.raft = raft;
@@ -57,6 +61,7 @@ export class GrowthLimit {
     if (diskBytes !== this.reports.get(from)?.diskBytes) {
       this.measureMs = nowMs;
       this.ceilingUntilMs = nowMs;
+      this.sparingUntilMs = nowMs;
     }
     this.reports.set(from, { diskBytes, heardMs: nowMs });
   }
@@ -72,6 +77,28 @@ export class GrowthLimit {
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
     const isHarmless = typeof command === 'string' || !mayGrow(command);
     return isHarmless ? NONE : this.shortMembers(record.length, nowMs);
+  }
+
+  /**
+   * Whether the record must stay out of the log, because the room that is left there is needed for deletes.
+   * The first member that runs out of room decides, if the majority will follow: one that fills its disk can't
+   * take the snapshot after the deletes.
+   */
+  sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
+    if (this.raft.role !== 'leader') return false;
+    if (nowMs >= this.sparingUntilMs) {
+      this.isSparing = this.needsRoomForDeletes(nowMs);
+      this.sparingUntilMs = nowMs + MEASURE_MS;
+    }
+    if (!this.isSparing) return false;
+    const command = decodeCommand(record, ENTRY_HEADER_BYTES);
+    return typeof command !== 'string' && !mayShrink(command);
+  }
+
+  private needsRoomForDeletes(nowMs: number): boolean {
+    const disks = [...this.reports.keys()].map((member) => this.diskOf(member, nowMs));
+    if (![this.room.usableBytes, ...disks].includes(ROOM_FOR_DELETES)) return false;
+    return !this.room.holdsData(this.likelyDiskBytes(nowMs));
   }
 
   /** Writes into the record how large the data may become. Must follow `stampTime`. */

@@ -14,7 +14,7 @@ import {
 } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/node-view.ts';
 import type { RequestTiming } from '../options.ts';
-import { diskLow, levelFell, logFull, noLeader } from './refusals.ts';
+import { deletesOnly, diskLow, levelFell, logFull, noLeader } from './refusals.ts';
 import { isCancellation, type Request } from './request.ts';
 
 /**
@@ -47,6 +47,10 @@ export class Proposals {
     const { log } = this.view;
     const lacking = log?.growth.lackSpaceFor(request.record, log.now()) ?? [];
     if (lacking.length > 0 && !this.refuse(request, lacking)) return true;
+    if (log?.growth.sparesLogFrom(request.record, log.now()) === true) {
+      request.answer(deletesOnly());
+      return true;
+    }
     const index = log === null ? 'not-leader' : log.propose(request.record);
     this.isLogFull = index === 'overloaded';
     if (index === 'outdated') {

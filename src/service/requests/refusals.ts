@@ -29,6 +29,13 @@ export const diskLow = (members: readonly Member[]): ErrorReply => {
   );
 };
 
+/** The reply to any other command than a delete while the log can't be shortened. */
+export const deletesOnly = (): ErrorReply =>
+  tryAgain(
+    'the disks have no room for a snapshot, so the rest of the log is kept for deletes: free some space, or ' +
+      'delete keys (reads work after READS INDEX)',
+  );
+
 /**
  * The reply to a request that waited for a leader, and whose encoding the new one's log can't have
  * yet.

@@ -1,0 +1,21 @@
+import { type Command, definitionOf } from '../../kv/commands/definitions.ts';
+import { mayGrow } from '../../kv/commands/growth.ts';
+import { commandIn } from '../../kv/commands/transaction.ts';
+
+/** They aren't reads, but change no key, unless they can add data too. */
+const NO_DELETES: readonly Command['kind'][] = ['publish', 'outcome', 'eval', 'evalsha'];
+
+/**
+ * Whether a command is worth the last room in the log: it adds no data, but deletes some, or lets it expire.
+ * Renewing a lock and changing a user or a setting count too, because they may be needed for that.
+ */
+export function mayShrink(command: Command): boolean {
+  if (mayGrow(command)) return false;
+  if (command.kind === 'transaction') {
+    const inner = command.operations.flatMap((operation) => commandIn(operation) ?? []);
+    return inner.some((each) => mayShrink(each as Command));
+  }
+  const definition = definitionOf(command);
+  const isRead = 'isRead' in definition && definition.isRead === true;
+  return !isRead && !NO_DELETES.includes(command.kind);
+}
