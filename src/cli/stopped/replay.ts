@@ -77,6 +77,6 @@ function checkIsReplayed(at: Index, covered: Index, last: Index): void {
   if (at > covered) return;
   throw usageError(
     `can't skip entry ${at}: it is part of the snapshot at entry ${covered}`,
-    'a node has applied it, so the others can get its data: dkvs serve --join --replace',
+    'a node has applied it, so give the others the same version and as much memory',
   );
 }

@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
+import { encodeFeatureLevel, FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { index, term } from '../../src/base/ids.ts';
+import { main } from '../../src/cli/main.ts';
+import type { CommandSession } from '../../src/kv/commands/command.ts';
+import { newSessionId } from '../../src/kv/sessions/session-id.ts';
+import { StateMachine } from '../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../src/node/native.ts';
+import { nextEntry, words } from '../kv/entry-lines.ts';
+import { changeWithoutStoring } from '../kv/half-change.ts';
+import { takeAll } from '../kv/snapshots.ts';
+import { compact } from '../storage/snapshots.ts';
+import { FakeIo } from './fake-io.ts';
+import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
+
+installNodeNative();
+
+let parent: string;
+let files = 0;
+before(() => {
+  parent = mkdtempSync(join(tmpdir(), 'dkvs-skip-'));
+});
+after(() => rmSync(parent, { recursive: true }));
+
+/** A cluster of one. Its commands begin with entry 3. */
+class Member {
+  readonly machine = new StateMachine();
+  private readonly directory = new MemberDirectory(1);
+
+  constructor() {
+    this.append(logOf(clusterOf(1))[0]!);
+    const level = unsealedRecord(encodeFeatureLevel(FEATURE_LEVEL));
+    this.append(sealEntry(level, EntryType.FeatureLevel, term(1), index(2)));
+  }
+
+  send(line: string, session?: CommandSession): this {
+    this.append(nextEntry(this.machine, line, session === undefined ? {} : { session }));
+    return this;
+  }
+
+  private append(entry: Entry): void {
+    this.directory.write([entry], entry.index);
+    this.machine.apply(entry);
+  }
+
+  /** Without verifying it, as older builds do. */
+  snapshot(log: 'kept' | 'compacted'): this {
+    const { run } = this.directory;
+    const { lastApplied } = this.machine;
+    const meta = { index: lastApplied, term: term(1), id: 1, configuration: clusterOf(1) };
+    const writer = run.storage.snapshots.begin(meta);
+    for (const part of takeAll(this.machine.beginSnapshot())) writer.write(part);
+    writer.finish(() => {});
+    run.later.run();
+    if (log === 'compacted') compact(run, lastApplied);
+    return this;
+  }
+
+  save(): string {
+    return this.directory.saveBelow(parent, `n1-${++files}`);
+  }
+}
+
+async function run(...argv: string[]) {
+  const io = new FakeIo();
+  const code = await main(argv, io);
+  return { code, out: io.stdout.text, err: io.stderr.text };
+}
+
+/** With the keys of the backup, and the values of those that are strings. */
+async function recover(directory: string, ...flags: string[]) {
+  const file = join(parent, `${++files}.backup`);
+  const result = await run('recover', directory, '--to', file, ...flags);
+  const exported = result.code === 0 ? (await run('export', '--from', file)).out : '';
+  const items = exported.split('\n').flatMap((line) => (line === '' ? [] : JSON.parse(line)));
+  const keys = new Set(
+    items.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`)),
+  );
+  return { ...result, state: [...keys].sort().join(' ') };
+}
+
+describe('dkvs recover --skip', () => {
+  it('is suggested for an entry that throws, and keeps the writes before and after it', async (t) => {
+    const directory = new Member().send('SET a 1').send('INCR n').send('SET b 2').save();
+    const { apply } = StateMachine.prototype;
+    t.mock.method(StateMachine.prototype, 'apply', function (this: StateMachine, entry: Entry) {
+      if (entry.index === 4 && entry.type === EntryType.Command) throw new RangeError('a bug');
+      return apply.call(this, entry);
+    });
+    const failed = await recover(directory);
+    assert.equal(failed.code, 1);
+    assert.match(failed.err, /entry 4 \(INCRBY\) can't be applied: RangeError: a bug.*--skip 4/s);
+    const { out, state } = await recover(directory, '--skip', '4');
+    assert.equal(state, 'a=1 b=2');
+    assert.match(out, /^left out entry 4 \(INCRBY\)$.*every other acknowledged write is there/ms);
+  });
+
+  it('also leaves out the retries of a client', async () => {
+    const id = newSessionId(1000, index(2), [1, 2]);
+    const [first, second] = [1, 2].map((sequence) => ({ id, sequence, acknowledged: 0 }));
+    const member = new Member().send('INCR n', first).send('INCR m', second).send('INCR n', first);
+    const { out, state } = await recover(member.send('SET a 1').save(), '--skip=3', '--skip=6');
+    assert.equal(state, 'm=1');
+    assert.match(out, /^left out entry 5 \(INCRBY\), a retry/m);
+  });
+
+  it('refuses what is no command of the log', async () => {
+    const whole = new Member().send('SET a 1').save();
+    const covered = new Member().send('SET a 1').snapshot('kept').save();
+    for (const [directory, entry, why] of [
+      [whole, '2', /it is not a command/],
+      [whole, '4', /the log ends with entry 3/],
+      [whole, 'x', /needs the index of an entry/],
+      [covered, '3', /part of the snapshot/],
+    ] as const) {
+      const { code, err } = await recover(directory, '--skip', entry);
+      assert.equal(code, 2);
+      assert.match(err, why);
+    }
+  });
+});
+
+describe('dkvs recover with a snapshot that does not load', () => {
+  function afterBug(change: 'add' | 'remove' | 'replace', log: 'kept' | 'compacted'): string {
+    const member = new Member().send('SET a 1');
+    for (const key of ['first', 'jobs', 'last']) {
+      for (let i = 0; i < 8; i++)
+        member.send(`RPUSH ${key} ${words(20, (at) => `job-number-${at}`)}`);
+    }
+    // The log is compacted by whole segments.
+    for (let i = 0; i < 8; i++) member.send(`PUBLISH news ${'x'.repeat(500)}`);
+    changeWithoutStoring(member.machine, 'jobs', change);
+    return member.snapshot(log).send('SET b 2').save();
+  }
+
+  it('uses the log if that is complete', async () => {
+    const { err, state } = await recover(afterBug('replace', 'kept'));
+    assert.match(err, /the snapshot at entry 35 .* doesn't load/);
+    assert.equal(state, 'a=1 b=2 first jobs last');
+  });
+
+  for (const change of ['add', 'remove', 'replace'] as const) {
+    it(`otherwise saves all other keys: ${change}`, async () => {
+      const directory = afterBug(change, 'compacted');
+      assert.match((await run('wal', 'verify', directory)).out, /doesn't load.*"jobs"/);
+      assert.match((await run('export', '--data', directory)).err, /try "dkvs recover"/);
+      const { out, state } = await recover(directory);
+      assert.match(out, /^left out the key "jobs"/m);
+      assert.equal(state, 'a=1 b=2 first last');
+    });
+  }
+});
