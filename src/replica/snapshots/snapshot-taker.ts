@@ -23,7 +23,8 @@ const WORK_PER_BYTE = 1 / 20;
 const RETRY_MS = 5000;
 /** The same while the log may be waiting for the snapshot. */
 const TIGHT_RETRY_MS = 500;
-/** After a snapshot that would not load, the node also pauses so many times as long as the attempt took. */
+/** After a snapshot that would not load, the node also pauses so many times as long as the attempt
+ *  took. */
 const PAUSE_FACTOR = 10;
 
 interface Taking {
@@ -42,8 +43,8 @@ interface Taking {
  * snapshots independently, covering just the committed entries in its log"). The snapshot shows one
  * point in time, and is written in small slices, so that no request waits for it.
  *
- * Each slice is verified as it is written. A snapshot that would not load never gets its name, so it replaces
- * no log and reaches no follower.
+ * Each slice is verified as it is written. A snapshot that would not load never gets its name, so it
+ * replaces no log and reaches no follower.
  *
  * An applied entry may not be durable on this node yet, because a majority can commit it without
  * this node. So a snapshot gets its final name only when this node's log is durable up to the same
@@ -140,7 +141,8 @@ export class SnapshotTaker {
     return this.machine.lastApplied > this.raft.stableIndex && this.storage.isBlocked;
   }
 
-  /** A snapshot now would use up the disk's reserve, and free too little. One of later entries frees more. */
+  /** A snapshot now would use up the disk's reserve, and free too little. One of later entries frees
+   *  more. */
   private get isEarly(): boolean {
     const { commitIndex, stableIndex } = this.raft;
     const { lastApplied } = this.machine;

@@ -26,7 +26,8 @@ const MARGIN_SHARE = 0.25;
 const WAIT_MS_MAX = 10_000;
 /** When no snapshot can shorten the log, this part of its last segment is kept for deletes. */
 const DELETES_SHARE = 0.5;
-/** What a node reports as its usable bytes then. Older builds read it as a disk without room for more data. */
+/** What a node reports as its usable bytes then. Older builds read it as a disk without room for more
+ *  data. */
 export const ROOM_FOR_DELETES = 1;
 /** Operators are warned when the data can grow only by this part. */
 export const LOW_SHARE = 0.25;
@@ -46,8 +47,8 @@ export const LOW_SHARE = 0.25;
  * When the reserve would have to be touched, a snapshot is taken early (`needsSnapshot`), and old
  * files go (snapshots/snapshot-relief.ts).
  *
- * The data may outgrow the disk anyway, for example if other programs take the space. Then no snapshot fits
- * until keys are deleted, so the node keeps room for those deletes and for the snapshot after them
+ * The data may outgrow the disk anyway, for example if other programs take the space. Then no snapshot
+ * fits until keys are deleted, so the node keeps room for those deletes and for the snapshot after them
  * (`hasRoomOnlyForDeletes`, `wouldWasteReserve`).
  */
 export class DiskRoom {
@@ -103,7 +104,8 @@ export class DiskRoom {
     this.diskBytes = Math.max(...this.samples);
   }
 
-  /** What other members need to know: `diskBytes`, ROOM_FOR_DELETES, or 0 if the log has no room at all. */
+  /** What other members need to know: `diskBytes`, ROOM_FOR_DELETES, or 0 if the log has no room at
+   *  all. */
   get usableBytes(): number {
     if (this.storage.space === 'full') return 0;
     return this.hasRoomOnlyForDeletes ? ROOM_FOR_DELETES : this.diskBytes;
@@ -124,7 +126,8 @@ export class DiskRoom {
     return OVERSHOOT * Math.min(this.allowedBytes, this.machine.snapshotBytes);
   }
 
-  /** Whether a snapshot now would take more space than it frees, and leave too little for one after deletes. */
+  /** Whether a snapshot now would take more space than it frees, and leave too little for one after
+   *  deletes. */
   get wouldWasteReserve(): boolean {
     const { machine, storage } = this;
     const { snapshotBytes } = machine;
@@ -141,7 +144,8 @@ export class DiskRoom {
     return mayFit && !this.snapshotFailed && !this.wouldWasteReserve;
   }
 
-  /** Whether a member that can use so much of its disk has room for snapshots of the data, if only just. */
+  /** Whether a member that can use so much of its disk has room for snapshots of the data, if only
+   *  just. */
   holdsData(diskBytes: number): boolean {
     return OVERSHOOT * this.allowedOn(diskBytes) >= this.machine.snapshotBytes;
   }

@@ -80,9 +80,9 @@ export class GrowthLimit {
   }
 
   /**
-   * Whether the record must stay out of the log, because the room that is left there is needed for deletes.
-   * The first member that runs out of room decides, if the majority will follow: one that fills its disk can't
-   * take the snapshot after the deletes.
+   * Whether the record must stay out of the log, because the room that is left there is needed for
+   * deletes. The first member that runs out of room decides, if the majority will follow: one that fills
+   * its disk can't take the snapshot after the deletes.
    */
   sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
     if (this.raft.role !== 'leader') return false;

@@ -6,8 +6,9 @@ import { commandIn } from '../../kv/commands/transaction.ts';
 const NO_DELETES: readonly Command['kind'][] = ['publish', 'outcome', 'eval', 'evalsha'];
 
 /**
- * Whether a command is worth the last room in the log: it adds no data, but deletes some, or lets it expire.
- * Renewing a lock and changing a user or a setting count too, because they may be needed for that.
+ * Whether a command is worth the last room in the log: it adds no data, but deletes some, or lets it
+ * expire. Renewing a lock and changing a user or a setting count too, because they may be needed for
+ * that.
  */
 export function mayShrink(command: Command): boolean {
   if (mayGrow(command)) return false;

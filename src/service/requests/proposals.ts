@@ -133,8 +133,8 @@ export class Proposals {
     }
   }
 
-  /** The reply to a request whose entry was replaced by another leader's. Cluster clients repeat a command
-   *  after MOVED, and report any other error to the program. */
+  /** The reply to a request whose entry was replaced by another leader's. Cluster clients repeat a
+   *  command after MOVED, and report any other error to the program. */
   private replaced({ command, redirectForm, slot }: Request): ErrorReply {
     const { leader, self } = this.view;
     const isRedirected = redirectForm === 'moved' && command === null;
