@@ -7,10 +7,10 @@ import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base
 import { encodeFeatureLevel, FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
 import { main } from '../../src/cli/main.ts';
+import { installNodeNative } from '../../src/host/native.ts';
 import type { CommandSession } from '../../src/kv/commands/command.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
-import { installNodeNative } from '../../src/node/native.ts';
 import { nextEntry, words } from '../kv/entry-lines.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
 import { takeAll } from '../kv/snapshots.ts';
