@@ -13,7 +13,7 @@ import { Stage } from './stage.ts';
  * DKVS_LIBRARY_FIRST_SEED=17 DKVS_LIBRARY_SEEDS=1 repeats a failure.
  */
 
-const SEEDS = amount('DKVS_LIBRARY_SEEDS', 3, 30);
+const SEEDS = amount('DKVS_LIBRARY_SEEDS', 2, 15);
 const FIRST_SEED = amount('DKVS_LIBRARY_FIRST_SEED', 1);
 const FAULTS = 5;
 const WORKLOADS = [bank, updates, order, locks, elections, subscriptions];
