@@ -63,6 +63,8 @@ export const LEVEL_WITH = {
   scriptMemory: 8,
   /** Every reply has a limit on its size, also that of a transaction. */
   limitOnAllReplies: 8,
+  /** TRANSACTION … ATOMIC. */
+  atomicTransactions: 8,
   /** An entry says how large the data may become. */
   dataCeiling: 8,
   /** A session remembers whether an error is the command's own. */

@@ -5,7 +5,7 @@ import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../protocol/resp/request-writer.ts';
 import { type Address, formatAddress } from './address.ts';
 import { ReplyError } from './errors.ts';
-import { knowsLeader, LEADER_QUESTION } from './leader-question.ts';
+import { LeaderQuestion } from './leader-question.ts';
 import { type AttemptOutcome, Connection } from './nodes/connection.ts';
 import { stateIn, stateRequest } from './nodes/node-state.ts';
 import type { CancelSignal, Transport } from './transport.ts';
@@ -86,6 +86,7 @@ export class ChangeFollower {
   private failures = 0;
   /** The nodes that can't answer CHANGES, such as those of an old build. */
   private readonly refusing = new Set<string>();
+  private readonly question = new LeaderQuestion();
   private answeredAtMs: number;
   private isInTrouble = false;
   private isOver = false;
@@ -148,7 +149,7 @@ export class ChangeFollower {
 
   /** Either nothing has changed, or the node is cut off. */
   private async hadNoNews(): Promise<void> {
-    const hasLeader = knowsLeader(await this.send(LEADER_QUESTION));
+    const hasLeader = await this.question.ask((words) => this.send(words));
     if (this.isOver) return;
     if (hasLeader === false) this.noteTrouble(`${this.current}: the node has no leader`);
     else this.answered();

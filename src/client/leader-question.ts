@@ -1,15 +1,38 @@
 import { byteString } from '../base/bytes.ts';
+import { errorCode } from '../protocol/errors.ts';
+import type { RespValue } from '../protocol/resp/reply-reader.ts';
+import { ANY_READ } from './messages/message-stream.ts';
 import type { AttemptOutcome } from './nodes/connection.ts';
 
-/**
- * Asks a node whether it knows a leader. Every build answers at once. A node that is cut off from the
- * others still answers its clients, but has no news for them: only this tells it from a quiet cluster.
- */
-export const LEADER_QUESTION = ['CLUSTER', 'INFO'] as const;
+/** The second question costs the cluster a round of heartbeats, but more users have permission for it. */
+const QUESTIONS: readonly (readonly string[])[] = [
+  ['CLUSTER', 'INFO'],
+  ['READS', 'index', ...ANY_READ],
+];
 
-/** @returns null if the node didn't say */
-export function knowsLeader(outcome: AttemptOutcome): boolean | null {
-  if (outcome.kind !== 'reply' || outcome.value.kind !== 'bulk') return null;
-  const [, state] = /^cluster_state:(\w+)/.exec(byteString(outcome.value.bytes)) ?? [];
-  return state === undefined ? null : state === 'ok';
+/**
+ * Asks nodes whether they have a leader. A node that is cut off from the others still answers its clients,
+ * but has no changes or messages for them. Only this question tells it apart from a quiet cluster.
+ */
+export class LeaderQuestion {
+  /** The first question that the user isn't known to lack permission for. */
+  private allowed = 0;
+
+  /** @returns null if the node didn't say */
+  async ask(send: (words: readonly string[]) => Promise<AttemptOutcome>): Promise<boolean | null> {
+    const asked = this.allowed;
+    const words = QUESTIONS[asked];
+    const outcome = words === undefined ? null : await send(words);
+    if (outcome?.kind !== 'reply') return null;
+    const { value } = outcome;
+    if (value.kind !== 'error' || errorCode(value.text) !== 'NOPERM') return hasLeader(value);
+    this.allowed = Math.max(this.allowed, asked + 1);
+    return null;
+  }
+}
+
+function hasLeader(reply: RespValue): boolean | null {
+  if (reply.kind === 'error') return errorCode(reply.text) === 'CLUSTERDOWN' ? false : null;
+  if (reply.kind !== 'bulk') return true;
+  return !byteString(reply.bytes).startsWith('cluster_state:fail');
 }

@@ -238,5 +238,5 @@ function optionsAndFunction<Options extends object, F extends (held: Held) => un
 ): readonly [Partial<Options>, F] {
   if (typeof second === 'function' && third === undefined) return [{}, second as F];
   checkFunction(third, `the last argument of ${method}`);
-  return [second as Options, third!];
+  return [(second ?? {}) as Options, third!];
 }

@@ -34,12 +34,13 @@ export class LockKey {
   /** @returns null if this client holds the lock, otherwise the value of the key. */
   async take(): Promise<Uint8Array | null> {
     const value = `${this.owner}${++this.attempts}`;
+    const earlier = this.value;
     this.value = value;
     let found: RespValue;
     try {
       found = await this.command('SET', this.value, 'NX', 'GET', 'PX', this.ttl);
     } catch (error) {
-      if (!(error instanceof UnknownOutcomeError)) this.value = '';
+      if (!(error instanceof UnknownOutcomeError)) this.value = earlier;
       throw error;
     }
     if (found.kind === 'null') return null;

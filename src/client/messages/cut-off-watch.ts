@@ -1,7 +1,7 @@
 import type { Timer } from '../../platform/clock.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Address, formatAddress } from '../address.ts';
-import { knowsLeader, LEADER_QUESTION } from '../leader-question.ts';
+import { LeaderQuestion } from '../leader-question.ts';
 import { type AttemptOutcome, Connection } from '../nodes/connection.ts';
 import { MEMBERS, membersIn } from '../nodes/members.ts';
 import type { Transport } from '../transport.ts';
@@ -10,7 +10,8 @@ import type { Transport } from '../transport.ts';
 const ASK_MS = 1000;
 /** An election is over after this many questions. */
 const LEADERLESS_MAX = 2;
-const QUESTION = encodeRequest(LEADER_QUESTION);
+/** A connection that has owed a reply for this long is replaced. */
+const SILENT_MS = 4000;
 
 export interface WatchHandlers {
   addresses(): readonly Address[];
@@ -36,6 +37,7 @@ export class CutOffWatch {
   private readonly handlers: WatchHandlers;
   /** By node. */
   private readonly connections = new Map<string, Connection>();
+  private readonly question = new LeaderQuestion();
   private hasNews = false;
   /** How often in a row the node has said that it has no leader. */
   private leaderless = 0;
@@ -48,7 +50,7 @@ export class CutOffWatch {
     this.handlers = handlers;
     this.timer = this.lookLater();
     // The program may have named only this node.
-    this.send(address, MEMBERS, (outcome) => {
+    void this.send(address, MEMBERS).then((outcome) => {
       if (outcome.kind === 'reply') handlers.members(membersIn(outcome.value));
     });
   }
@@ -69,14 +71,14 @@ export class CutOffWatch {
     return clock.timer(clock.now() + ASK_MS, () => {
       this.timer = this.lookLater();
       if (this.hasNews) this.answered(true);
-      else this.send(this.address, QUESTION, (outcome) => this.answered(knowsLeader(outcome)));
+      else this.ask(this.address, (hasLeader) => this.answered(hasLeader));
       this.hasNews = false;
     });
   }
 
-  private answered(hasLeader: boolean | null): void {
+  private answered(hasLeader: boolean): void {
     const { handlers } = this;
-    if (hasLeader !== false) {
+    if (hasLeader) {
       this.leaderless = 0;
       handlers.healthy();
       return;
@@ -85,26 +87,28 @@ export class CutOffWatch {
     handlers.leaderless();
     for (const other of handlers.addresses()) {
       if (this.isClosed || formatAddress(other) === formatAddress(this.address)) continue;
-      this.send(other, QUESTION, (outcome) => {
-        if (knowsLeader(outcome) === true) handlers.cutOff(other);
+      this.ask(other, (isBetter) => {
+        if (isBetter) handlers.cutOff(other);
       });
     }
   }
 
-  private send(
-    address: Address,
-    request: Uint8Array,
-    done: (outcome: AttemptOutcome) => void,
-  ): void {
+  /** @param done called only if the node says whether it has a leader */
+  private ask(address: Address, done: (hasLeader: boolean) => void): void {
+    void this.question
+      .ask((words) => this.send(address, encodeRequest(words)))
+      .then((hasLeader) => {
+        if (!this.isClosed && hasLeader !== null) done(hasLeader);
+      });
+  }
+
+  private send(address: Address, request: Uint8Array): Promise<AttemptOutcome> {
     const name = formatAddress(address);
-    let connection = this.connections.get(name);
-    if (connection === undefined || connection.isClosed || connection.silentMs() > 4 * ASK_MS) {
-      connection?.destroy('it does not answer');
-      connection = new Connection(this.transport, address, () => {});
-      this.connections.set(name, connection);
-    }
-    connection.send(request, (outcome) => {
-      if (!this.isClosed && outcome.kind === 'reply') done(outcome);
-    });
+    const known = this.connections.get(name);
+    const isUsable = known !== undefined && !known.isClosed && known.silentMs() < SILENT_MS;
+    if (!isUsable) known?.destroy('it does not answer');
+    const connection = isUsable ? known : new Connection(this.transport, address, () => {});
+    this.connections.set(name, connection);
+    return new Promise((resolve) => connection.send(request, resolve));
   }
 }

@@ -187,6 +187,7 @@ export class MessageHub {
           answered();
           this.stream = stream;
           this.preferred = null;
+          this.outageSinceMs = null;
           for (const one of this.subscribed) this.subscribe(stream, one);
           if (this.slow.size > 0) stream.pause();
           watch = this.watch(stream);

@@ -119,7 +119,7 @@ export const atomic = defineOperation({
   opcode: 255,
   encoding: fieldsOf({}),
   examples: [],
-  featureLevel: 8,
+  featureLevel: LEVEL_WITH.atomicTransactions,
   apply: () => OK,
 });
 

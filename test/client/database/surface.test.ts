@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { ReplyError, type StandardSchema, UsageError } from '../../../src/api/index.ts';
+import { connect, ReplyError, type StandardSchema, UsageError } from '../../../src/api/index.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -101,6 +102,12 @@ describe('call', () => {
 });
 
 describe('an unknown option', () => {
+  it('of connect causes a warning of the process', async () => {
+    const warned = once(process, 'warning');
+    connect('127.0.0.1:1', { timeOut: '1s' } as never).close();
+    assert.match(String(await warned), /connect ignores the unknown option timeOut/);
+  });
+
   it('causes one warning, and no error', async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();

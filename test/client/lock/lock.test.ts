@@ -10,6 +10,7 @@ const node = new OneNode();
 describe('a lock', () => {
   it('needs no options', async () => {
     const db = (await start()).cluster.connect();
+    assert.equal(await db.withLock('lock', undefined as never, () => 1), 1);
     assert.equal(await db.withLock('lock', ({ signal }) => signal.aborted), false);
   });
 

@@ -46,17 +46,20 @@ describe('a subscription', () => {
     assert.deepEqual([initials(unreadTexts), initials(slowTexts)], ['56', '123456']);
   });
 
-  it('leaves a node that is cut off', async () => {
-    const { cluster } = await start();
-    const db = cluster.connect();
-    let gaps = 0;
-    const texts = collect(await db.subscribe('news', { onGap: () => gaps++ }));
-    cluster.cutOff('n1', { clients: false });
-    await cluster.advance('8s');
-    await db.publish('news', 'hello');
-    await cluster.advance('1s');
-    assert.deepEqual([texts, gaps], [['hello'], 1]);
-  });
+  for (const rule of ['+cluster', '-cluster']) {
+    it(`leaves a node that is cut off, as a user with ${rule}`, async () => {
+      const { cluster } = await start();
+      const db = cluster.connect();
+      await db.call('ACL', 'SETUSER', 'default', rule);
+      let gaps = 0;
+      const texts = collect(await db.subscribe('news', { onGap: () => gaps++ }));
+      cluster.cutOff(db['hub']['stream']!.address.host, { clients: false });
+      await cluster.advance('10s');
+      await db.publish('news', 'hello');
+      await cluster.advance('1s');
+      assert.deepEqual([texts, gaps], [['hello'], 1]);
+    });
+  }
 
   it('stays, and says so, while no node has a leader', async () => {
     const { cluster, warnings } = await start();

@@ -39,7 +39,8 @@ async function play(stage: Stage): Promise<void> {
   await injectFaults(stage, FAULTS);
   await stage.stopLoops();
   // A majority is enough, even if the other node still answers its clients.
-  stage.cluster.cutOff(stage.pick(stage.cluster.names), { clients: false });
+  const nodeOfSubscriber = stage.pick(stage.clients)['hub']['stream']?.address.host ?? 'n1';
+  stage.cluster.cutOff(nodeOfSubscriber, { clients: false });
   await stage.sleep(15_000, 15_000);
   for (const check of checks) await check();
   await Promise.all(stage.clients.map((db) => db.end()));
