@@ -4,7 +4,10 @@ export { formatAddress } from '../platform/network.ts';
 export type { Address };
 
 const PORT = /^\d{1,5}$/;
-/** A complete IPv6 address. Without its last group, `2001:db8:` is none. */
+/**
+ * Matches a complete IPv6 address, but not one whose last group was taken for a port, such as
+ * `2001:db8:`.
+ */
 const IPV6 = /^(?=.*::|([^:]*:){7}|([^:]*:){6}[^:]*\.)[\da-f:.]*([\da-f.]|::)(%[\w.-]+)?$/i;
 
 /**

@@ -10,31 +10,38 @@ import { type AttemptOutcome, Connection } from './nodes/connection.ts';
 import { stateIn, stateRequest } from './nodes/node-state.ts';
 import type { CancelSignal, Transport } from './transport.ts';
 
-/** What happened to a key. `expire`: only its deadline has changed. `expired`: it was removed because its
- *  deadline has passed. `flushall`: all keys were deleted. `update`: the key has a hash or another
- *  collection, whose elements have changed. */
+/**
+ * What happened to a key. `expire`: only its TTL has changed. `expired`: it was removed because its TTL
+ * ran out. `flushall`: all keys were deleted. `update`: elements of its hash or other collection have
+ * changed.
+ */
 export type ChangeEvent = 'set' | 'expire' | 'del' | 'expired' | 'flushall' | 'update';
 
 export interface Change {
   /** Several changes have the same revision if one command or transaction made them. */
   readonly revision: number;
   readonly event: ChangeEvent;
-  /** Empty for `flushall`. */
+  /** The key that has changed; empty for `flushall`. */
   readonly key: Uint8Array;
-  /** Null except for `set`. */
+  /** The new value for `set`, otherwise null. */
   readonly value: Uint8Array | null;
-  /** Of `update`: the type of the value, as "hash". Otherwise null. */
+  /** For `update`, the type of the collection, such as "hash". Otherwise null. */
   readonly type: string | null;
-  /** Where to continue after a restart of the program, once this change is dealt with. */
+  /**
+   * Store this after you have handled the change, and pass it as `from` to continue after a restart.
+   */
   readonly next: number;
 }
 
 export interface ChangesOptions {
   /** The first revision to return, such as `next` of the last change. Default: from now on. */
   readonly from?: number;
-  /** Ends the iteration, with its reason as the error. */
+  /** Aborting it ends the iteration, which throws the signal's reason. */
   readonly signal?: CancelSignal;
-  /** Called when no node with a leader has answered for some seconds, and again when one does: null. */
+  /**
+   * Called with the reason when no node with a leader has answered for five seconds, and with null when
+   * one answers again.
+   */
   readonly onTrouble?: (reason: string | null) => void;
 }
 
@@ -53,11 +60,11 @@ export class TooOldError extends ReplyError {
 /** How long a node waits for a change. After it the client asks the next one, because a node that is
  *  cut off from the others has no news. */
 const BLOCK_MS = 2000;
-/** A node that hasn't answered so much later has failed. */
+/** A node counts as failed if its answer is this much later than BLOCK_MS. */
 const GRACE_MS = 500;
 /** The pause after all nodes have failed. */
 const PAUSE_MS = 100;
-/** For so long, elections and restarts are no trouble. */
+/** A shorter silence isn't reported, because an election or a restart can take this long. */
 const TROUBLE_MS = 5000;
 
 /** The nodes to ask, and how to reach them. */
@@ -65,7 +72,7 @@ export interface ChangesHost {
   readonly transport: Transport;
   /** The known nodes. */
   readonly addresses: () => readonly Address[];
-  /** The revision from which changes are new. */
+  /** Fetches the revision of the next change, for a caller that gives no `from`. */
   readonly start: () => Promise<number>;
 }
 
@@ -80,9 +87,9 @@ export class ChangeFollower {
   private readonly options: ChangesOptions;
   private readonly nodes = new Map<string, Address>();
   private readonly connections = new Map<string, Connection>();
-  /** The node that is asked. */
+  /** The node that gets the next request, as `host:port`. */
   private current = '';
-  /** Since the last useful reply. */
+  /** How many requests have failed since the last useful reply. */
   private failures = 0;
   /** The nodes that can't answer CHANGES, such as those of an old build. */
   private readonly refusing = new Set<string>();
@@ -147,7 +154,7 @@ export class ChangeFollower {
     return null;
   }
 
-  /** Either nothing has changed, or the node is cut off. */
+  /** Handles an empty reply: either nothing has changed, or the node is cut off. */
   private async hadNoNews(): Promise<void> {
     const hasLeader = await this.question.ask((words) => this.send(words));
     if (this.isOver) return;
@@ -186,7 +193,7 @@ export class ChangeFollower {
     const { nodes } = this;
     const connection = new Connection(this.host.transport, nodes.get(this.current)!, () => {});
     this.connections.set(this.current, connection);
-    // The program may have named only one node.
+    // Learn the other members, because the program may have named only one node.
     connection.send(stateRequest(this.host.transport), (outcome) => {
       const members = outcome.kind === 'reply' ? stateIn(outcome.value).members : [];
       for (const address of members) nodes.set(formatAddress(address), address);
@@ -241,7 +248,7 @@ interface Reply {
   readonly changes: readonly Change[];
 }
 
-/** The revision to continue from, and the changes. @throws ReplyError */
+/** Parses a reply to CHANGES: the revision to continue from, and the changes. @throws ReplyError */
 export function replyOf(value: RespValue): Reply {
   const [next, changes] = value.kind === 'array' ? value.items : [];
   if (next?.kind !== 'integer' || changes?.kind !== 'array') {

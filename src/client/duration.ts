@@ -13,7 +13,8 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 };
 
 /**
- * @param name of the setting, for the error
+ * Converts a duration to milliseconds.
+ * @param name the name of the option, for the error message
  * @throws UsageError unless it is a time of at least a millisecond
  */
 export function msOf(duration: Duration, name: string): number {

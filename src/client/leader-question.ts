@@ -11,8 +11,9 @@ const QUESTIONS: readonly (readonly string[])[] = [
 ];
 
 /**
- * Asks nodes whether they have a leader. A node that is cut off from the others still answers its clients,
- * but has no changes or messages for them. Only this question tells it apart from a quiet cluster.
+ * Asks nodes whether they have a leader. A node that is cut off from the others still answers its
+ * clients, but has no changes or messages for them. Only this question tells it apart from a quiet
+ * cluster.
  */
 export class LeaderQuestion {
   /** The first question that the user isn't known to lack permission for. */

@@ -5,14 +5,14 @@ import type { CancelSignal } from './transport.ts';
 export interface ClientOptions {
   /** Some nodes of the cluster, as `host:port`. The client finds the others by their redirects. */
   readonly nodes: readonly (string | Address)[];
-  /** The default deadline of a command, in ms. */
+  /** The default timeout of a command, in ms. */
   readonly deadlineMs?: number;
   /** After this time without a reply, in ms, the client tries another node. */
   readonly attemptMs?: number;
   /**
-   * Sends writes with a session, so that they can be repeated: a write during a change of leader ends
-   * with its result, not with `UnknownOutcomeError`. Clusters that don't support it get plain writes.
-   * Off by default, because it costs a busy client and its cluster some speed.
+   * Sends writes in a session, so that they can be retried safely: a write during a failover ends with
+   * its result, not with `UnknownOutcomeError`. Clusters that don't support it get plain writes. Off by
+   * default, because it costs a busy client and its cluster some speed.
    */
   readonly exactlyOnce?: boolean;
   /**
@@ -25,21 +25,32 @@ export interface ClientOptions {
    * Clusters that don't know these levels answer all reads through the log.
    */
   readonly reads?: ReadLevel | undefined;
-  /** The number of commands that may be pending. More are refused as unavailable. */
+  /** How many commands may be pending. Further ones fail with `UnavailableError`. */
   readonly pendingMax?: number;
-  /** The size of all pending commands, in bytes. More are refused as unavailable. */
+  /**
+   * The limit on the size of all pending commands, in bytes. Further ones fail with `UnavailableError`.
+   */
   readonly pendingBytesMax?: number;
-  /** A burst may take longer than the deadline of one command: the time until a command is sent doesn't
-   *  count while the cluster answers those before it. */
+  /**
+   * Lets a burst of commands take longer than the timeout. The time that a command is queued in the
+   * client doesn't count while the cluster answers earlier ones.
+   */
   readonly hasPatience?: boolean;
   /** Errors name the command, its key and the node in their message, not only in their fields. */
   readonly detailedErrors?: boolean;
 }
 
 export interface CommandOptions {
-  /** In ms. After it, the command ends as unavailable or unknown, whichever is true. */
+  /**
+   * The timeout in ms. After it, the command fails with `UnavailableError` if it wasn't applied, and
+   * otherwise with `UnknownOutcomeError`.
+   */
   readonly deadlineMs?: number;
+  /**
+   * Aborting it ends the command: with the signal's reason if nothing was applied, and otherwise with
+   * `UnknownOutcomeError`.
+   */
   readonly signal?: CancelSignal;
-  /** How this read is answered. Has no effect on commands that don't only read keys. */
+  /** The consistency of this read. It has no effect on writes. */
   readonly reads?: ReadLevel | undefined;
 }

@@ -1,6 +1,6 @@
 import type { ErrorCode } from './errors.ts';
 
-/** Where a program can listen to what the client does. Node's channels for diagnostics are like this. */
+/** A channel on which the client reports what it does. Node's `diagnostics_channel` provides these. */
 export interface Channel<Message> {
   readonly hasSubscribers: boolean;
   publish(message: Message): void;
@@ -8,9 +8,9 @@ export interface Channel<Message> {
 
 /** A command has ended. Nothing here says which key or value it was about. */
 export interface CommandReport {
-  /** In capitals. */
+  /** The name of the command, in upper case. */
   readonly name: string;
-  /** The node that has replied, or was asked last; null: none. */
+  /** The node that has replied, or was asked last; null if none was asked. */
   readonly node: string | null;
   readonly durationMs: number;
   readonly outcome: 'OK' | ErrorCode;
@@ -18,7 +18,7 @@ export interface CommandReport {
 
 export interface ConnectionReport {
   readonly node: string;
-  /** `failed`: it never took a command. */
+  /** `failed` means that the connection ended before it could be used. */
   readonly state: 'open' | 'closed' | 'failed';
   /** Why it has closed or failed; empty while it is open. */
   readonly reason: string;

@@ -6,7 +6,7 @@ import type { Reports } from './reports.ts';
 export interface Login {
   readonly user: string;
   readonly password: string | Uint8Array;
-  /** To try if the cluster refuses the password. */
+  /** Another login to try if the cluster refuses this password. */
   readonly otherwise?: Login | null;
 }
 
@@ -14,16 +14,21 @@ export interface Login {
 export interface Transport {
   readonly network: Network;
   readonly clock: Clock;
-  /** For what no caller waits for: its timers don't keep the process running. Default: `clock`. */
+  /** The clock for background work. Its timers don't keep the process running. Default: `clock`. */
   readonly idleClock?: Clock | undefined;
-  /** Whose commands all connections send; null or undefined: they don't log in. */
+  /** The user that every connection logs in as. Without it, connections don't log in. */
   readonly login?: Login | null;
-  /** Calls back before the host waits for anything, and after all code that could run until then.
-   *  Default: `clock.soon`, which may come later. */
+  /**
+   * Calls back when the program's current work is done, before any I/O. The client uses it to batch
+   * commands. Default: `clock.soon`, which may come later.
+   */
   atEndOfTurn?(callback: () => void): void;
-  /** Told whenever a call begins to wait for the cluster, or has ended. */
+  /**
+   * Called with 1 when a call begins to wait for the cluster, and with -1 when it ends. A simulated
+   * cluster lets time pass meanwhile.
+   */
   callsChanged?(change: 1 | -1): void;
-  /** Null or undefined: the client reports nothing. */
+  /** Where the client reports commands and connections. Without it, the client reports nothing. */
   readonly reports?: Reports | null | undefined;
   /** How long it may take to connect, as for `Network.connect`. */
   readonly connectMs?: number;

@@ -6,8 +6,11 @@ import type { Argument } from '../requests/argument.ts';
 /** A key, or a value that is stored as it is. Text is stored as UTF-8, a number as its digits. */
 export type Plain = string | number | bigint | Uint8Array;
 
-/** Every argument of the program passes here. Bytes are copied, because it may change them after the call.
- *  @throws UsageError */
+/**
+ * Checks and converts an argument of the program. Bytes are copied, because the program may change them
+ * after the call.
+ * @throws UsageError
+ */
 export function argumentOf(value: unknown, name: string): Argument {
   if (typeof value === 'string') return value;
   // The `slice` of a Buffer doesn't copy.
@@ -20,7 +23,7 @@ export function argumentOf(value: unknown, name: string): Argument {
   throw new UsageError(`${name} must be text, a number or bytes, not ${given}${hint}`);
 }
 
-/** @throws UsageError if it is empty, or no key at all */
+/** Checks and converts a key. @throws UsageError if it is empty or has a wrong type */
 export function keyOf(key: unknown, name = 'the key'): Argument {
   const found = argumentOf(key, name);
   if (found.length === 0) throw new UsageError(`${name} must not be empty`);
@@ -51,7 +54,10 @@ export function checkFunction(value: unknown, name: string): void {
   }
 }
 
-/** What other clients call the options of `set`. Without an error, a key might live forever. */
+/**
+ * The names that Redis clients use for the options of `set`, with ours. They are errors, because
+ * ignoring one could make a key live forever.
+ */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   ex: 'ttl',
   px: 'ttl',

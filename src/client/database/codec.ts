@@ -2,9 +2,9 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { Argument } from '../requests/argument.ts';
 import { argumentOf, type Plain } from './arguments.ts';
 
-/** How the values of a `Database` look to the program. */
+/** Converts between stored bytes and the program's values, which are text or bytes. */
 export interface Codec<V> {
-  /** @param name of the value, for the error. @throws UsageError */
+  /** @param name describes the value in the error message @throws UsageError */
   encode(value: Plain, name: string): Argument;
   decode(bytes: Uint8Array): V;
 }

@@ -23,7 +23,7 @@ import { type MapOptions, TypedMap } from './typed-map.ts';
 import type { OptionNames } from './unknown-options.ts';
 import { Values } from './values.ts';
 
-/** About 250,000 small commands. */
+/** The limit on the size of pending commands. It is enough for about 250,000 small ones. */
 const PENDING_BYTES_MAX = 256 * 1024 * 1024;
 
 /** How the client of a `Database` differs from the default. */
@@ -53,11 +53,11 @@ export interface TextChange extends Omit<Change, 'key' | 'value'> {
 }
 
 /**
- * A cluster as a program sees it. Every call ends with its result, or with an error that says
- * whether a write was applied. The client retries calls by itself, and each takes effect once.
+ * A client of a DKVS cluster. Every call ends with its result, or with an error that says whether a
+ * write was applied. The client retries calls by itself, and each takes effect once.
  */
 export class Database extends Values<string> {
-  /** The same keys with values as bytes. */
+  /** The same methods, returning values as `Uint8Array` instead of text. */
   readonly bytes: Values<Uint8Array>;
   private readonly client: Client;
   private readonly hub: MessageHub;
@@ -78,12 +78,15 @@ export class Database extends Values<string> {
   async ready(options: CommandOptions = {}): Promise<void> {
     this.caller.options.check('ready', options, COMMAND_OPTIONS);
     await this.caller.command(['EXISTS', 'ready'], options).catch((error: unknown) => {
-      // A user without permission for this key is served, too.
+      // A refusal also shows that the cluster answers.
       if (!(error instanceof ReplyError) || error.replyCode !== 'NOPERM') throw error;
     });
   }
 
-  /** Any command, such as `['SET', 'greeting', 'hello']`. Throws as the other methods do. */
+  /**
+   * Sends any command, such as `['GET', 'image']`, and returns its raw reply with bytes. `call` returns
+   * plain values.
+   */
   async command(args: readonly Plain[], options: CommandOptions = {}): Promise<RespValue> {
     const given: Argument[] = listOf(args, 'the command').map((arg, i) =>
       argumentOf(arg, `argument ${i}`),
@@ -113,16 +116,16 @@ export class Database extends Values<string> {
     return plainReply(await this.command([name, ...args])) as T;
   }
 
-  /** Typed values below one prefix, stored as JSON. */
+  /** Returns a map of typed values, stored as JSON in the keys that begin with `prefix`. */
   map<T>(prefix: string, options: MapOptions<T> = {}): TypedMap<T> {
     return new TypedMap(this.caller, prefix, options);
   }
 
   /**
-   * Reads and writes several keys as one step: if one write fails, none is applied. If another client changes
-   * what `run` has read, `run` is called again, so it should have no other effects.
+   * Reads and writes several keys as one step: if one write fails, none is applied. If another client
+   * changes what `run` has read, `run` is called again, so it should have no other effects.
    * @returns what `run` returns
-   * @throws ConflictError if others write the same keys all the time
+   * @throws ConflictError if other clients keep changing the same keys
    */
   async transaction<R>(run: (tx: TransactionScope) => R | Promise<R>): Promise<R> {
     checkFunction(run, 'the transaction');
@@ -187,9 +190,9 @@ export class Database extends Values<string> {
   }
 
   /**
-   * Closes the client gracefully, within its `timeout`. It ends waits, iterations and elections, and aborts
-   * the signals of lock holders. Pending calls finish, and each lock is released after its function has
-   * returned. Never rejects.
+   * Closes the client gracefully, within its `timeout`. It ends waits, iterations and elections, and
+   * aborts the signals of lock holders. Pending calls finish, and each lock is released after its
+   * function has returned. Never rejects.
    */
   end(): Promise<void> {
     this.ended ??= this.finishTasks().then(() => this.close());

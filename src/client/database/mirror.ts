@@ -66,6 +66,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     this.closing = new Cancellation(source.caller.activity.ending);
   }
 
+  /** The value in the copy; undefined if the key is missing or its value is invalid. */
   get(key: string): T | undefined {
     return this.copies.get(key)?.value;
   }
@@ -82,6 +83,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     for (const [key, { value }] of this.copies) yield [key, value];
   }
 
+  /** Stops following the cluster. The copy stays readable. */
   close(): void {
     this.closing.cancel(null);
   }
@@ -107,14 +109,12 @@ export class Mirror<T> implements Iterable<[string, T]> {
   private async reload(): Promise<number> {
     const before = this.copies;
     const next = await this.load();
+    const differs = (event: Change['event'], key: string, value: T | null, revision: number) =>
+      this.notify({ key, event, value, revision, next });
     for (const [key, { revision, value }] of this.copies) {
-      if (before.get(key)?.revision === revision) continue;
-      this.tell({ key, event: 'set', value, revision, next });
+      if (before.get(key)?.revision !== revision) differs('set', key, value, revision);
     }
-    for (const key of before.keys()) {
-      if (!this.copies.has(key))
-        this.tell({ key, event: 'del', value: null, revision: next - 1, next });
-    }
+    for (const key of before.keys()) if (!this.copies.has(key)) differs('del', key, null, next - 1);
     return next;
   }
 
@@ -166,12 +166,15 @@ export class Mirror<T> implements Iterable<[string, T]> {
     }
   }
 
-  /** A schema may be asynchronous. So all values are checked first, and then the copy changes in one step. */
+  /**
+   * A schema may be asynchronous. So all values are checked first, and then the copy changes in one
+   * step.
+   */
   private async apply(changes: readonly Change[]): Promise<void> {
     const checked: (Copied<T> | null)[] = [];
     for (const change of changes) checked.push(await this.copyOf(change));
     const { copies } = this;
-    const told: TypedChange<T>[] = [];
+    const applied: TypedChange<T>[] = [];
     for (const [i, change] of changes.entries()) {
       const { event, next, revision } = change;
       if (event === 'expire') continue;
@@ -182,7 +185,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
       if (event === 'flushall') copies.clear();
       else if (copied === null) copies.delete(key);
       else copies.set(key, copied);
-      told.push({
+      applied.push({
         key,
         event: isInvalid ? 'del' : event,
         value: copied?.value ?? null,
@@ -190,7 +193,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
         next,
       });
     }
-    for (const change of told) this.tell(change);
+    for (const change of applied) this.notify(change);
   }
 
   /** @returns null if there is no value, or an invalid one */
@@ -214,7 +217,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     return utf8Decode(key).slice(this.source.prefix.length);
   }
 
-  private tell(change: TypedChange<T>): void {
+  private notify(change: TypedChange<T>): void {
     try {
       if (!this.closing.aborted) this.options.onChange?.(change);
     } catch (error) {

@@ -3,7 +3,9 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { ReplyError } from '../errors.ts';
 
-/** A reply as `db.call` returns it. An integer beyond 2^53 is a bigint. An error can only be in a list. */
+/**
+ * A reply as `db.call` returns it. An integer beyond 2^53 is a bigint. An error can only be in a list.
+ */
 export type PlainReply = string | number | bigint | null | ReplyError | PlainReply[];
 
 export function plainReply(reply: RespValue): PlainReply {

@@ -18,7 +18,8 @@ type SchemaResult<T> =
 export type Schema<T> = StandardSchema<T> | ((value: unknown) => T);
 
 /**
- * The value of a stored text, as the schema returns it. It is a promise only if the schema is asynchronous.
+ * The value of a stored text, as the schema returns it. It is a promise only if the schema is
+ * asynchronous.
  * @param key for the error
  * @throws UsageError if the text isn't JSON or doesn't fit; what a function throws
  */

@@ -10,7 +10,10 @@ import { type SetOptions, wordsOf } from './values.ts';
 export class TransactionScope {
   private readonly caller: Caller;
   private readonly run: TransactionRun;
-  /** What the transaction does to a value, by the name of its key: a number is added to the old one. */
+  /**
+   * The pending write of each key, so that `get` sees it: a new value, null for a deletion, or an
+   * amount to add.
+   */
   private readonly effects = new Map<string, Uint8Array | null | bigint>();
 
   constructor(caller: Caller, run: TransactionRun) {
@@ -18,13 +21,13 @@ export class TransactionScope {
     this.run = run;
   }
 
-  /** @returns null if the key doesn't exist */
+  /** Reads a value, including this transaction's own writes. @returns null if the key doesn't exist */
   async get(key: Plain): Promise<string | null> {
     const bytes = await this.getBytes(key);
     return bytes === null ? null : utf8Decode(bytes);
   }
 
-  /** The same as bytes. */
+  /** Like `get`, but returns bytes. */
   async getBytes(key: Plain): Promise<Uint8Array | null> {
     const given = keyOf(key);
     const effect = this.effects.get(nameOf(given));
@@ -34,6 +37,7 @@ export class TransactionScope {
     return value === null ? null : new Uint8Array(value);
   }
 
+  /** Writes a value when the transaction commits. */
   set(key: Plain, value: Plain, options: Pick<SetOptions, 'ttl' | 'keepTtl'> = {}): void {
     const argument = argumentOf(value, 'the value');
     const given = keyOf(key);
@@ -52,13 +56,14 @@ export class TransactionScope {
     this.effects.set(name, typeof effect === 'bigint' ? effect + added : sum(effect, added));
   }
 
+  /** Deletes a key when the transaction commits. */
   delete(key: Plain): void {
     const given = keyOf(key);
     this.run.write(['DEL', given]);
     this.effects.set(nameOf(given), null);
   }
 
-  /** Gives the key a new TTL, or with null none. */
+  /** Gives the key a new TTL; null removes it. */
   expire(key: Plain, ttl: Duration | null): void {
     if (ttl === null) this.run.write(['PERSIST', keyOf(key)]);
     else this.run.write(['PEXPIRE', keyOf(key), String(msOf(ttl, 'ttl'))]);

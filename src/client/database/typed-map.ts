@@ -26,18 +26,22 @@ export interface MapOptions<T> {
 
 /** What happened to a key of a map. */
 export interface TypedChange<T> {
-  /** Without the prefix. Empty for `flushall`. */
+  /** The key without the map's prefix; empty for `flushall`. */
   readonly key: string;
   readonly event: Change['event'];
-  /** Null except for `set`. */
+  /** The new value for `set`, otherwise null. */
   readonly value: T | null;
   readonly revision: number;
-  /** Where to continue after a restart of the program. */
+  /**
+   * Store this after you have handled the change, and pass it as `from` to continue after a restart.
+   */
   readonly next: number;
 }
 
 export interface UpdateOptions<T> {
-  /** What `change` gets if the key doesn't exist. Default: `update` then does nothing. */
+  /**
+   * The value that `change` gets if the key doesn't exist. Without it, `update` skips a missing key.
+   */
   readonly initial?: T;
 }
 
@@ -60,20 +64,28 @@ export class TypedMap<T> {
     this.texts = new Values(caller, asText);
   }
 
-  /** @returns null if the key doesn't exist */
+  /**
+   * Reads a value.
+   * @returns null if the key doesn't exist
+   * @throws UsageError if the value isn't JSON, or the schema rejects it
+   */
   async get(key: string): Promise<T | null> {
     const text = await this.texts.get(this.fullKey(key));
     return text === null ? null : this.parsed(key, text);
   }
 
-  /** @returns false if a condition didn't hold, and nothing was written */
+  /**
+   * Stores a value as JSON.
+   * @returns false if a condition didn't hold, and nothing was written
+   * @throws UsageError if the schema rejects the value
+   */
   async set(key: string, value: T, options: Omit<SetOptions, 'ifValue'> = {}): Promise<boolean> {
     const text = jsonOf(value, key);
     const args = [
       'SET',
       keyOf(this.fullKey(key)),
       text,
-      ...wordsOf(this.caller, this.living(options)),
+      ...wordsOf(this.caller, this.withTtl(options)),
     ];
     const check = this.check(key, text);
     const answer = await this.caller.ask(args, undefined, isPromise(check) ? check : undefined);
@@ -81,8 +93,9 @@ export class TypedMap<T> {
   }
 
   /**
-   * Replaces a value by what `change` makes of it. If another client writes it meanwhile, `change` is called
-   * again with the new value: so no update is lost. The updates of one client on one key take turns.
+   * Replaces a value by what `change` makes of it. If another client writes it meanwhile, `change` is
+   * called again with the new value: so no update is lost. The updates of one client on one key take
+   * turns.
    * @param change returns null to delete the key
    * @returns the new value; null if there is none
    * @throws ConflictError if others write the key all the time
@@ -109,19 +122,21 @@ export class TypedMap<T> {
         else {
           const text = jsonOf(value, key);
           await this.check(key, text);
-          run.write(['SET', full, text, ...wordsOf(this.caller, this.living({ keepTtl: true }))]);
+          run.write(['SET', full, text, ...wordsOf(this.caller, this.withTtl({ keepTtl: true }))]);
         }
         return value;
       },
     });
   }
 
-  /** @returns whether the key existed, and the conditions held */
+  /** Deletes a key. @returns true if the key existed and the conditions held */
   async delete(key: string, options: Omit<DeleteOptions, 'ifValue'> = {}): Promise<boolean> {
     return this.texts.delete(this.fullKey(key), options);
   }
 
-  /** All keys and values. Each page of some hundred is read as the cluster has it then. */
+  /**
+   * Iterates over all keys and values. It reads pages of a few hundred keys, so it isn't a snapshot.
+   */
   async *entries(): AsyncGenerator<[string, T], void, undefined> {
     for await (const [key, value] of this.entriesWithRevisions()) yield [key, value];
   }
@@ -169,13 +184,13 @@ export class TypedMap<T> {
     this.caller.report(`${this.prefix}*`, error, listener);
   }
 
-  /** @throws UsageError */
+  /** The key with the map's prefix. @throws UsageError */
   private fullKey(key: string): string {
     return this.prefix + textOf(key, 'the key');
   }
 
-  /** Values live as long as the map says, unless the caller says otherwise. */
-  private living(options: SetOptions): SetOptions {
+  /** Adds the map's TTL to the options, unless they have their own. */
+  private withTtl(options: SetOptions): SetOptions {
     const ttl = options.ttl ?? this.options.ttl;
     return ttl === undefined ? options : { ...options, ttl, keepTtl: undefined };
   }

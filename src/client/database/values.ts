@@ -8,17 +8,17 @@ import { asText, type Codec } from './codec.ts';
 import { keysWith } from './key-scan.ts';
 import type { OptionNames } from './unknown-options.ts';
 
-/** When a write happens, and how long its value lives. */
+/** The conditions of a write, and the TTL of its value. */
 export interface SetOptions {
   /** The key expires after this time. Default: never. */
   readonly ttl?: Duration | undefined;
-  /** The key keeps the deadline that it has. */
+  /** Keeps the key's current TTL instead of removing it. */
   readonly keepTtl?: boolean | undefined;
-  /** Only if the key doesn't exist. */
+  /** Writes only if the key doesn't exist. */
   readonly ifAbsent?: boolean | undefined;
-  /** Only if the key has this value. */
+  /** Acts only if the key has this value. */
   readonly ifValue?: Plain | undefined;
-  /** Only if the key still has the revision that `entry` has returned. */
+  /** Acts only if the key still has this revision, as `entry` has returned it. */
   readonly ifRevision?: number | undefined;
 }
 
@@ -35,17 +35,18 @@ const SET_OPTIONS: OptionNames<SetOptions> = {
 /** A value with everything that the cluster knows about its key. */
 export interface Entry<V> {
   readonly value: V;
-  /** It changes with each write of the key. For `ifRevision`. */
+  /** Rises with each write of the key. Pass it as `ifRevision` for a compare-and-set. */
   readonly revision: number;
   /** When the key expires, in ms since 1970; null: never. */
   readonly expiresAt: number | null;
 }
 
-/** The number of keys in one command. */
+/** The library puts at most this many keys into one command. */
 export const KEYS_MAX = 500;
 
 /**
- * Keys with plain values. Every method may be called again by the client itself, and takes effect once.
+ * The methods for keys with plain values. The client retries each call by itself, and it takes effect
+ * once.
  * @typeParam V the type of the values that it returns
  */
 export class Values<V> {
@@ -57,12 +58,12 @@ export class Values<V> {
     this.codec = codec;
   }
 
-  /** @returns null if the key doesn't exist */
+  /** Reads a value. @returns null if the key doesn't exist */
   async get(key: Plain): Promise<V | null> {
     return this.decoded(bytesIn(await this.caller.ask(['GET', keyOf(key)])));
   }
 
-  /** @returns a value for each key, in the same order; null where there is none */
+  /** Reads several values. @returns one for each key, in the same order; null for a missing key */
   async getMany(keys: readonly Plain[]): Promise<(V | null)[]> {
     const replies = await Promise.all(
       pages(listOf(keys, 'the keys')).map((page) => this.valuesOf(page)),
@@ -81,7 +82,7 @@ export class Values<V> {
     }
   }
 
-  /** @returns false if a condition didn't hold, and nothing was written */
+  /** Writes a value. @returns false if a condition didn't hold, and nothing was written */
   async set(key: Plain, value: Plain, options?: SetOptions): Promise<boolean> {
     const args = ['SET', keyOf(key), this.codec.encode(value, 'the value')];
     if (options !== undefined) args.push(...wordsOf(this.caller, options));
@@ -100,7 +101,7 @@ export class Values<V> {
     throw unexpected(args, { kind: 'null' });
   }
 
-  /** @returns whether the key existed, and the conditions held */
+  /** Deletes a key. @returns true if the key existed and the conditions held */
   async delete(key: Plain, options: DeleteOptions = {}): Promise<boolean> {
     this.caller.options.check('delete', options, DELETE_OPTIONS);
     const condition = conditionOf(options);
@@ -108,7 +109,7 @@ export class Values<V> {
     return countIn(await this.caller.ask([name, keyOf(key), ...condition])) === 1;
   }
 
-  /** Gives the key a new deadline, or with null none. @returns whether the key exists */
+  /** Gives the key a new TTL; null removes it. @returns whether the key exists */
   async expire(key: Plain, ttl: Duration | null): Promise<boolean> {
     if (ttl !== null) {
       const args = ['PEXPIRE', keyOf(key), String(msOf(ttl, 'ttl'))];
@@ -121,7 +122,7 @@ export class Values<V> {
     return existed?.kind === 'integer' && Number(existed.value) === 1;
   }
 
-  /** @returns null if the key doesn't exist */
+  /** Reads a value with its revision and expiry. @returns null if the key doesn't exist */
   async entry(key: Plain): Promise<Entry<V> | null> {
     const [found, deadline] = await this.caller.atOnce([
       ['GETREV', keyOf(key)],
@@ -137,9 +138,9 @@ export class Values<V> {
     };
   }
 
-  /** The keys that begin with `prefix`. */
+  /** Iterates over the keys that begin with `prefix`. */
   keys(prefix: Plain = ''): AsyncGenerator<V, void, undefined> {
-    // A generator only starts when it is first asked.
+    // Copy now: a generator doesn't run until its first value is requested.
     return this.keysWith(prefix instanceof Uint8Array ? new Uint8Array(prefix) : prefix);
   }
 
@@ -159,7 +160,9 @@ export class Values<V> {
   }
 }
 
-/** The cluster refuses to return many long values at once. */
+/**
+ * Whether the error may mean that the values are too long for one reply, so that fewer keys could work.
+ */
 export const mayBeTooLong = (error: unknown, page: readonly unknown[]): boolean =>
   error instanceof ReplyError && error.replyCode === 'ERR' && page.length > 1;
 
@@ -176,7 +179,7 @@ function pages(keys: readonly Plain[]): Argument[][] {
   return found;
 }
 
-/** The options of SET. @throws UsageError */
+/** Converts options to the arguments of SET. @throws UsageError */
 export function wordsOf(caller: Caller, options: SetOptions): readonly Argument[] {
   checkOptions(options);
   caller.options.check('set', options, SET_OPTIONS);

@@ -16,14 +16,18 @@ export interface ElectOptions {
   readonly ttl?: Duration;
   /** Leaves the election, as `close` does. */
   readonly signal?: CancelSignal;
-  /** The candidate has lost its lead, or can't reach the cluster. It goes on by itself. Default: a warning
-   *  of the process. */
+  /**
+   * The candidate has lost its lead, or can't reach the cluster. It goes on by itself. Default: a
+   * warning of the process.
+   */
   readonly onProblem?: (error: Error) => void;
 }
 
 const OPTIONS: OptionNames<ElectOptions> = { ttl: true, signal: true, onProblem: true };
 
-/** A cluster that is short of memory or disk space refuses new keys, but only until there is room again. */
+/**
+ * A cluster that is short of memory or disk space refuses new keys, but only until there is room again.
+ */
 const PASSING_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
 const REFUSED_PAUSE_MS = 1000;
 
@@ -39,8 +43,10 @@ export class Election {
   /** Whether the present outage was reported. */
   private isInTrouble = false;
 
-  /** @param lead is called whenever this process becomes the leader. It should end when `signal` is aborted:
-   *  the next leader begins after that */
+  /**
+   * @param lead is called whenever this process becomes the leader. It should end when `signal` is
+   * aborted: the next leader begins after that
+   */
   constructor(
     caller: Caller,
     name: string,
@@ -61,6 +67,7 @@ export class Election {
     this.ended.catch((error: unknown) => caller.report(name, error));
   }
 
+  /** Whether this process leads now. */
   get isLeader(): boolean {
     return this.holding !== null && !this.holding.signal.aborted;
   }

@@ -5,13 +5,23 @@ export interface LeaseClock {
   now(): number;
 }
 
-/** Parts of the TTL after which things happen. The cluster's clock may be 10 % faster than ours. */
+/** A lock is renewed after this share of its TTL. */
 export const RENEW = 1 / 3;
+/**
+ * A lock counts as lost after this share of its TTL without a renewal. The rest allows for a cluster
+ * whose clock is 10 % faster, and for the holder to stop.
+ */
 const DOUBT = 0.7;
-/** From SIGTERM to SIGKILL. The command has ended before the lock can be free. */
+/**
+ * The share of the TTL that `dkvs lock` leaves its command between SIGTERM and SIGKILL. So the command
+ * has ended before the lock can expire.
+ */
 export const GRACE = 0.2;
 
-/** The time for which a client may rely on its lock. Only `check`, called often, moves it on. */
+/**
+ * Tracks how long a client may rely on its lock, and renews it. It has no timer: its owner calls
+ * `check` often.
+ */
 export class Lease {
   private readonly key: Pick<LockKey, 'renew'>;
   private readonly clock: LeaseClock;

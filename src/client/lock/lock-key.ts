@@ -3,7 +3,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 
-/** What sends the commands of a lock. */
+/** Sends the commands of a lock, as `Client` does. */
 export interface Sender {
   command(args: readonly Argument[]): Promise<RespValue>;
 }

@@ -10,20 +10,21 @@ import { briefly, type Holding } from './holding.ts';
 export interface LockOptions {
   /** The lock frees itself this long after its process has stopped or lost the cluster. Default: 10 s. */
   readonly ttl?: Duration;
-  /** How long to wait for the lock. Default: until it is free. */
+  /** How long to wait for the lock; 0 makes one attempt. Default: no limit. */
   readonly wait?: Duration | 0;
-  /** Ends the waiting, with its reason as the error. */
+  /** Aborting it ends the wait, which throws the signal's reason. */
   readonly signal?: CancelSignal;
 }
 
 const OPTIONS: OptionNames<LockOptions> = { ttl: true, wait: true, signal: true };
 export const DEFAULT_TTL = '10s';
 
-/** What the holder of a lock needs. */
+/** What the holder of a lock gets: its fencing token, and a signal that tells it to stop. */
 export interface Held {
   /**
-   * Higher than that of every earlier holder. A suspended machine can't know that its lock has expired, so a
-   * database that the lock protects should refuse writes with a lower token.
+   * The fencing token, which is higher than that of every earlier holder. A suspended machine can't
+   * know that its lock has expired, so a database that the lock protects should refuse writes with a
+   * lower token.
    */
   readonly token: number;
   /** Aborted when the lock is lost or released, or the client ends. */
@@ -47,7 +48,7 @@ export class Lock implements Held {
     this.holding.abandon(reason);
   }
 
-  /** @returns false if it was lost before */
+  /** Releases the lock, and aborts its signal. @returns false if the lock was already lost */
   release(): Promise<boolean> {
     return this.holding.release();
   }

@@ -26,8 +26,8 @@ export interface WatchHandlers {
 }
 
 /**
- * Notices that the node of a subscriber is cut off from the cluster. A subscribed connection can only send
- * PING, which such a node still answers. So the questions have connections of their own.
+ * Notices that the node of a subscriber is cut off from the cluster. A subscribed connection can only
+ * send PING, which such a node still answers. So the questions have connections of their own.
  *
  * If no node has a leader, the subscriber stays: it misses nothing there, and moving would cause a gap.
  */

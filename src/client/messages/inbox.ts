@@ -10,8 +10,10 @@ export interface SubscribeOptions {
   /** Messages may be missing, because the connection was lost or too many were unread: read again what
    *  matters. Default: a warning of the process. */
   readonly onGap?: () => void;
-  /** No node has delivered messages for some seconds. The subscription goes on by itself. Default: a warning
-   *  of the process. */
+  /**
+   * No node has delivered messages for some seconds. The subscription goes on by itself. Default: a
+   * warning of the process.
+   */
   readonly onProblem?: (error: Error) => void;
 }
 
@@ -28,8 +30,8 @@ const MESSAGES_MAX = 500_000;
 /**
  * The messages of one subscription that the program hasn't read yet.
  *
- * All subscriptions of a client share a connection, so a slow one must not stop it. At its limit, an inbox
- * drops what it has and reports a gap. Every message after that report is delivered, or followed by
+ * All subscriptions of a client share a connection, so a slow one must not stop it. At its limit, an
+ * inbox drops what it has and reports a gap. Every message after that report is delivered, or followed by
  * another report.
  */
 export class Inbox implements Listener {
@@ -91,11 +93,11 @@ export class Inbox implements Listener {
     this.back.push({ ...message, text: new Uint8Array(message.text) });
     this.bytes += message.text.length;
     this.wake();
-    if (isFull) this.tellGap('messages were dropped, because too many were unread');
+    if (isFull) this.reportGap('messages were dropped, because too many were unread');
   }
 
   gap(): void {
-    this.tellGap('messages may be missing, because a connection was lost');
+    this.reportGap('messages may be missing, because a connection was lost');
   }
 
   outage(reason: string): void {
@@ -121,7 +123,7 @@ export class Inbox implements Listener {
     if (this.sleepers.length > 0) for (const wake of this.sleepers.splice(0)) wake();
   }
 
-  private tellGap(why: string): void {
+  private reportGap(why: string): void {
     const { onGap } = this.options;
     this.caller.report(this.name, why, onGap && (() => onGap()));
   }

@@ -16,11 +16,11 @@ export interface Listener {
   message(message: Message): void;
   /** The connection to this node was lost. */
   lost?(node: string, reason: string): void;
-  /** Another connection has taken its place: messages may be missing. */
+  /** The subscription continues on a new connection to this node, so messages may be missing. */
   gap(node: string): void;
   /** No node has been able to deliver messages for some seconds. Called once for each outage. */
   outage?(reason: string): void;
-  /** Nothing follows: the nodes refuse to go on, or with null the client was closed. */
+  /** The subscription is over: a node has refused it, or, with null, the client was closed. */
   ended(error: ReplyError | null): void;
 }
 
@@ -29,21 +29,26 @@ type Failure = () => Error;
 
 interface Subscribed {
   readonly listener: Listener;
-  /** Null once the first subscription was confirmed. Gets the reason if it never will be. */
+  /**
+   * Ends the caller's `add`: with null when a node confirms the subscription, or with the failure. Null
+   * afterwards.
+   */
   ready: ((failure: Failure | null) => void) | null;
-  /** Whether messages were lost since the last confirmation. */
+  /** Whether the connection was lost since a node last confirmed this subscription. */
   hasGap: boolean;
 }
 
-/** Before the nodes are tried again. */
+/** The pause after all nodes have failed. */
 const PAUSE_MS = 200;
 /** For this long, elections and restarts aren't reported as an outage. */
 const OUTAGE_MS = 5000;
 
 const shown = ({ name }: Listener): string => (typeof name === 'string' ? name : utf8Decode(name));
 
-/** All subscriptions of a client, over one connection. When its node fails or is cut off, they continue at
- *  another. */
+/**
+ * All subscriptions of a client, over one connection. When its node fails or is cut off, they continue
+ * at another.
+ */
 export class MessageHub {
   private readonly transport: Transport;
   private readonly clientAddresses: () => readonly Address[];
@@ -54,12 +59,12 @@ export class MessageHub {
   /** Since when no node delivers messages; null: one does. Infinite once that was reported. */
   private outageSinceMs: number | null = null;
   private readonly subscribed = new Set<Subscribed>();
-  /** Those whose reader is too slow. */
+  /** The listeners that have paused the connection. */
   private readonly slow = new Set<Listener>();
-  /** Takes subscriptions; null while there is no connection. */
+  /** The current connection; null while there is none. */
   private stream: MessageStream | null = null;
   private isRunning = false;
-  /** Why the last node doesn't send messages. */
+  /** Why the last node has failed, for error messages. */
   private trouble = '';
   private stop: () => void = () => {};
 
@@ -238,7 +243,10 @@ export class MessageHub {
     });
   }
 
-  /** @param about which subscription, if the refusal isn't about the login */
+  /**
+   * Ends a subscription that a node has refused.
+   * @param about names the subscription; empty if the login was refused
+   */
   private refuse(one: Subscribed, text: string, about = ''): void {
     this.subscribed.delete(one);
     const { listener, ready } = one;

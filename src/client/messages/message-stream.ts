@@ -24,26 +24,26 @@ export type StreamEnd =
   | { readonly kind: 'lost'; readonly reason: string };
 
 export interface MessageHandlers {
-  /** The node has caught up. `add` now names what to listen to. */
+  /** The node has caught up with the leader, so `add` may be called. */
   ready(): void;
   message(message: Message): void;
   /** Called exactly once, last, unless this side has closed the stream. */
   ended(end: StreamEnd): void;
 }
 
-/** The node is asked for a sign of life at this interval. */
+/** The interval between two PINGs. */
 const PING_MS = 1000;
-/** After this time without one, it is given up. */
+/** A node that has sent nothing for this long counts as lost. */
 const SILENT_MS = 4000;
 const PING = encodeRequest(['PING']);
-/** A read for users who may only use some keys, too. */
+/** A read that names no key, so that users with access to only some keys may run it. */
 export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
 /**
  * A node answers this read when it has applied everything that was committed before. Without it, a node
  * that lags behind would repeat messages to a reader that comes from another node.
  */
 const CATCH_UP = encodeRequest(['READS', 'index', ...ANY_READ]);
-/** Nodes of an old build don't know the read, and some users have no right to it. */
+/** Nodes of an old build don't know the read, and some users have no permission for it. */
 const CANT_CATCH_UP = /^(NOPERM |ERR unknown command )/;
 
 /** The messages of one node, over a connection of their own. */
@@ -58,7 +58,7 @@ export class MessageStream implements StreamHandlers {
   /** The login that the node checks; null: none. */
   private login: Login | null = null;
   private isReady = false;
-  /** For the replies to `add` and `remove`, oldest first. */
+  /** The callbacks that wait for the replies to `add` and `remove`, oldest first. */
   private readonly asked: ((refusal: string | null) => void)[] = [];
   private isPaused = false;
   private isClosed = false;
@@ -198,7 +198,7 @@ export class MessageStream implements StreamHandlers {
     else this.end({ kind: 'refused', text });
   }
 
-  /** A node that is frozen or cut off doesn't close its connections. */
+  /** Sends PINGs, because a frozen or unreachable node doesn't close its connections. */
   private watch(): void {
     const { clock } = this.transport;
     this.timer = clock.timer(clock.now() + PING_MS, () => {
@@ -206,7 +206,7 @@ export class MessageStream implements StreamHandlers {
         this.end({ kind: 'lost', reason: 'the node does not answer' });
         return;
       }
-      // Its reply would come before that to the read.
+      // Until the stream is ready, the reply to a PING could be mistaken for the reply to CATCH_UP.
       if (this.isReady) this.stream.write(PING);
       this.watch();
     });

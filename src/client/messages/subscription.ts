@@ -53,6 +53,7 @@ export class Subscription implements AsyncIterable<string> {
     }
   }
 
+  /** Unsubscribes. A running loop gets the messages that have already arrived, and then ends. */
   close(): void {
     if (this.inbox.hasEnded) return;
     this.hub.remove(this.inbox);
