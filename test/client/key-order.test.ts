@@ -3,15 +3,15 @@ import { describe, test } from 'node:test';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError } from '../../src/client/errors.ts';
 import { amount } from '../amount.ts';
-import { World } from '../replica/world.ts';
+import { smallLimits, World } from '../replica/world.ts';
 import { FakeCluster, leads, reset, type Script, silence } from './fake-cluster.ts';
 import { type Called, WorldClient } from './world-client.ts';
 
 const LIBRARY = { exactlyOnce: true, hasPatience: true, reads: 'index' } as const;
 
 /** The client knows all nodes, and reads from each. */
-function start(seed: number, options: Partial<ClientOptions> = LIBRARY) {
-  const world = new World(seed, 3);
+function start(seed: number, options: Partial<ClientOptions> = LIBRARY, limits = smallLimits) {
+  const world = new World(seed, 3, limits);
   world.startAll();
   world.elect();
   world.upgraded();
@@ -115,6 +115,20 @@ describe('commands of one client on one key', () => {
         calls.map((_, i) => `:${i + 1}`),
       );
     }
+  });
+
+  test('all succeed if the log is full for so long that only the first is refused', () => {
+    const { world, client } = start(7, LIBRARY, { ...smallLimits, uncommittedBytesMax: 1000 });
+    for (const node of world.followers) node.diskDelayMs = 1150;
+    world.client(world.leader!).send('SET', 'large', 'x'.repeat(1000));
+    world.run(10);
+    const first = client.call('INCR', 'n');
+    world.run(350);
+    const second = client.call('INCR', 'n');
+    world.run(700);
+    for (const node of world.followers) node.diskDelayMs = 0;
+    client.finish();
+    assert.deepEqual(texts([first, second]), [':1', ':2']);
   });
 
   for (const exactlyOnce of [true, false]) {

@@ -206,6 +206,18 @@ describe('a forwarder', () => {
     assert.deepEqual(stage.sent, ['b']);
   });
 
+  test('waits for a long reply while its bytes arrive, and no longer', () => {
+    stage.submit(request('a', 'write'), request('b', 'write'));
+    stage.open();
+    for (const part of ['+a', 'b', 'c', '\r\n+d']) {
+      stage.pass(1500);
+      stage.says(part);
+    }
+    assert.deepEqual(stage.outcomes, ['a: abc']);
+    stage.pass(2000);
+    assert.deepEqual(stage.outcomes, ['a: abc', 'b: UNKNOWN']);
+  });
+
   test('pauses after a redirect, and gives up after a second', () => {
     stage.submit(request('a', 'write'));
     stage.open();

@@ -111,9 +111,9 @@ export class Forwarder {
       atMs = Math.min(atMs, request.arrivedMs + outcomeWaitMs);
     if (this.waiting.length > 0 && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
     if (this.link === null) return atMs;
-    const { dialedAtMs, isOpen, oldestArrivalMs } = this.link;
+    const { dialedAtMs, isOpen, owedSinceMs } = this.link;
     const openMs = isOpen ? Number.POSITIVE_INFINITY : dialedAtMs + OPEN_MS;
-    return Math.min(atMs, openMs, oldestArrivalMs + outcomeWaitMs, this.doubtEndsMs);
+    return Math.min(atMs, openMs, owedSinceMs + outcomeWaitMs, this.doubtEndsMs);
   }
 
   /** When the oldest waiting request is refused; Infinity if none waits. */
@@ -317,7 +317,7 @@ export class Forwarder {
       link.destroy(`${name} no longer leads`);
     } else if (this.doubtEndsMs <= nowMs) {
       link.destroy(`${name} did not answer and is no longer known to lead`);
-    } else if (link.oldestArrivalMs + outcomeWaitMs <= nowMs) {
+    } else if (link.owedSinceMs + outcomeWaitMs <= nowMs) {
       link.destroy(`${name} did not answer within ${outcomeWaitMs} ms`);
     } else if (!link.isOpen && link.dialedAtMs + OPEN_MS <= nowMs) {
       link.destroy(`${name} did not answer`);

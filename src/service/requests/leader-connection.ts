@@ -26,6 +26,8 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   readonly dialedAtMs: number;
   /** The size of the unanswered commands. */
   unansweredBytes = 0;
+  /** When bytes last came that completed no reply. */
+  private partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
   /** This side's part of the proof, until the leader has sent its own; null: there is none to give. */
@@ -50,6 +52,17 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   /** When the oldest unanswered command arrived at this node; Infinity if there is none. */
   get oldestArrivalMs(): number {
     return this.oldest?.arrivedMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Since when the leader has owed a reply. The time in which a long one is arriving doesn't count. */
+  get owedSinceMs(): number {
+    return Math.max(this.oldestArrivalMs, this.partAtMs);
+  }
+
+  override onBytes(chunk: Uint8Array): void {
+    const { oldest } = this;
+    super.onBytes(chunk);
+    if (oldest !== undefined && this.oldest === oldest) this.partAtMs = this.clock.now();
   }
 
   /** Must be called only while the connection is open. */
