@@ -186,8 +186,10 @@ export class Client {
     }
   }
 
-  /** The revision of the next change, for the option `from` of `changes`. Every read that starts after this
-   *  call returns sees all earlier changes. Throws as `command` does. */
+  /**
+   * The revision of the next change, for the option `from` of `changes`. Every read that starts
+   * after this call returns sees all earlier changes. Throws as `command` does.
+   */
   async nextRevision(options: CommandOptions = {}): Promise<number> {
     return replyOf(await this.command(['CHANGES', '', 'FROM', 'NOW'], options)).next;
   }

@@ -51,8 +51,10 @@ export class UnknownOutcomeError extends DkvsError {
   readonly code = 'UNKNOWN';
 }
 
-/** The cluster understood the command and refused it; nothing changed. Only a script that returns an error
- *  keeps what it has written. */
+/**
+ * The cluster understood the command and refused it; nothing changed. Only a script that returns an
+ * error keeps what it has written.
+ */
 export class ReplyError extends DkvsError {
   static override readonly kind: string = 'ReplyError';
   override readonly name = 'ReplyError';

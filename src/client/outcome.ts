@@ -38,6 +38,9 @@ export interface Turn {
   readonly leaderless: LeaderlessNodes;
   /** This command has to be retried. */
   interrupt(): void;
-  /** It had no effect, and never will have. Its call ends next, and another begins when it is its turn. */
+  /**
+   * It had no effect, and never will have. Its call ends next, and another begins when it is its
+   * turn.
+   */
   stepBack(): void;
 }

@@ -85,7 +85,10 @@ export const tryAgain = (reason: string): ErrorReply =>
 export const notApplied = (): ErrorReply =>
   error(`NOTAPPLIED another leader took over before this was committed${NOTHING_APPLIED}`);
 
-/** The entry was appended, and its outcome isn't known yet. @param reason as in "not committed within 2000 ms" */
+/**
+ * The entry was appended, and its outcome isn't known yet.
+ * @param reason as in "not committed within 2000 ms"
+ */
 export const unknownOutcome = (reason: string): ErrorReply =>
   error(`UNKNOWN ${reason}${MAY_BE_APPLIED}`);
 

@@ -1,6 +1,6 @@
 /**
- * Where one command spent its time, as the node that led the cluster saw it. `EXPLAIN RECENT` returns an array
- * of these as JSON, and `EXPLAIN command …` one ExplainedReply.
+ * Where one command spent its time, as the node that led the cluster saw it. `EXPLAIN RECENT`
+ * returns an array of these as JSON, and `EXPLAIN command …` one ExplainedReply.
  */
 export interface Explanation {
   /** The name of the command in capitals, such as SET or SCRIPT LOAD, without its arguments. */
@@ -34,7 +34,10 @@ export interface Explanation {
 }
 
 export interface ExplainedReply extends Explanation {
-  /** What the leader needed to write this explanation. Other commands don't, so `totalUs` is without it. */
+  /**
+   * What the leader needed to write this explanation. Other commands don't, so `totalUs` is without
+   * it.
+   */
   readonly explainUs: number;
 }
 
@@ -46,9 +49,9 @@ export interface ExplainedStep {
   readonly fromUs: number;
   readonly toUs: number;
   /**
-   * The client waited for this step. Such steps follow each other without a gap, from 0 to `totalUs`, so they
-   * add up to it. The others ran at the same time: for example, the disk of the leader while a follower
-   * completed the majority.
+   * The client waited for this step. Such steps follow each other without a gap, from 0 to
+   * `totalUs`, so they add up to it. The others ran at the same time: for example, the disk of the
+   * leader while a follower completed the majority.
    */
   readonly counts: boolean;
 }
@@ -59,8 +62,10 @@ export const stepTexts = {
   queued: 'waited for its turn',
   appended: 'added it to the log',
   disk: 'wrote and synced it to disk',
-  /** `node` is the receiver: a follower, and then the leader. Only the sum of both ways is known, so both get
-   *  half of it. */
+  /**
+   * `node` is the receiver: a follower, and then the leader. Only the sum of both ways is known, so
+   * both get half of it.
+   */
   network: 'on the network',
   /** Network and disk together: the follower has an older build, which doesn't report its times. */
   follower: 'received it, and synced it to disk',

@@ -1,3 +1,5 @@
+import { assert } from '../base/assert.ts';
+
 /** The cluster accepts a new id for 60 s, … */
 export const NEW_ID_MS = 30_000;
 /** … and forgets a session that was not used for 10 minutes. */
@@ -29,6 +31,11 @@ export class Session {
   }
 
   end(sequence: number): void {
+    // Otherwise the cluster would forget the reply to a write that is still to come.
+    assert(
+      sequence <= this.lastSequence,
+      () => `write ${sequence} of a session ended before it began`,
+    );
     if (sequence !== this.acknowledged + 1) {
       this.ended.add(sequence);
       return;

@@ -157,12 +157,15 @@ const CLIENTS = [1, 2].map(() => {
 });
 
 function request(name: string, kind: 'read' | 'write', client = CLIENTS[0]!, arrivedMs = 0) {
-  const command = encodeRequest(['X', `#${name}`]);
-  return new Request(client, EMPTY_BYTES, kind === 'read', 'moved', arrivedMs, command);
+  const forwardedBytes = encodeRequest(['X', `#${name}`]);
+  return new Request(client, EMPTY_BYTES, kind === 'read', 'moved', arrivedMs, {
+    route: 'proxy',
+    forwardedBytes,
+  });
 }
 
-const nameOf = ({ command }: Request): string =>
-  /#(\w)/.exec(Buffer.from(command!).toString())![1]!;
+const nameOf = ({ forwardedBytes }: Request): string =>
+  /#(\w)/.exec(Buffer.from(forwardedBytes!).toString())![1]!;
 const shown = (reply: Reply): string =>
   'text' in reply ? reply.text.split(' ')[0]! : JSON.stringify(reply);
 

@@ -69,11 +69,15 @@ function connect(): {
 }
 
 function request(name: string): Request {
-  const command = encodeRequest(['GET', name]);
-  return new Request({} as ClientConnection, EMPTY_BYTES, true, 'moved', 0, command);
+  const forwardedBytes = encodeRequest(['GET', name]);
+  return new Request({} as ClientConnection, EMPTY_BYTES, true, 'moved', 0, {
+    route: 'proxy',
+    forwardedBytes,
+  });
 }
 
-const nameOf = ({ command }: Request): string => Buffer.from(command!).toString().split('\r\n')[4]!;
+const nameOf = ({ forwardedBytes }: Request): string =>
+  Buffer.from(forwardedBytes!).toString().split('\r\n')[4]!;
 
 describe('the connection of a follower to the leader', () => {
   test('takes commands once the leader has agreed to redirect', () => {

@@ -10,7 +10,7 @@ import type { ReplicaView } from '../../src/replica/reports/node-view.ts';
 import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import { defaultRequestTiming } from '../../src/service/options.ts';
 import { Proposals } from '../../src/service/requests/proposals.ts';
-import { type RedirectForm, Request } from '../../src/service/requests/request.ts';
+import { REDIRECTED, type RedirectForm, Request } from '../../src/service/requests/request.ts';
 import { entryOf } from '../raft/harness.ts';
 
 const point = (at: number, ofTerm: number): LogPoint => ({ index: index(at), term: term(ofTerm) });
@@ -35,7 +35,7 @@ const memberOf = (id: number): Member => {
 const [self, successor] = [memberOf(1), memberOf(2)];
 
 /** What the log has besides: no disk is full. */
-const idle = { growth: { lackSpaceFor: () => [] }, now: () => 0 };
+const idle = { growth: { lackSpaceFor: () => [], sparesLogFrom: () => false }, now: () => 0 };
 
 beforeEach(() => {
   replies = [];
@@ -67,7 +67,7 @@ function propose(at: number, ofTerm: number, form: RedirectForm = 'redirect'): b
     false,
     form,
     0,
-    null,
+    REDIRECTED,
   );
   return proposals.propose(request);
 }
@@ -98,7 +98,7 @@ test('after a snapshot of a later term, later requests of earlier terms are not 
 test('a request that the core refuses is not among them', () => {
   view.log = { ...idle, propose: () => 'not-leader' };
   const connection = {} as ClientConnection;
-  const request = new Request(connection, EMPTY_BYTES, false, 'moved', 0, null);
+  const request = new Request(connection, EMPTY_BYTES, false, 'moved', 0, REDIRECTED);
   assert.equal(proposals.propose(request), false);
   assert.equal(proposals.nextDeadlineMs, Number.POSITIVE_INFINITY);
 });
@@ -109,7 +109,7 @@ test('a request for a feature level that the log has lost was not applied', () =
     answered: ({ reply }: Request) =>
       replies.push(String(reply !== null && 'text' in reply && reply.text)),
   } as unknown as ClientConnection;
-  const request = new Request(connection, EMPTY_BYTES, false, 'moved', 0, null);
+  const request = new Request(connection, EMPTY_BYTES, false, 'moved', 0, REDIRECTED);
   assert.equal(proposals.propose(request), true);
   assert.match(replies[0]!, /^TRYAGAIN .*feature level.*; nothing was applied$/);
 });

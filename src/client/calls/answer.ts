@@ -1,4 +1,4 @@
-import { unreachable } from '../../base/assert.ts';
+import { assert, unreachable } from '../../base/assert.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Address, formatAddress } from '../address.ts';
 import { type DkvsError, ReplyError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
@@ -61,14 +61,15 @@ export class Answer implements Recipient {
   }
 
   ended(outcome: Outcome): void {
+    assert(this.outcome === null, () => 'a command has two outcomes');
     this.outcome = outcome;
     this.host.answered(this);
     this.resolve(this);
   }
 
   /**
-   * The reply of the command. Async functions take it after their `await`, so that an error has the stack of the
-   * program, and listeners run in its context.
+   * The reply of the command. Async functions take it after their `await`, so that an error has the
+   * stack of the program, and listeners run in its context.
    * @throws ReplyError, UnavailableError, UnknownOutcomeError, the reason of the signal
    */
   take(): Reply {

@@ -1,4 +1,4 @@
-import { unreachable } from '../../base/assert.ts';
+import { assert, unreachable } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import { errorCode, leaderIn } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
@@ -189,8 +189,8 @@ export class Call {
   }
 
   /**
-   * Called before each retry, which must not change the order of the commands on a key. A write that may have
-   * been applied goes on, but only asks for its outcome.
+   * Called before each retry, which must not change the order of the commands on a key. A write
+   * that may have been applied goes on, but only asks for its outcome.
    * @returns true if this call has ended, and the command waits for its turn
    */
   private stepsBack(): boolean {
@@ -248,6 +248,10 @@ export class Call {
   }
 
   private sendTo(connection: Connection, address: Address): void {
+    assert(
+      !this.isDoubtful || this.isRepeatable,
+      () => 'a write without a session would be sent twice',
+    );
     const { request } = this;
     // While the connection opens, its greeting asks for a session.
     if (request instanceof Write && connection.isOpen && request.needsSession) {

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ClientRequest, Connection } from '../nodes/connection.ts';
 import { whyUnavailable } from '../nodes/findings.ts';
@@ -105,6 +106,7 @@ export class Calls {
   // For direct calls.
 
   remove(call: DirectCall): void {
+    assert(this.direct[call.place] === call, () => 'a direct call has ended twice');
     const last = this.direct.pop()!;
     if (last !== call) {
       last.place = call.place;

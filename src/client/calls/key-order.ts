@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Address } from '../address.ts';
 import type { ClientRequest, Connection } from '../nodes/connection.ts';
@@ -11,15 +12,15 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
 /*
  * Makes the commands of one client on one key take effect in the order of their calls.
  *
- * Each key with pending commands has a queue. A node runs the commands of a connection in their order, so a
- * command is sent at once if it can follow its predecessor on the same connection. Otherwise it waits here
- * until the predecessor has ended. A write never follows a read: if the reply to the read were lost, a retry
- * would see the write.
+ * Each key with pending commands has a queue. A node runs the commands of a connection in their order,
+ * so a command is sent at once if it can follow its predecessor on the same connection. Otherwise it
+ * waits here until the predecessor has ended. A write never follows a read: if the reply to the read
+ * were lost, a retry would see the write.
  *
  * Only a retry can break the order. So a command with others before it, or in flight after it, is never
- * retried at once. It *interrupts* the queue and steps back to wait here. A write that may have been applied
- * first asks its session, which returns the reply or cancels the write. When nothing is in flight any more,
- * the first command looks for the leader alone, and then the others follow.
+ * retried at once. It *interrupts* the queue and steps back to wait here. A write that may have been
+ * applied first asks its session, which returns the reply or cancels the write. When nothing is in
+ * flight any more, the first command looks for the leader alone, and then the others follow.
  *
  * If a node has refused one write and applied a later one, the earlier one fails as unavailable.
  */
@@ -199,7 +200,10 @@ export class KeyOrder {
 
   /** The running call has ended. */
   ended(call: OrderedCall, outcome: Outcome): void {
-    for (const { queue } of call.links) queue.running--;
+    for (const { queue } of call.links) {
+      assert(queue.running > 0, () => 'a command has ended that was not running');
+      queue.running--;
+    }
     const isAnswer = outcome.kind === 'reply' || outcome.kind === 'refused';
     // The read ran before the retry of an earlier command.
     const isEarly =

@@ -20,8 +20,11 @@ import { OPEN_SESSION, type Sessions, Write } from '../requests/write.ts';
 import type { Login, Transport } from '../transport.ts';
 import { isPassingRefusal, loginRequest } from './login.ts';
 
-/** Tells the node that this client understands REDIRECT, the details of errors, and the mark of results
- *  (protocol/verdict.ts), and that it retries in order (calls/key-order.ts). Older nodes ignore what they don't know. */
+/**
+ * Tells the node that this client understands REDIRECT, the details of errors, and the mark of
+ * results (protocol/verdict.ts), and that it retries in order (calls/key-order.ts). Older nodes
+ * ignore what they don't know.
+ */
 const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
 
 /** The reply shows that the process is alive. It may be an error, because the user isn't known yet. */
@@ -285,6 +288,7 @@ export class Connection extends CommandConnection<Attempt> {
   }
 
   private closeIfRetired(): void {
-    if (this.retired && this.wanted === 0) this.destroy('the connection was replaced');
+    if (this.wanted < 0) this.destroy('a bug in DKVS: an attempt has ended twice', 'lost');
+    else if (this.retired && this.wanted === 0) this.destroy('the connection was replaced');
   }
 }

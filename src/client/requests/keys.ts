@@ -62,8 +62,11 @@ const FINDERS: ReadonlyMap<string, KeyFinder> = new Map([
   ...each('transaction', inTransaction),
 ]);
 
-/** The keys of a command that doesn't block, each once. Bytes are decoded, so that they equal the same key
- *  as text. @param name in lower case */
+/**
+ * The keys of a command that doesn't block, each once. Bytes are decoded, so that they equal the
+ * same key as text.
+ * @param name in lower case
+ */
 export function keysOf(name: string, args: readonly Argument[]): readonly string[] {
   const find = FINDERS.get(name);
   if (find !== undefined) return [...new Set(find(args).map((key) => textOf(key)))];

@@ -20,8 +20,9 @@ const RESTARTS_MAX = 3;
 
 /**
  * What an error reply says about the session, not about the command. `lost` and `unsupported`: this
- * copy was not applied. `cancelled`: no copy was, and none will be: a leader with full disks has refused an
- * earlier one, or the client has asked for the outcome first. `forgotten`: the command was applied, but its reply is gone.
+ * copy was not applied. `cancelled`: no copy was, and none will be: a leader with full disks has
+ * refused an earlier one, or the client has asked for the outcome first. `forgotten`: the command
+ * was applied, but its reply is gone.
  */
 export type SessionRefusal = 'lost' | 'unsupported' | 'cancelled' | 'forgotten';
 
@@ -63,8 +64,10 @@ export class Sessions {
     return this.usable(nowMs) === null && nowMs >= this.unsupportedUntilMs;
   }
 
-  /** Takes the reply to OPEN_SESSION. @returns false if writes must wait: the node has no session yet, as in
-   *  a new cluster */
+  /**
+   * Takes the reply to OPEN_SESSION.
+   * @returns false if writes must wait: the node has no session yet, as in a new cluster
+   */
   opened(reply: RespValue): boolean {
     const nowMs = this.clock.now();
     if (this.usable(nowMs) !== null) return true;

@@ -21,8 +21,8 @@ import { RespReader, type RespValue } from './reply-reader.ts';
 
 /** A command on its way to a node. */
 export interface PipelinedCommand {
-  /** A RESP array. */
-  readonly command: Uint8Array | null;
+  /** A RESP array. Absent if the connection overrides `encode` and `sizeOf`. */
+  readonly command?: Uint8Array;
   /** Written by the connection: the bytes were handed to the network, so the node may get them. */
   isSent: boolean;
 }

@@ -44,9 +44,10 @@ interface Frame {
 type Step = 'read' | 'more' | 'malformed';
 
 /**
- * Reads what a leader sends to a forwarding follower (`RespWriter.keepsPairs`), and returns the very reply that
- * the leader has written. Unlike `RespReader`, it decodes no text, has no limits, and makes no object for each
- * element of a long reply, so a follower can pass on whatever its leader can answer.
+ * Reads what a leader sends to a forwarding follower (`RespWriter.keepsPairs`), and returns the
+ * very reply that the leader has written. Unlike `RespReader`, it decodes no text, has no limits,
+ * and makes no object for each element of a long reply, so a follower can pass on whatever its
+ * leader can answer.
  */
 export class ForwardedReplyReader {
   private readonly input = new InputBuffer();

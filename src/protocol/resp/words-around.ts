@@ -18,8 +18,8 @@ const GUARD_WORDS = 3;
 export const guardWordsMax = ({ commandKeysMax }: Limits): number => GUARD_WORDS * commandKeysMax;
 
 /**
- * How many words a request may have besides those of the command in it. Clients don't send them: followers,
- * sessions and transactions add them, so they don't count for the limit.
+ * How many words a request may have besides those of the command in it. Clients don't send them:
+ * followers, sessions and transactions add them, so they don't count for the limit.
  * @param bytes a request from its first bulk string on, as far as it has arrived
  * @param guardWords as `guardWordsMax` returns it
  * @returns null if more bytes are needed

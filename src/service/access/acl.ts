@@ -21,7 +21,11 @@ const badBits = error(
 );
 
 /** ACL GENPASS [bits]: four bits for each character. */
-export const generatePassword: ConnectionHandler = (_connection, { passwords }, args) => {
+export const generatePassword: ConnectionHandler<'passwords'> = (
+  _connection,
+  { passwords },
+  args,
+) => {
   if (args.length > 3) return subcommandUsage(args);
   const bits = args[2] === undefined ? BITS_DEFAULT : parseInt64(byteString(args[2]));
   if (bits === null) return notAnInteger;

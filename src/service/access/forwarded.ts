@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { blob, error, OK } from '../../base/reply.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { forwardProofs, provesMember } from '../../protocol/forwarding.ts';
-import type { ConnectionHandler } from '../clients/client.ts';
+import type { ConnectionHandler, RequestHandler } from '../clients/client.ts';
 import { explain } from '../timing/explain.ts';
 import { once } from '../transactions/once.ts';
 
@@ -11,7 +11,7 @@ const notForwarded = error('ERR only replicated commands can be forwarded');
 const userGone = error('NOPERM the user was deleted or turned off');
 
 /** FORWARD nonce [proof [proof]]: what a follower sends first (protocol/forwarding.ts). */
-export const forward: ConnectionHandler = ({ identity }, { peerAuth, view }, args) => {
+export const forward: ConnectionHandler<'peerAuth'> = ({ identity }, { peerAuth, view }, args) => {
   if (peerAuth === null) return notAMember;
   const [, nonce, ...proofs] = args as [Uint8Array, Uint8Array];
   if (proofs.length === 0) {
@@ -29,7 +29,7 @@ export const forward: ConnectionHandler = ({ identity }, { peerAuth, view }, arg
 };
 
 /** AS user command …: the leader checks the rights of the user again. */
-export const as: ConnectionHandler = (connection, services, args) => {
+export const as: RequestHandler<'random' | 'traces'> = (connection, services, args) => {
   const { identity } = connection;
   if (!identity.isMember) return notAMember;
   const account = services.machine.users.find(byteString(args[1]!));
@@ -44,7 +44,7 @@ export const as: ConnectionHandler = (connection, services, args) => {
     if (spec.name === 'once') return once(connection, services, command);
     if (spec.name === 'explain') return explain(connection, services, command);
     if (spec.where === 'connection') return notForwarded;
-    connection.replicate(spec, command, false, { session: null, level: 'log', args });
+    connection.dispatcher.replicate(spec, command, false, { session: null, level: 'log', args });
     return null;
   } finally {
     identity.logIn(null);

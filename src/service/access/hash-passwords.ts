@@ -47,7 +47,7 @@ export const hasPasswords = ({ name }: CommandSpec, args: readonly Uint8Array[])
  * @returns why that can't be done; null: `done` will be called
  */
 export function hashPasswords(
-  { machine, passwords }: Services,
+  { machine, passwords }: Services<'passwords'>,
   args: readonly Uint8Array[],
   done: (args: readonly Uint8Array[] | ErrorReply) => void,
 ): ErrorReply | null {

@@ -12,7 +12,7 @@ import {
   tooSmallMaxAge,
   unknownClientType,
 } from '../../protocol/errors.ts';
-import type { Client, Services } from '../clients/client.ts';
+import type { ListedClient, Services } from '../clients/client.ts';
 
 /** Selects clients for CLIENT LIST and CLIENT KILL. All conditions must hold. */
 export interface ClientFilter {
@@ -40,7 +40,11 @@ const anyClient = (): ClientFilter => ({
   skipMe: true,
 });
 
-export function fits(filter: ClientFilter, client: Client, services: Services): boolean {
+export function fits(
+  filter: ClientFilter,
+  client: ListedClient,
+  services: Services<'address'>,
+): boolean {
   const type = client.subscribed.isEmpty ? 'normal' : 'pubsub';
   if (filter.type !== 'any' && filter.type !== type) return false;
   if (filter.ids !== null && !filter.ids.has(client.id)) return false;

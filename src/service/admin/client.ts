@@ -14,7 +14,12 @@ import {
   unrecognizedOption,
 } from '../../protocol/errors.ts';
 import { inSlices } from '../clients/awaited-reply.ts';
-import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
+import type {
+  ConnectedClient,
+  ConnectionHandler,
+  ListedClient,
+  Services,
+} from '../clients/client.ts';
 import { fits, killFilter, listFilter } from './client-filter.ts';
 import { nameError } from './session.ts';
 
@@ -24,14 +29,14 @@ import { nameError } from './session.ts';
 const CLIENTS_PER_TURN = 500;
 
 /** As in Valkey, unknown capabilities are ignored. */
-export const capa: ConnectionHandler = (connection, _services, args) => {
+export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _services, args) => {
   for (const word of args.slice(2)) {
-    if (isWord(word, 'redirect')) connection.understandsRedirect = true;
+    if (isWord(word, 'redirect')) connection.capabilities.redirect = true;
     if (isWord(word, 'details')) connection.output.writer.hasDetails = true;
     if (isWord(word, 'results')) connection.output.marksResults = true;
-    if (isWord(word, 'ordered')) connection.retriesInOrder = true;
+    if (isWord(word, 'ordered')) connection.capabilities.ordered = true;
     if (isWord(word, 'pairs')) connection.output.writer.keepsPairs = true;
-    if (isWord(word, 'nowait')) connection.neverWaits = true;
+    if (isWord(word, 'nowait')) connection.capabilities.nowait = true;
   }
   return OK;
 };
@@ -77,7 +82,7 @@ function onOrOff(word: Uint8Array, set: (on: boolean) => void): Reply {
 }
 
 /** The replies to SKIP and OFF are not written either. */
-export const reply: ConnectionHandler = ({ output }, _services, args) => {
+export const reply: ConnectionHandler<never, ConnectedClient> = ({ output }, _services, args) => {
   const mode = args[2]!;
   if (isWord(mode, 'on')) output.repliesToSkip = 0;
   else if (isWord(mode, 'off')) output.repliesToSkip = Number.POSITIVE_INFINITY;
@@ -102,11 +107,11 @@ export const tracking: ConnectionHandler = ({ profile }, _services, args) => {
   return OK;
 };
 
-export const info: ConnectionHandler = (connection, services) =>
+export const info: ConnectionHandler<'address', ListedClient> = (connection, services) =>
   verbatim(`${clientLine(connection, services)}\n`);
 
 /** CLIENT LIST, made in several turns. It includes clients that connect in the meantime. */
-export const list: ConnectionHandler = (_connection, services, args) => {
+export const list: ConnectionHandler<'address' | 'connections'> = (_connection, services, args) => {
   const filter = listFilter(args);
   if ('kind' in filter) return filter;
   const rest = services.connections[Symbol.iterator]();
@@ -128,7 +133,7 @@ export const list: ConnectionHandler = (_connection, services, args) => {
 
 /** The fields of Redis, in its order. Clients parse them as numbers, so those that DKVS doesn't
  *  measure are 0 and not left out. */
-function clientLine(client: Client, services: Services): string {
+function clientLine(client: ListedClient, services: Services<'address'>): string {
   const { profile, subscribed, transaction } = client;
   const queued = transaction.isQueueing ? transaction.queue.length : -1;
   const nowMs = services.now();
@@ -151,7 +156,7 @@ function clientLine(client: Client, services: Services): string {
   );
 }
 
-function flagsOf({ isWaiting, profile, subscribed }: Client): string {
+function flagsOf({ isWaiting, profile, subscribed }: ListedClient): string {
   const flags =
     (subscribed.isEmpty ? '' : 'P') +
     (isWaiting ? 'b' : '') +
@@ -162,7 +167,7 @@ function flagsOf({ isWaiting, profile, subscribed }: Client): string {
   return flags === '' ? 'N' : flags;
 }
 
-export const unblock: ConnectionHandler = (_connection, services, args) => {
+export const unblock: ConnectionHandler<'connections'> = (_connection, services, args) => {
   const [, , idText, reason] = args as [Uint8Array, Uint8Array, Uint8Array, Uint8Array?];
   const isError = reason !== undefined && isWord(reason, 'error');
   if (reason !== undefined && !isError && !isWord(reason, 'timeout')) return badUnblockReason;
@@ -176,7 +181,11 @@ export const unblock: ConnectionHandler = (_connection, services, args) => {
 
 /** The old form, with only an address, replies OK; the new one, the number of closed
  *  connections. */
-export const kill: ConnectionHandler = (connection, services, args) => {
+export const kill: ConnectionHandler<'address' | 'connections', ListedClient> = (
+  connection,
+  services,
+  args,
+) => {
   const filter = killFilter(args, services);
   if ('kind' in filter) return filter;
   let killed = 0;

@@ -12,19 +12,19 @@ import * as view from './cluster-details.ts';
 // CLUSTER …: to clients of Redis Cluster, this is one shard with all slots.
 
 export const info: ConnectionHandler = (_connection, services) => view.clusterInfo(services.view);
-export const nodes: ConnectionHandler = whoLeads(view.clusterNodes);
-export const shards: ConnectionHandler = whoLeads(view.clusterShards);
-export const slots: ConnectionHandler = whoLeads(view.clusterSlots);
+export const nodes: ConnectionHandler<'router'> = whoLeads(view.clusterNodes);
+export const shards: ConnectionHandler<'router'> = whoLeads(view.clusterShards);
+export const slots: ConnectionHandler<'router'> = whoLeads(view.clusterSlots);
 
 /**
  * Clients replace their list of nodes with the reply. So a node that knows of no leader gives none:
  * after an error, they ask the next node. Clients of DKVS forget no node. They get the members at
  * once, because they look for members that have moved even while there is no leader.
  */
-function whoLeads(describe: (view: NodeView) => Reply): ConnectionHandler {
-  return ({ understandsRedirect }, services) => {
+function whoLeads(describe: (view: NodeView) => Reply): ConnectionHandler<'router'> {
+  return ({ capabilities }, services) => {
     const { router, view } = services;
-    if (view.leader !== null || understandsRedirect) return describe(view);
+    if (view.leader !== null || capabilities.redirect) return describe(view);
     // It waits for a leader as long as other commands do.
     const untilMs = services.now() + router.timing.electionWaitMs;
     return new AwaitedReply(

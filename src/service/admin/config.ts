@@ -8,7 +8,7 @@ import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
 /** CONFIG GET: the settings of Redis that DKVS has a value for, under Redis's names, because some
  *  tools read them first; the level of reads, and every limit of the node (base/limits.ts). */
-export const get: ConnectionHandler = (_connection, services, args) => {
+export const get: ConnectionHandler<'router'> = (_connection, services, args) => {
   const patterns: NamePattern[] = [];
   for (const arg of args.slice(2)) {
     if (arg.length > PATTERN_BYTES_MAX) return tooLong('pattern', arg.length, PATTERN_BYTES_MAX);
@@ -29,7 +29,7 @@ function settings({
   machine,
   router,
   view,
-}: Services): readonly (readonly [string, string])[] {
+}: Services<'router'>): readonly (readonly [string, string])[] {
   const redis: (readonly [string, string])[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
     ['maxclients', String(limits.clientsMax)],

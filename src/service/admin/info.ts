@@ -6,11 +6,13 @@ import { isSilent, type NodeView } from '../../replica/status.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
 
 /** The "name:value" lines of one section. Unknown values are left out. */
+/** The parts of the node whose figures INFO shows. */
+type Counted = 'connections' | 'stats' | 'subscriptions' | 'waiting';
 type Fields = readonly (readonly [string, string | number])[];
 
 /** The sections in their order. Fields that Redis has, too, have the same names and meanings; a
  *  replication offset is an index of the log. */
-const sections: readonly (readonly [string, (services: Services) => Fields])[] = [
+const sections: readonly (readonly [string, (services: Services<Counted>) => Fields])[] = [
   ['Server', serverFields],
   ['Clients', clientFields],
   ['Memory', memoryFields],
@@ -29,7 +31,7 @@ const EVERYTHING = ['default', 'all', 'everything'];
 const ABOUT_ALL_KEYS = /^(used_memory|log_bytes_|snapshot_bytes|total_net_|expired_keys|db0)/;
 
 /** INFO [section …]: as in Redis, each section appears once, in the standard order. */
-export const info: ConnectionHandler = ({ rights }, services, args) => {
+export const info: ConnectionHandler<Counted> = ({ rights }, services, args) => {
   const asked = new Set(args.slice(1).map((arg) => byteString(arg).toLowerCase()));
   const all = asked.size === 0 || EVERYTHING.some((word) => asked.has(word));
   const seesAll = rights?.mayAccessAllKeys(0) === true;
@@ -67,7 +69,12 @@ function serverFields({ view }: Services): Fields {
   ];
 }
 
-function clientFields({ view, limits, connections, waiting }: Services): Fields {
+function clientFields({
+  view,
+  limits,
+  connections,
+  waiting,
+}: Services<'connections' | 'waiting'>): Fields {
   let blocked = 0;
   for (const connection of connections) if (connection.isWaiting) blocked++;
   return [
@@ -99,8 +106,8 @@ function memoryFields({ view }: Services): Fields {
 }
 
 /**
- * `loading`: some clients read it, and send nothing while it is 1. So it is 0 on a follower that knows the
- * leader, because this one redirects or forwards commands also while it replays its log.
+ * `loading`: some clients read it, and send nothing while it is 1. So it is 0 on a follower that
+ * knows the leader, because this one redirects or forwards commands also while it replays its log.
  */
 function persistenceFields({ view }: Services): Fields {
   const canPassOn = view.leader !== null && view.role !== 'leader';
@@ -123,7 +130,11 @@ function persistenceFields({ view }: Services): Fields {
 }
 
 /** What has been counted since the start of the node. */
-function counters({ stats, connections, view }: Services): ReadonlyMap<string, number> {
+function counters({
+  stats,
+  connections,
+  view,
+}: Services<'connections' | 'stats'>): ReadonlyMap<string, number> {
   let commands = stats.commandsOfGone;
   for (const connection of connections) commands += connection.commands;
   return new Map([
@@ -136,12 +147,12 @@ function counters({ stats, connections, view }: Services): ReadonlyMap<string, n
   ]);
 }
 
-export const resetStatistics: ConnectionHandler = (_client, services) => {
+export const resetStatistics: ConnectionHandler<'connections' | 'stats'> = (_client, services) => {
   services.stats.atReset = counters(services);
   return OK;
 };
 
-function statsFields(services: Services): Fields {
+function statsFields(services: Services<Counted>): Fields {
   const { stats, subscriptions } = services;
   return [
     ...Array.from(

@@ -37,7 +37,7 @@ const badAddress = error('ERR an address is host:port or host:port@peerport');
 /** For how long a leader waits until a majority confirms that it leads. */
 const CONFIRM_MS = 1000;
 
-export const list: ConnectionHandler = (connection, services, args) => {
+export const list: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const [, , word] = args;
   if (word === undefined) return listed(services);
   if (!isWord(word, 'current')) return syntaxError;
@@ -52,7 +52,7 @@ export const list: ConnectionHandler = (connection, services, args) => {
   });
 };
 
-const listed = ({ members }: Services): Reply =>
+const listed = ({ members }: Services<'members'>): Reply =>
   array(
     members.list.map(({ member, role }) =>
       array([
@@ -64,7 +64,7 @@ const listed = ({ members }: Services): Reply =>
     ),
   );
 
-export const change: ConnectionHandler = (connection, services, args) => {
+export const change: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const wanted = changeOf(services.members, args.slice(1));
   if ('kind' in wanted) return wanted;
   const { leaves, plan } = wanted;
@@ -86,7 +86,7 @@ export const change: ConnectionHandler = (connection, services, args) => {
 };
 
 /** MEMBER CHECK: the refusal that the change would get, or OK. */
-export const check: ConnectionHandler = (connection, services, args) => {
+export const check: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const wanted = changeOf(services.members, args.slice(2));
   if ('kind' in wanted) return wanted;
   const refusal = refusalOf(connection, services) ?? services.members.refusalOf(wanted.plan);
@@ -147,14 +147,14 @@ function memberOf(nameBytes: Uint8Array, address: Uint8Array): NewMember | Error
 }
 
 /** Only a leader can change the members. */
-function refusalOf(connection: Client, { router, view }: Services): ErrorReply | null {
+function refusalOf(connection: Client, { router, view }: Services<'router'>): ErrorReply | null {
   if (view.role === 'leader') return null;
-  return router.redirectTo(connection.understandsRedirect) ?? noLeader(view);
+  return router.redirectTo(connection.capabilities.redirect) ?? noLeader(view);
 }
 
 /** Appends the change, and waits until it is committed. */
 function committing(
-  { members, view }: Services,
+  { members, view }: Services<'members'>,
   { name, plan }: Change,
   untilMs: number,
 ): AwaitedReply | ErrorReply {
@@ -174,7 +174,7 @@ function committing(
  * Waits until enough other members have responded to the next heartbeat, and then removes one. If another
  * one has just died, too few may be left to commit anything, and to undo the removal.
  */
-function removing(services: Services, change: Change, untilMs: number): AwaitedReply {
+function removing(services: Services<'members'>, change: Change, untilMs: number): AwaitedReply {
   const askedMs = services.now();
   // By then, the leader knows who is silent, and refuses the change itself.
   return new AwaitedReply(askedMs + SILENT_AFTER_MS, (nowMs, isLate) => {
@@ -189,7 +189,7 @@ function removing(services: Services, change: Change, untilMs: number): AwaitedR
  * member that leaves has kept the level down.
  */
 function raisingLevel(
-  services: Services,
+  services: Services<'members'>,
   raise: Index,
   change: Change,
   untilMs: number,
@@ -203,7 +203,7 @@ function raisingLevel(
   });
 }
 
-export const transfer: ConnectionHandler = (connection, services, args) => {
+export const transfer: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const { view, members } = services;
   const [, name] = args;
   const refused = refusalOf(connection, services);

@@ -5,7 +5,7 @@ import { VERSION } from '../../base/version.ts';
 import { isWord } from '../../protocol/commands/words.ts';
 import { notAnInteger } from '../../protocol/errors.ts';
 import { isSilent, type NodeView, statusJson } from '../../replica/status.ts';
-import type { ConnectionHandler } from '../clients/client.ts';
+import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 
 // Short answers about a node. INFO is in info.ts.
 
@@ -18,7 +18,7 @@ export const time: ConnectionHandler = (_connection, { view }) => {
 };
 
 /** Redis counts bytes of a replication stream, DKVS entries of the log. */
-export const role: ConnectionHandler = (_connection, { view }): Reply => {
+export const role: ConnectionHandler<never, RequestingClient> = (_connection, { view }): Reply => {
   if (view.role === 'leader') {
     const heard = view.followers.filter(
       (follower) => !isSilent(follower) && view.voters.some(({ id }) => id === follower.id),

@@ -17,8 +17,13 @@ import {
   tooLong,
   unsupportedProtocol,
 } from '../../protocol/errors.ts';
-import type { Client, Services } from '../clients/client.ts';
-import { type ConnectionHandler, newProfile } from '../clients/client.ts';
+import {
+  type ConnectedClient,
+  type ConnectionHandler,
+  type ListedClient,
+  newProfile,
+  type Services,
+} from '../clients/client.ts';
 import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 
 // The commands that set up a connection.
@@ -28,7 +33,7 @@ const RESET = simple('RESET');
 /** Limits the memory that the names of many clients use. */
 export const CLIENT_TEXT_MAX = 256;
 
-export const ping: ConnectionHandler = (connection, _services, args) => {
+export const ping: ConnectionHandler<never, ConnectedClient> = (connection, _services, args) => {
   const message = args.length === 1 ? null : bulk(byteString(args[1]!));
   return isInSubscribedMode(connection)
     ? array([bulk('pong'), message ?? bulk('')])
@@ -37,7 +42,7 @@ export const ping: ConnectionHandler = (connection, _services, args) => {
 
 export const echo: ConnectionHandler = (_connection, _services, args) => bulk(byteString(args[1]!));
 
-export const quit: ConnectionHandler = (connection) => {
+export const quit: ConnectionHandler<never, ConnectedClient> = (connection) => {
   connection.finish();
   return OK;
 };
@@ -55,7 +60,10 @@ export const readwrite: ConnectionHandler = ({ profile }) => {
   return OK;
 };
 
-export const reset: ConnectionHandler = (connection, services) => {
+export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
+  connection,
+  services,
+) => {
   const { libraryName, libraryVersion } = connection.profile;
   Object.assign(connection.profile, newProfile(), { libraryName, libraryVersion });
   connection.identity.logIn(null);
@@ -65,8 +73,8 @@ export const reset: ConnectionHandler = (connection, services) => {
   output.writer.keepsPairs = false;
   output.marksResults = false;
   output.repliesToSkip = 0;
-  connection.understandsRedirect = false;
-  connection.retriesInOrder = false;
+  connection.capabilities.redirect = false;
+  connection.capabilities.ordered = false;
   connection.rejectedModes.clear();
   connection.transaction.end();
   services.subscriptions.leave(connection);
@@ -81,7 +89,7 @@ export const select: ConnectionHandler = ({ rejectedModes }, _services, args) =>
   return OK;
 };
 
-export const auth: ConnectionHandler = (connection, services, args) => {
+export const auth: ConnectionHandler<'logins', ListedClient> = (connection, services, args) => {
   if (args.length > 3) return syntaxError;
   const { users } = services.machine;
   if (args.length === 2 && users.default.rights.user.needsNoPassword) return noPassword;
@@ -98,7 +106,7 @@ export const auth: ConnectionHandler = (connection, services, args) => {
   );
 };
 
-export const hello: ConnectionHandler = (connection, services, args) => {
+export const hello: ConnectionHandler<'logins', ListedClient> = (connection, services, args) => {
   const version = args.length === 1 ? connection.protocol : parseInt64(byteString(args[1]!));
   if (version === null) return notAProtocol;
   if (version !== 2 && version !== 3) return unsupportedProtocol;
@@ -118,7 +126,7 @@ export const hello: ConnectionHandler = (connection, services, args) => {
   });
 };
 
-const greeting = (connection: Client, services: Services): Reply =>
+const greeting = (connection: ConnectedClient, services: Services): Reply =>
   map([
     [bulk('server'), bulk('dkvs')],
     [bulk('version'), bulk(REDIS_VERSION)],

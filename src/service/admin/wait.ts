@@ -9,7 +9,7 @@ import {
   waitOnReplica,
 } from '../../protocol/errors.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
-import type { ConnectionHandler } from '../clients/client.ts';
+import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 import { ELSEWHERE } from '../requests/request.ts';
 
 /**
@@ -18,7 +18,7 @@ import { ELSEWHERE } from '../requests/request.ts';
  * it. So with three members, the reply is at least 1 at once, and waiting for more means waiting
  * for the slowest.
  */
-export const wait: ConnectionHandler = (connection, services, args) => {
+export const wait: ConnectionHandler<never, RequestingClient> = (connection, services, args) => {
   if (services.view.role !== 'leader') return waitOnReplica;
   const wanted = parseInt64(byteString(args[1]!));
   if (wanted === null) return notAnInteger;

@@ -10,13 +10,13 @@ import {
   pointElsewhere,
   syntaxError,
 } from '../../protocol/errors.ts';
-import type { ConnectionHandler } from '../clients/client.ts';
+import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 import { ELSEWHERE } from '../requests/request.ts';
 
 // The commands that `dkvs backup` sends (docs/internals/snapshots.md).
 
 /** BACKUP BEGIN [AFTER index] */
-export const begin: ConnectionHandler = (connection, services, args) => {
+export const begin: ConnectionHandler<'backups'> = (connection, services, args) => {
   let after: Index | null = null;
   if (args.length > 2) {
     if (args.length !== 4 || !isWord(args[2]!, 'after')) return syntaxError;
@@ -28,7 +28,7 @@ export const begin: ConnectionHandler = (connection, services, args) => {
 };
 
 /** BACKUP READ snapshot-id offset */
-export const read: ConnectionHandler = (connection, services, args) => {
+export const read: ConnectionHandler<'backups'> = (connection, services, args) => {
   const id = wholeNumber(args[2]!);
   if (id === null) return badSnapshotId;
   const offset = wholeNumber(args[3]!);
@@ -37,7 +37,7 @@ export const read: ConnectionHandler = (connection, services, args) => {
 };
 
 /** BACKUP END snapshot-id */
-export const end: ConnectionHandler = (connection, services, args) => {
+export const end: ConnectionHandler<'backups'> = (connection, services, args) => {
   const id = wholeNumber(args[2]!);
   return id === null ? badSnapshotId : services.backups.end(connection, id);
 };
@@ -47,7 +47,7 @@ export const end: ConnectionHandler = (connection, services, args) => {
  * if there is none. If that command was answered, every write that was acknowledged before it was
  * sent has a lower index. So a snapshot that covers this index covers all of them.
  */
-export const point: ConnectionHandler = ({ lastIndex }) =>
+export const point: ConnectionHandler<never, RequestingClient> = ({ lastIndex }) =>
   lastIndex === ELSEWHERE ? pointElsewhere : integer(lastIndex);
 
 /** Null if the value is not an integer from 0 to 2^53 - 1. */

@@ -1,7 +1,6 @@
 import { Queue } from '../../base/queue.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { Deferred } from '../clients/deferred-reply.ts';
-import { ChangeWait, SLICE_BYTES } from './change-wait.ts';
+import { type ChangeWait, SLICE_BYTES } from './change-wait.ts';
 import { PrefixTree } from './prefix-tree.ts';
 
 /**
@@ -48,8 +47,8 @@ export class ChangeReaders {
   }
 
   /** The connection is closed. */
-  forget({ deferred }: { readonly deferred: Deferred | null }): void {
-    if (deferred instanceof ChangeWait) this.waiting.delete(deferred);
+  forget(wait: ChangeWait): void {
+    this.waiting.delete(wait);
   }
 
   /** Answers those that can be answered, up to the work of one turn. @returns true if some are left */

@@ -76,6 +76,14 @@ export class ChangeWait implements Deferred {
     return array([integer(next), array(changes.map(replyOf))]);
   }
 
+  schedule(): void {
+    this.readers.add(this);
+  }
+
+  abandon(): void {
+    this.readers.forget(this);
+  }
+
   endWait(instead: ErrorReply | null = null): void {
     this.instead = instead;
     this.wakeAtMs = Number.NEGATIVE_INFINITY;

@@ -11,7 +11,7 @@ import {
   syntaxError,
   tooLong,
 } from '../../protocol/errors.ts';
-import type { ConnectionHandler, Services } from '../clients/client.ts';
+import type { ConnectionHandler, RequestingClient, Services } from '../clients/client.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 import { ChangeWait } from './change-wait.ts';
 
@@ -19,7 +19,11 @@ import { ChangeWait } from './change-wait.ts';
 const COUNT_MAX = 4096;
 
 /** CHANGES prefix FROM <revision | NOW> [COUNT count] [BLOCK ms] */
-export const changes: ConnectionHandler = (connection, services, args) => {
+export const changes: ConnectionHandler<'changeReaders', RequestingClient> = (
+  connection,
+  services,
+  args,
+) => {
   const [, prefix, from, start] = args as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
   const { limits, machine, view } = services;
   if (!isWord(from, 'from') || args.length % 2 !== 0) return syntaxError;

@@ -53,49 +53,49 @@ export const newProfile = (): ClientProfile => ({
   tracking: false,
 });
 
-/** Who asks. */
-export interface Client extends Requester, Subscriber {
+/**
+ * What a client has declared with CLIENT CAPA. `ClientOutput` has those that change how replies are
+ * written.
+ */
+export interface Capabilities {
+  /** It understands REDIRECT, so its commands are never forwarded. */
+  redirect: boolean;
+  /** It can retry a command only if no later one was applied. */
+  ordered: boolean;
+  /**
+   * Many clients share the connection, as those of a follower do: no blocking command waits on it,
+   * and no long reply closes it.
+   */
+  nowait: boolean;
+}
+
+/**
+ * A client connection, as every command handler sees it. A handler that needs more names one of the
+ * three interfaces below.
+ */
+export interface Client {
   /** Counted from 1 at every start of the node. */
   readonly id: number;
-  readonly remote: Address;
   readonly identity: Identity;
-  /** Null: the client has to log in. */
+  /** The permissions of its user; null: the client has to log in. */
   readonly rights: Rights | null;
   readonly profile: ClientProfile;
+  readonly capabilities: Capabilities;
   readonly transaction: Transaction;
   readonly rejectedModes: RejectedModes;
-  /** The client has sent CLIENT CAPA redirect. */
-  understandsRedirect: boolean;
-  /** The client has sent CLIENT CAPA ordered. */
-  retriesInOrder: boolean;
+}
+
+/** For handlers that change the connection itself, such as HELLO, SUBSCRIBE and QUIT. */
+export interface ConnectedClient extends Client, Subscriber {
   /** How its replies are written, from the next one on. */
   readonly output: ClientOutput;
-  /** The client has sent CLIENT CAPA nowait. */
-  neverWaits: boolean;
-  /** Runs the command again once all earlier ones are answered. @returns false if they are */
-  hold(args: readonly Uint8Array[]): boolean;
-  /** Turns a command into a request for a log entry.
-   *  @param outer the command that contains this one; null: none does */
-  replicate(
-    spec: ReplicatedCommand,
-    args: readonly Uint8Array[],
-    inline: boolean,
-    outer: OuterCommand | null,
-  ): void;
-  /** Sends a request to the log. Its reply follows those to all earlier commands.
-   *  @param args lent: valid only during this call */
-  submit(request: Request, spec: ReplicatedCommand, args: readonly Uint8Array[]): void;
-  /** Runs a command that is not replicated. */
-  run(spec: ConnectionCommand, args: readonly Uint8Array[]): Reply | Deferred | null;
-  /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
-  proceed(nowMs: number): boolean;
-  /** Ends its wait. @param withError it gets UNBLOCKED. @returns false if it wasn't waiting */
-  unblock(withError: boolean): boolean;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;
+}
 
-  // What CLIENT LIST shows besides.
-
+/** For handlers that look at other clients: CLIENT LIST, KILL and UNBLOCK. */
+export interface ListedClient extends ConnectedClient {
+  readonly remote: Address;
   readonly connectedMs: number;
   /** When the client last sent something. */
   readonly activeMs: number;
@@ -106,6 +106,37 @@ export interface Client extends Requester, Subscriber {
   readonly unsentBytes: number;
   /** Whether a command has no reply yet, and has to wait for it. */
   readonly isWaiting: boolean;
+  /** Ends its wait. @param withError it gets UNBLOCKED. @returns false if it wasn't waiting */
+  unblock(withError: boolean): boolean;
+}
+
+/** For handlers that make requests for the log or wait for it, such as ONCE, EXEC and WAIT. */
+export interface RequestingClient extends Client, Requester {
+  readonly dispatcher: RequestEntrance;
+  /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
+  proceed(nowMs: number): boolean;
+}
+
+/** The last stages of dispatcher.ts, for a command that contains others. */
+export interface RequestEntrance {
+  /**
+   * Dispatches the command again once all earlier ones are answered.
+   * @returns false if they already are
+   */
+  hold(args: readonly Uint8Array[]): boolean;
+  /** Runs a command that is not replicated. */
+  run(spec: ConnectionCommand, args: readonly Uint8Array[]): Reply | Deferred | null;
+  /** Makes a request from a replicated command, and submits it.
+   *  @param outer the command that contains this one; null: none does */
+  replicate(
+    spec: ReplicatedCommand,
+    args: readonly Uint8Array[],
+    inline: boolean,
+    outer: OuterCommand | null,
+  ): void;
+  /** Gives a request to the router. Its reply follows those to all earlier commands.
+   *  @param args valid only during this call */
+  submit(request: Request, spec: ReplicatedCommand, args: readonly Uint8Array[]): void;
 }
 
 /** What `ONCE`, `EXPLAIN`, `AS` or `READS` adds to a replicated command. */
@@ -130,8 +161,8 @@ export interface ClientStats {
   atReset: ReadonlyMap<string, number>;
 }
 
-/** What a command may use. */
-export interface Services {
+/** The parts of a node that commands use. Each function names those that it needs, through `Services`. */
+export interface NodeParts {
   /** The address that clients connect to. */
   readonly address: Address;
   readonly limits: Limits;
@@ -154,16 +185,39 @@ export interface Services {
   /** The secret that all members share; null: there is none. */
   readonly peerAuth: PeerAuth | null;
   /** In the order of their arrival. */
-  readonly connections: ReadonlySet<Client>;
+  readonly connections: ReadonlySet<ListedClient>;
   readonly stats: ClientStats;
   /** The time when this turn began or input last arrived. */
   now(): number;
 }
 
-/** Answers a command that is not replicated. Its arity has been checked. Null: it contained a
- *  replicated command, which gets the reply. */
-export type ConnectionHandler = (
-  client: Client,
-  services: Services,
+/**
+ * The limits, the view, the state machine and the time, which every command may use, and the named
+ * parts.
+ */
+export type Services<Part extends keyof NodeParts = never> = Pick<
+  NodeParts,
+  'limits' | 'view' | 'machine' | 'now' | Part
+>;
+
+/** The parts that it takes to make a request and to route it. */
+export type RequestParts = 'peerAuth' | 'records' | 'router';
+
+/**
+ * Answers a command that is not replicated. Its arity has been checked. It returns null if it has
+ * submitted a request, which gets the reply.
+ */
+export type ConnectionHandler<
+  Part extends keyof NodeParts = never,
+  Caller extends Client = Client,
+> = (
+  client: Caller,
+  services: Services<Part>,
   args: readonly Uint8Array[],
 ) => Reply | Deferred | null;
+
+/** A handler that makes requests. */
+export type RequestHandler<Part extends keyof NodeParts = never> = ConnectionHandler<
+  RequestParts | Part,
+  RequestingClient
+>;

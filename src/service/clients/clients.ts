@@ -1,4 +1,5 @@
 import { Arena } from '../../base/arena.ts';
+import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -12,17 +13,15 @@ import { Logins } from '../access/logins.ts';
 import { Members } from '../admin/members.ts';
 import { Backups } from '../backups/backups.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
-import { ChangeWait } from '../changes/change-wait.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
 import type { Router } from '../requests/router.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
-import { WaitingCommand } from '../waiting/waiting-command.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
-import type { ClientStats, Services } from './client.ts';
+import type { ClientStats, NodeParts } from './client.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
-import { DeferredReplies } from './deferred-reply.ts';
+import { type Deferred, DeferredReplies } from './deferred-reply.ts';
 
 /** The longest time that one turn spends on commands, so that clients never delay the peers. */
 const TURN_MS = 10;
@@ -34,7 +33,7 @@ const NEVER = Number.NEGATIVE_INFINITY;
  * All clients of one node: accepts their connections, gives each a share of every turn, and limits
  * what they may have pending. Connections and the commands about a node use it directly.
  */
-export class Clients implements Services {
+export class Clients implements NodeParts {
   readonly limits: Limits;
   readonly view: NodeView;
   readonly members: Members;
@@ -237,11 +236,26 @@ export class Clients implements Services {
   }
 
   /** Lets the connection proceed with its deferred reply, in the turns that it needs. */
-  defer(connection: ClientConnection): void {
-    const { deferred } = connection;
-    if (deferred instanceof ChangeWait) this.changeReaders.add(deferred);
-    else if (!(deferred instanceof WaitingCommand)) this.deferred.add(connection);
+  defer(connection: ClientConnection, deferred: Deferred): void {
+    if (deferred.schedule === undefined) this.deferred.add(connection);
+    else deferred.schedule();
     this.context.turns.soon();
+  }
+
+  /**
+   * Reports a broken invariant of one connection. In the simulator, it fails the run as every
+   * assertion does.
+   */
+  violated({ id }: ClientConnection, invariant: string): void {
+    const { log, probe } = this.context.options;
+    assert(probe === null, () => `client ${id}: ${invariant}`);
+    log({
+      level: 'error',
+      event: 'connection-bug',
+      message: `Closed the connection of client ${id} because of a bug in DKVS: ${invariant}`,
+      fields: { client: id, invariant },
+      news: { about: 'connection-bug', state: invariant },
+    });
   }
 
   /** The connection has sent its first command. */
@@ -264,7 +278,6 @@ export class Clients implements Services {
     this.memory.left(connection);
     this.backups.letGo(connection);
     connection.deferred?.abandon?.();
-    this.changeReaders.forget(connection);
     this.subscriptions.leave(connection);
   }
 }

@@ -19,10 +19,12 @@ import { reads } from '../requests/reads.ts';
 import { explain } from '../timing/explain.ts';
 import { once } from '../transactions/once.ts';
 import * as transaction from '../transactions/transaction-commands.ts';
-import type { ConnectionHandler } from './client.ts';
+import type { ConnectionHandler, ListedClient, NodeParts, RequestingClient } from './client.ts';
+
+type AnyHandler = ConnectionHandler<keyof NodeParts, ListedClient & RequestingClient>;
 
 /** The handlers of all commands that are not replicated. The arity has been checked before. */
-export const connectionHandlers: Record<ConnectionCommandName, ConnectionHandler> = {
+export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   as: forwarded.as,
   forward: forwarded.forward,
   'acl|cat': acl.categories,

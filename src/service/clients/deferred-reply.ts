@@ -15,6 +15,11 @@ export interface Deferred {
   /** The wait ends with what is known.
    *  @param instead the reply if that is nothing */
   endWait(instead?: ErrorReply): void;
+  /**
+   * Called once, when the reply is deferred, if it has a scheduler of its own that calls the
+   * connection's `proceed`. Without this function, `DeferredReplies` calls that in every turn.
+   */
+  schedule?(): void;
   /** The client will send no more. Without this function, that ends the wait. */
   endInput?(): void;
   /** The memory that the command uses until it is answered. */

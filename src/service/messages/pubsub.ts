@@ -3,14 +3,14 @@ import { array, bulk, error, integer, NULL, push, type Reply } from '../../base/
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { subcommandUsage } from '../../protocol/errors.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
-import type { Client, ConnectionHandler } from '../clients/client.ts';
+import type { ConnectedClient, ConnectionHandler } from '../clients/client.ts';
 import { ChannelPattern } from './channel-pattern.ts';
 import type { SubscriptionKind } from './subscribed.ts';
 
 // Subscriptions. The messages are delivered by service/messages/subscriptions.ts.
 
 /** Redis counts channels and patterns together, and shard channels alone. */
-function countOf({ subscribed }: Client, kind: SubscriptionKind): Reply {
+function countOf({ subscribed }: ConnectedClient, kind: SubscriptionKind): Reply {
   if (kind === 'shard') return integer(subscribed.count('shard'));
   return integer(subscribed.count('channel') + subscribed.count('pattern'));
 }
@@ -21,7 +21,10 @@ function countOf({ subscribed }: Client, kind: SubscriptionKind): Reply {
  * disconnects the client once there is a leader, because messages may have been missed.
  */
 const subscribing =
-  (word: string, kind: SubscriptionKind): ConnectionHandler =>
+  (
+    word: string,
+    kind: SubscriptionKind,
+  ): ConnectionHandler<'router' | 'subscriptions', ConnectedClient> =>
   (connection, services, args) => {
     const { router, subscriptions } = services;
     const names = args.slice(1).map((name) => byteString(name));
@@ -45,7 +48,7 @@ const subscribing =
   };
 
 const unsubscribing =
-  (word: string, kind: SubscriptionKind): ConnectionHandler =>
+  (word: string, kind: SubscriptionKind): ConnectionHandler<'subscriptions', ConnectedClient> =>
   (connection, { subscriptions }, args) => {
     const asked = args.slice(1).map((name) => byteString(name));
     const names = asked.length === 0 ? connection.subscribed.names(kind) : asked;
@@ -66,7 +69,7 @@ export const punsubscribe = unsubscribing('punsubscribe', 'pattern');
 export const sunsubscribe = unsubscribing('sunsubscribe', 'shard');
 
 const listing =
-  (kind: SubscriptionKind): ConnectionHandler =>
+  (kind: SubscriptionKind): ConnectionHandler<'subscriptions'> =>
   ({ rights }, { subscriptions }, args) => {
     if (args.length > 3) return subcommandUsage(args);
     const pattern = args[2] === undefined ? null : new ChannelPattern(byteString(args[2]));
@@ -83,7 +86,7 @@ export const channels = listing('channel');
 export const shardChannels = listing('shard');
 
 const counting =
-  (kind: 'channel' | 'shard'): ConnectionHandler =>
+  (kind: 'channel' | 'shard'): ConnectionHandler<'subscriptions'> =>
   (_connection, { subscriptions }, args) =>
     array(
       args.slice(2).flatMap((arg) => {
@@ -95,5 +98,5 @@ const counting =
 export const subscriberCounts = counting('channel');
 export const shardSubscriberCounts = counting('shard');
 
-export const patternCount: ConnectionHandler = (_connection, { subscriptions }) =>
+export const patternCount: ConnectionHandler<'subscriptions'> = (_connection, { subscriptions }) =>
   integer(subscriptions.count('pattern'));

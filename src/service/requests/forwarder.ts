@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { Queue } from '../../base/queue.ts';
@@ -91,6 +92,7 @@ export class Forwarder {
   }
 
   submit(request: Request): void {
+    assert(request.route !== 'redirect', () => 'a request that is redirected was forwarded');
     if (this.waiting.length > 0 || !this.route(request)) this.waiting.push(request);
   }
 
@@ -240,7 +242,7 @@ export class Forwarder {
    *  fits. */
   private fits({ unanswered, unansweredBytes }: LeaderConnection, request: Request): boolean {
     const { clientPipelineMax, inflightBytesMax } = this.options.limits;
-    const bytes = unansweredBytes + request.command!.length;
+    const bytes = unansweredBytes + request.forwardedBytes!.length;
     return unanswered === 0 || (unanswered < clientPipelineMax && bytes <= inflightBytesMax);
   }
 
@@ -326,7 +328,8 @@ export class Forwarder {
 
   /** Nothing is in flight any more: requests that had no effect wait again, before all others. */
   private requeueHeld(): void {
-    const { held, waiting } = this;
+    const { held, link, waiting } = this;
+    assert((link?.unanswered ?? 0) === 0, () => 'a retry would overtake requests in flight');
     this.held = [];
     this.waiting = new Queue();
     for (const request of held) this.waiting.push(request);

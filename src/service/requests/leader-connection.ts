@@ -68,7 +68,7 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   /** Must be called only while the connection is open. */
   send(request: Request): void {
     this.enqueue(request);
-    this.unansweredBytes += request.command!.length;
+    this.unansweredBytes += request.forwardedBytes!.length;
   }
 
   /** Only the last command matters: without it, the node wouldn't redirect. */
@@ -87,11 +87,15 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   }
 
   protected override encode(requests: readonly Request[]): Uint8Array {
-    return concatBytes(requests.map(({ command, place }) => place?.addTo(command!) ?? command!));
+    return concatBytes(requests.map(bytesFor));
+  }
+
+  protected override sizeOf({ forwardedBytes }: Request): number {
+    return forwardedBytes!.length;
   }
 
   protected override replied(request: Request, reply: Reply): void {
-    this.unansweredBytes -= request.command!.length;
+    this.unansweredBytes -= request.forwardedBytes!.length;
     this.forwarder.replied(request, reply);
   }
 
@@ -105,6 +109,9 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
     this.forwarder.lost(requests, isOwnDecision ? reason : lost);
   }
 }
+
+const bytesFor = ({ forwardedBytes, place }: Request): Uint8Array =>
+  place?.addTo(forwardedBytes!) ?? forwardedBytes!;
 
 const greetingOf = (name: string): readonly Uint8Array[] => [
   // Replies in RESP3 lose nothing on the way to a client that speaks it.

@@ -135,9 +135,9 @@ export class Proposals {
 
   /** The reply to a request whose entry was replaced by another leader's. Cluster clients repeat a
    *  command after MOVED, and report any other error to the program. */
-  private replaced({ command, redirectForm, slot }: Request): ErrorReply {
+  private replaced({ redirectForm, route, slot }: Request): ErrorReply {
     const { leader, self } = this.view;
-    const isRedirected = redirectForm === 'moved' && command === null;
+    const isRedirected = redirectForm === 'moved' && route === 'redirect';
     if (!isRedirected || leader === null || leader.id === self.id) return notApplied();
     return moved(slot, leader.host, leader.port);
   }

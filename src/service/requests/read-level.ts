@@ -1,5 +1,5 @@
 import type { ReadLevel } from '../../protocol/read-level.ts';
-import type { Client, Services } from '../clients/client.ts';
+import type { Client, RequestingClient, Services } from '../clients/client.ts';
 
 /**
  * The level of a client's reads when nothing stands in the way. A follower answers a read itself if the
@@ -8,18 +8,18 @@ import type { Client, Services } from '../clients/client.ts';
  */
 export function usualLevelOf(
   { profile }: Client,
-  { router, view }: Services,
+  { router, view }: Services<'router'>,
   asked: ReadLevel | null,
 ): ReadLevel {
   const wanted = asked ?? profile.reads ?? (profile.readonly ? 'index' : null);
-  const isHere = view.role === 'leader' || wanted !== null || router.forwards;
+  const isHere = view.role === 'leader' || wanted !== null || router.isProxy;
   return isHere ? (wanted ?? router.readLevel) : 'log';
 }
 
 /** How a read is answered that arrives now. */
 export function readLevelOf(
-  client: Client,
-  services: Services,
+  client: RequestingClient,
+  services: Services<'router'>,
   asked: ReadLevel | null,
 ): ReadLevel {
   // The read follows commands that are on their way to the log, so it must go through the log too.

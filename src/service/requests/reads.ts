@@ -4,7 +4,7 @@ import { array, bulk, error, integer, NULL, OK, type Reply } from '../../base/re
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { parseReadLevel } from '../../protocol/read-level.ts';
 import type { NodeView } from '../../replica/status.ts';
-import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
+import type { Client, RequestHandler, Services } from '../clients/client.ts';
 import { newRequest } from './new-request.ts';
 import { readLevelOf } from './read-level.ts';
 
@@ -14,7 +14,7 @@ const ageOf = ({ stateAgeMs }: NodeView): Reply =>
   stateAgeMs === null ? NULL : integer(Math.ceil(stateAgeMs));
 
 /** `READS [level [command …]]`: shows or sets the level of this connection, or runs one command. */
-export const reads: ConnectionHandler = (connection, services, args) => {
+export const reads: RequestHandler = (connection, services, args) => {
   if (args.length === 1) {
     return array([bulk(readLevelOf(connection, services, null)), ageOf(services.view)]);
   }
@@ -37,7 +37,7 @@ export const reads: ConnectionHandler = (connection, services, args) => {
   });
   if ('kind' in request) return request;
   if (level === 'stale') request.convert = (reply) => withAge(reply, services.view);
-  connection.submit(request, spec, command);
+  connection.dispatcher.submit(request, spec, command);
   return null;
 };
 

@@ -19,6 +19,24 @@ import type { SessionPlace } from './session-place.ts';
  */
 export type RedirectForm = 'redirect' | 'moved';
 
+/**
+ * How a command reaches the leader if this node doesn't lead. `routeOf` (route.ts) decides it once
+ * for each request. On the leader, every route ends in its own log.
+ *
+ * - `redirect`: the client is told the leader's address.
+ * - `proxy`: this node forwards the command (`--follower proxy`), and never redirects the client.
+ * - `keyless`: this node forwards the command, although it redirects the client's commands with keys.
+ *   Redis runs commands without a key at every node, so cluster clients send them to any node, or to all.
+ */
+export type Route = 'redirect' | 'proxy' | 'keyless';
+
+/** A route, with the RESP array that is sent to the leader on it. */
+export type Routing =
+  | { readonly route: 'redirect'; readonly forwardedBytes: null }
+  | { readonly route: 'proxy' | 'keyless'; readonly forwardedBytes: Uint8Array };
+
+export const REDIRECTED: Routing = { route: 'redirect', forwardedBytes: null };
+
 /** The last command of a client was appended by another node. Greater than every index. */
 export const ELSEWHERE: Index = index(Number.MAX_SAFE_INTEGER);
 
@@ -54,6 +72,11 @@ export interface Requester {
   detourOf(request: Request, refusal: ErrorReply): ErrorReply;
   /** The request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void;
+  /**
+   * An invariant that concerns only this client is broken, which is a bug in DKVS. The node logs it
+   * and closes the connection, and goes on serving the others.
+   */
+  violated(invariant: string): void;
 }
 
 /**
@@ -68,9 +91,9 @@ export class Request implements PipelinedCommand {
   readonly isRead: boolean;
   readonly redirectForm: RedirectForm;
   readonly arrivedMs: number;
-  /** The command as a RESP array, to be forwarded to the leader; null if this client is
-   *  redirected. */
-  readonly command: Uint8Array | null;
+  readonly route: Route;
+  /** The RESP array for the leader; null on the route `redirect`. */
+  readonly forwardedBytes: Uint8Array | null;
   /** The memory that the request uses. */
   readonly bytes: number;
   /** The hash slot of the first key, for MOVED; 0 if there is no key, or the request was appended
@@ -101,6 +124,7 @@ export class Request implements PipelinedCommand {
   convert: ((reply: Reply) => Reply) | null = null;
   /** Null until answered. */
   reply: Reply | null = null;
+  private isAnswered = false;
 
   constructor(
     connection: Requester,
@@ -108,19 +132,25 @@ export class Request implements PipelinedCommand {
     isRead: boolean,
     redirectForm: RedirectForm,
     arrivedMs: number,
-    command: Uint8Array | null,
+    { route, forwardedBytes }: Routing,
   ) {
     this.connection = connection;
     this.record = record;
     this.isRead = isRead;
     this.redirectForm = redirectForm;
     this.arrivedMs = arrivedMs;
-    this.command = command;
-    this.bytes = record.length + (command === null ? 0 : command.length);
+    this.route = route;
+    this.forwardedBytes = forwardedBytes;
+    this.bytes = record.length + (forwardedBytes?.length ?? 0);
   }
 
   /** Must be called exactly once. */
   answer(given: Reply): void {
+    if (this.isAnswered) {
+      this.connection.violated('a request was answered twice');
+      return;
+    }
+    this.isAnswered = true;
     this.place?.end();
     const outcome = this.outcomeOf(given);
     const told = this.isLeaderless(outcome) ? this.connection.detourOf(this, outcome) : outcome;

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
 import { NULL, type Reply } from '../../base/reply.ts';
@@ -36,9 +37,8 @@ export class Router {
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   private readonly forwarder: Forwarder;
-  /** Whether all commands of clients that understand no redirect are forwarded. Otherwise, only
-   *  those without a key are. */
-  readonly forwards: boolean;
+  /** The node runs with `--follower proxy` (route.ts). */
+  readonly isProxy: boolean;
   /** Oldest first. */
   private readonly waiting = new Queue<Request>();
   /** When a request of a client that retries in order last waited in vain. */
@@ -60,7 +60,7 @@ export class Router {
     this.reads = new LocalReads(context, (request) => this.toLog(request));
     this.readLevel = options.reads ?? 'log';
     this.forwarder = new Forwarder(context, proposals, this.reads);
-    this.forwards = options.follower === 'proxy';
+    this.isProxy = options.follower === 'proxy';
   }
 
   /** Takes a new request, which is answered later, or at once if too many are pending.
@@ -78,6 +78,11 @@ export class Router {
       return;
     }
     const { counts } = request.connection;
+    if (request.level === 'log' && counts.reads > 0) {
+      request.connection.violated(
+        'a command would enter the log before earlier reads are answered',
+      );
+    }
     if (request.level !== 'log') {
       request.slot ||= commandSlot(spec, args);
       if (this.reads.take(request)) {
@@ -90,7 +95,7 @@ export class Router {
     if (request.arrivedMs >= this.traces.nextSampleMs && request.trace === null) {
       request.trace = this.traces.sample(spec.name, request.arrivedMs);
     }
-    if (request.command !== null) {
+    if (request.route !== 'redirect') {
       request.slot ||= commandSlot(spec, args);
       this.forwarder.submit(request);
       return;
@@ -115,7 +120,7 @@ export class Router {
     counts.reads--;
     counts.entries++;
     request.level = 'log';
-    if (request.command !== null) this.forwarder.submit(request);
+    if (request.route !== 'redirect') this.forwarder.submit(request);
     else if (this.waiting.length > 0 || !this.proposals.propose(request)) {
       this.waiting.push(request);
     }
@@ -134,6 +139,10 @@ export class Router {
     else counts.reads--;
     this.pendingRequests--;
     this.pendingBytes -= request.bytes;
+    assert(this.pendingRequests >= 0, () => 'more requests were answered than submitted');
+    if (counts.entries < 0 || counts.reads < 0) {
+      request.connection.violated('more of its requests were answered than submitted');
+    }
   }
 
   /** The number of requests that are not answered yet. */

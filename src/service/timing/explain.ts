@@ -3,15 +3,18 @@ import { bulk, error, type Reply } from '../../base/reply.ts';
 import { isWord } from '../../kv/commands/words.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { notAnInteger, syntaxError, tryAgain } from '../../protocol/errors.ts';
-import type { ConnectionHandler, Services } from '../clients/client.ts';
+import type { RequestHandler, Services } from '../clients/client.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { asciiJson } from './explanation.ts';
 
 const COUNT_DEFAULT = 10;
 
-/** `EXPLAIN command [arg ...]`: runs the command, and returns where it spent its time (protocol/explain.ts)
- *  instead of its reply. `EXPLAIN RECENT [COUNT count]`: the same for the slowest recent commands. */
-export const explain: ConnectionHandler = (connection, services, args) => {
+/**
+ * `EXPLAIN command [arg ...]`: runs the command, and returns where it spent its time
+ * (protocol/explain.ts) instead of its reply. `EXPLAIN RECENT [COUNT count]`: the same for the
+ * slowest recent commands.
+ */
+export const explain: RequestHandler<'traces'> = (connection, services, args) => {
   if (isWord(args[1]!, 'recent')) return recent(services, args);
   const command = args.slice(1);
   const spec = resolveCommand(command);
@@ -27,11 +30,11 @@ export const explain: ConnectionHandler = (connection, services, args) => {
   if ('kind' in request) return request;
   request.trace = services.traces.explain(spec.name, request.arrivedMs);
   if (request.trace === null) return tryAgain('too many commands are being explained');
-  connection.submit(request, spec, command);
+  connection.dispatcher.submit(request, spec, command);
   return null;
 };
 
-function recent({ traces }: Services, args: readonly Uint8Array[]): Reply {
+function recent({ traces }: Services<'traces'>, args: readonly Uint8Array[]): Reply {
   const hasCount = args.length === 4 && isWord(args[2]!, 'count');
   if (args.length !== 2 && !hasCount) return syntaxError;
   const count = hasCount ? byteString(args[3]!) : String(COUNT_DEFAULT);

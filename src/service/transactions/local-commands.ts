@@ -1,5 +1,5 @@
 import { array, error, type Reply } from '../../base/reply.ts';
-import type { Client } from '../clients/client.ts';
+import type { RequestingClient } from '../clients/client.ts';
 import { type Deferred, isDeferred } from '../clients/deferred-reply.ts';
 import type { Request } from '../requests/request.ts';
 import type { LocalCommand, Queued } from './transaction.ts';
@@ -12,7 +12,7 @@ const LOCAL_PER_TURN = 16;
 
 /** Runs the queued commands that this connection answers, once the others were applied. */
 export class LocalCommands implements Deferred {
-  private readonly connection: Client;
+  private readonly connection: RequestingClient;
   private readonly queue: readonly Queued[];
   /** Null if no queued command is replicated. */
   private readonly request: Request | null;
@@ -21,7 +21,7 @@ export class LocalCommands implements Deferred {
   /** The command that takes several turns. */
   private current: Deferred | null = null;
 
-  constructor(connection: Client, queue: readonly Queued[], request: Request | null) {
+  constructor(connection: RequestingClient, queue: readonly Queued[], request: Request | null) {
     this.connection = connection;
     this.queue = queue;
     this.request = request;
@@ -62,7 +62,8 @@ export class LocalCommands implements Deferred {
 
   private run({ spec, args }: LocalCommand, nowMs: number): Reply | null {
     if (this.current === null) {
-      const answer = spec.name === 'ssubscribe' ? notHere : this.connection.run(spec, args);
+      const answer =
+        spec.name === 'ssubscribe' ? notHere : this.connection.dispatcher.run(spec, args);
       if (!isDeferred(answer)) {
         if (answer?.kind === 'error') this.connection.rejectedModes.add(args, answer);
         return answer;

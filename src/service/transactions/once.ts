@@ -7,7 +7,7 @@ import { isWord } from '../../kv/commands/words.ts';
 import { formatSessionId, newSessionId, parseSessionId } from '../../kv/sessions/session-id.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { type ErrorReply, notAnInteger, wrongArity } from '../../protocol/errors.ts';
-import type { Client, Services } from '../clients/client.ts';
+import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import { execute } from './transaction-commands.ts';
@@ -25,8 +25,8 @@ const badAcknowledgement = error('ERR ACK must be below the sequence of the comm
  * @returns null if the command was submitted to the log
  */
 export function once(
-  connection: Client,
-  services: Services,
+  connection: RequestingClient,
+  services: Services<RequestParts | 'random'>,
   args: readonly Uint8Array[],
 ): Reply | Deferred | null {
   const { view } = services;
@@ -45,7 +45,7 @@ export function once(
   if ('kind' in session) return session;
   const command = args.slice(hasAcknowledgement ? 5 : 3);
   if (command.length === 0) {
-    connection.replicate(outcome, command, false, { session, level: 'log', args });
+    connection.dispatcher.replicate(outcome, command, false, { session, level: 'log', args });
     return null;
   }
   const spec = resolveCommand(command);
@@ -58,7 +58,7 @@ export function once(
       `ERR ONCE can't run ${spec.name.replace('|', ' ').toUpperCase()}: it isn't replicated`,
     );
   }
-  connection.replicate(spec, command, false, { session, level: 'log', args });
+  connection.dispatcher.replicate(spec, command, false, { session, level: 'log', args });
   return null;
 }
 

@@ -20,11 +20,18 @@ import {
   transactionAborted,
   transactionRefused,
 } from '../../protocol/errors.ts';
-import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
+import type {
+  Client,
+  ConnectionHandler,
+  RequestHandler,
+  RequestingClient,
+  RequestParts,
+  Services,
+} from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
-import { forwarded, forwardedForm, isForwarded, passesOn } from '../requests/new-request.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
-import { type RedirectForm, Request } from '../requests/request.ts';
+import { type RedirectForm, Request, type Routing } from '../requests/request.ts';
+import { routeOf, routingOf } from '../requests/route.ts';
 import { LocalCommands } from './local-commands.ts';
 import type { Queued } from './transaction.ts';
 
@@ -36,34 +43,33 @@ const onlyReplicated = error(
   'ERR ONCE needs a transaction of valid commands about data; nothing was applied',
 );
 
-/** A request for a command that the client hasn't sent in this form, so it gets another reply.
- *  @param forwarded what a follower sends to the leader; null: the client is redirected */
+/** A request for a command that the client hasn't sent in this form, so it gets another reply. */
 function convertedRequest(
-  connection: Client,
-  services: Services,
+  connection: RequestingClient,
+  services: Services<RequestParts>,
   command: Command,
   session: CommandSession | null,
-  forwarded: Uint8Array | null,
+  routing: Routing,
   convert: (reply: Reply) => Reply,
-  form: RedirectForm = connection.understandsRedirect ? 'redirect' : 'moved',
+  form: RedirectForm = connection.capabilities.redirect ? 'redirect' : 'moved',
 ): Request {
   const { records, view } = services;
   const user = connection.identity.forEntry;
   const record = encodeCommand(command, records, view.clusterLevel, session, user);
   const isRead = command.kind === 'keyrev';
-  const request = new Request(connection, record, isRead, form, services.now(), forwarded);
+  const request = new Request(connection, record, isRead, form, services.now(), routing);
   request.convert = convert;
   return request;
 }
 
-export const multi: ConnectionHandler = (connection, services) => {
+export const multi: ConnectionHandler<'router'> = (connection, services) => {
   const { transaction } = connection;
   if (transaction.isQueueing) return nested;
   const { view } = services;
   if (view.clusterLevel < LEVEL_WITH.transactions) {
     return needsUpgrade('multi', LEVEL_WITH.transactions, view);
   }
-  if (connection.understandsRedirect && !transaction.isGuarded) {
+  if (connection.capabilities.redirect && !transaction.isGuarded) {
     const elsewhere = services.router.redirectTo(true);
     if (elsewhere !== null) return elsewhere;
   }
@@ -80,14 +86,14 @@ export const multi: ConnectionHandler = (connection, services) => {
  */
 export function redirectWhileQueueing(
   connection: Client,
-  services: Services,
+  services: Services<'peerAuth' | 'router'>,
   spec: CommandSpec,
   args: readonly Uint8Array[],
 ): ErrorReply | null {
-  const { transaction, understandsRedirect } = connection;
-  if (understandsRedirect || !hasKey(spec, args)) return null;
+  const { capabilities, transaction } = connection;
+  if (capabilities.redirect || !hasKey(spec, args)) return null;
   // With watched keys, EXEC has to come here: at another node it would run without them.
-  if (transaction.isGuarded || isForwarded(connection, services)) return null;
+  if (transaction.isGuarded || routeOf(connection, services) === 'proxy') return null;
   transaction.elsewhere ??= services.router.redirectTo(false, commandSlot(spec, args));
   return transaction.elsewhere;
 }
@@ -103,7 +109,7 @@ export const unwatch: ConnectionHandler = ({ transaction }) => {
   return OK;
 };
 
-export const watch: ConnectionHandler = (connection, services, args) => {
+export const watch: RequestHandler = (connection, services, args) => {
   const { transaction } = connection;
   if (transaction.isQueueing) return watchInside;
   const { limits, view } = services;
@@ -123,7 +129,7 @@ export const watch: ConnectionHandler = (connection, services, args) => {
     services,
     looking,
     null,
-    forwardedForm(connection, services, () => ['KEYREV', ...keys]),
+    routingOf(routeOf(connection, services), connection, () => ['KEYREV', ...keys]),
     (reply) => {
       const isCurrent = transaction.guards === guards; // the client no longer watches otherwise
       if (reply.kind !== 'array') {
@@ -136,7 +142,7 @@ export const watch: ConnectionHandler = (connection, services, args) => {
       return OK;
     },
   );
-  connection.submit(request, keyrev, args);
+  connection.dispatcher.submit(request, keyrev, args);
   return null;
 };
 
@@ -150,13 +156,13 @@ function addGuard(guards: Map<string, Guard>, key: Uint8Array, revision: Reply):
 const isRedirect = (reply: Reply): boolean =>
   reply.kind === 'error' && ['MOVED', 'REDIRECT'].includes(errorCode(reply.text));
 
-export const exec: ConnectionHandler = (connection, services, args) =>
+export const exec: RequestHandler = (connection, services, args) =>
   execute(connection, services, args, null);
 
 /** EXEC, alone or after ONCE. @param args the whole request, which ends with EXEC */
 export function execute(
-  connection: Client,
-  services: Services,
+  connection: RequestingClient,
+  services: Services<RequestParts>,
   args: readonly Uint8Array[],
   session: CommandSession | null,
 ): Reply | Deferred | null {
@@ -164,10 +170,10 @@ export function execute(
   if (!transaction.isQueueing) return execWithoutMulti;
   const hasLocal = transaction.queue.some((queued) => 'spec' in queued);
   const slot = transaction.firstSlot;
-  const isPassedOn =
-    slot === null && session === null && !transaction.isGuarded && passesOn(connection, services);
-  const isInOrder = hasLocal || isPassedOn || transaction.openWatches > 0;
-  if (isInOrder && connection.hold(args)) return null;
+  const isKeyless = () => slot === null && session === null && !transaction.isGuarded;
+  const route = routeOf(connection, services, isKeyless);
+  const isInOrder = hasLocal || route === 'keyless' || transaction.openWatches > 0;
+  if (isInOrder && connection.dispatcher.hold(args)) return null;
   const forbidden = transaction.refusalOfQueued(
     connection.identity,
     services.machine.users.changes,
@@ -202,14 +208,14 @@ export function execute(
     services,
     { kind: 'transaction', ...fields },
     session,
-    isPassedOn ? forwarded(connection, words()) : forwardedForm(connection, services, words),
+    routingOf(route, connection, words),
     (reply) => resultOf(reply, hasLocal ? null : queue, guards.length > 0),
     // The client of a guarded transaction never hears of a redirect.
     guards.length > 0 ? 'redirect' : undefined,
   );
   request.slot = slot ?? 0;
   if (!hasLocal) {
-    connection.submit(request, command, args);
+    connection.dispatcher.submit(request, command, args);
     return null;
   }
   services.router.submit(request, command, args);
@@ -219,8 +225,8 @@ export function execute(
 /** The transaction can't run now, but an earlier copy of it may have. Only the log can tell. If there was
  *  none, the session's command is cancelled. */
 function askForOutcome(
-  connection: Client,
-  services: Services,
+  connection: RequestingClient,
+  services: Services<RequestParts>,
   args: readonly Uint8Array[],
   session: CommandSession,
 ): void {
@@ -229,10 +235,10 @@ function askForOutcome(
     services,
     { kind: 'outcome' },
     session,
-    forwardedForm(connection, services, () => args.slice(0, -1)),
+    routingOf(routeOf(connection, services), connection, () => args.slice(0, -1)),
     (reply) => resultOf(reply, null, false),
   );
-  connection.submit(request, outcome, args);
+  connection.dispatcher.submit(request, outcome, args);
 }
 
 /**

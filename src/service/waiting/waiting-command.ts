@@ -9,11 +9,12 @@ import { REPLY_BYTES_MAX, replyBytes } from '../../kv/commands/reply-size.ts';
 import { commandSlot } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
-import type { Client, Services } from '../clients/client.ts';
+import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
-import { isForwarded, newRequest } from '../requests/new-request.ts';
+import { newRequest } from '../requests/new-request.ts';
 import { readLevelOf } from '../requests/read-level.ts';
 import type { Request, Requester } from '../requests/request.ts';
+import { routeOf } from '../requests/route.ts';
 import type { WaitingCommands } from './waiting-commands.ts';
 
 /** What a client has sent. */
@@ -68,14 +69,23 @@ function lastIdIn(reply: Reply, key: Uint8Array): string | undefined {
 }
 
 /**
- * A blocking command without a reply. Each attempt is a request of its own, which doesn't wait: the log
- * decides what it finds. If that is nothing, the command keeps its place among those that wait.
+ * - `untried`: no attempt has found the keys empty yet, so a timeout can't be answered with "nothing".
+ * - `blocked`: an attempt has found nothing.
+ * - `over`: the command has its reply, or its client is gone. An attempt may still be in flight.
+ */
+type WaitState = 'untried' | 'blocked' | 'over';
+
+/**
+ * A blocking command, such as BLPOP, from its arrival to its reply. The log holds only the
+ * non-blocking form. This node submits that form as an *attempt*, like any other request. If it
+ * finds nothing, the command waits here until `WaitingCommands` sees one of its keys change, and
+ * tries again.
  */
 export class WaitingCommand implements Deferred, Requester {
   readonly isWork = false;
   readonly isBlocking = true;
   readonly wakeAtMs = Number.POSITIVE_INFINITY;
-  readonly client: Client;
+  readonly client: RequestingClient;
   command: BlockingCommand;
   /** Those that aren't known yet. */
   private lastIds: readonly LastId[];
@@ -83,22 +93,21 @@ export class WaitingCommand implements Deferred, Requester {
   private attempt: Request | null = null;
   /** A key has changed since the attempt began. */
   private hasNews = false;
-  /** An attempt has found nothing. */
-  private hasTried = false;
-  /** The time is up. The next attempt is the last one. */
-  private isLate = false;
-  /** The client will send no more, and may be gone. No further attempt is made. */
-  private isLeaving = false;
+  private state: WaitState = 'untried';
+  /**
+   * Why the wait ends after the current attempt: its time is up, or the client has closed its side
+   * and may be gone. Null: it goes on.
+   */
+  private ending: 'timeout' | 'input-ended' | null = null;
   /** The reply if the time is up. */
   private nothing: Reply = NULL_ARRAY;
   private reply: Reply | null = null;
-  private isOver = false;
-  private readonly services: Services;
+  private readonly services: Services<RequestParts>;
   private readonly others: WaitingCommands;
 
   constructor(
-    client: Client,
-    services: Services,
+    client: RequestingClient,
+    services: Services<RequestParts>,
     others: WaitingCommands,
     command: BlockingCommand,
   ) {
@@ -117,8 +126,12 @@ export class WaitingCommand implements Deferred, Requester {
     return this.attempt !== null;
   }
 
+  private get isOver(): boolean {
+    return this.state === 'over';
+  }
+
   get isFirstTry(): boolean {
-    return this.isTrying && !this.hasTried;
+    return this.isTrying && this.state === 'untried';
   }
 
   /** One of its keys may have something for it. */
@@ -128,6 +141,10 @@ export class WaitingCommand implements Deferred, Requester {
   }
 
   try(): void {
+    if (this.isTrying || this.isOver) {
+      this.violated('a blocking command would take a second element');
+      return;
+    }
     const { client, services } = this;
     const { inline, spec, args: given } = this.command;
     this.hasNews = false;
@@ -153,7 +170,7 @@ export class WaitingCommand implements Deferred, Requester {
     const reply = request.reply!;
     if (this.lastIds.length > 0 && reply.kind !== 'error' && !this.isOver) {
       this.learnLastIds(reply);
-      if (this.isLeaving) this.end(this.nothing);
+      if (this.ending === 'input-ended') this.end(this.nothing);
       else this.try();
       return;
     }
@@ -164,13 +181,13 @@ export class WaitingCommand implements Deferred, Requester {
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
     if (this.isOver) return;
     if (isNothing) {
-      this.hasTried = true;
-      if (this.isLate || this.isLeaving) this.end(this.nothing);
+      this.state = 'blocked';
+      if (this.ending !== null) this.end(this.nothing);
       else this.others.paused(this, request.level !== 'stale');
       return;
     }
     const isUndone = verdictCode(reply) === 'NOTAPPLIED';
-    if (isUndone && !this.isLeaving) this.try();
+    if (isUndone && this.ending !== 'input-ended') this.try();
     else this.end(reply);
   }
 
@@ -192,21 +209,21 @@ export class WaitingCommand implements Deferred, Requester {
 
   /** The time is up. Nothing is the right reply only if an attempt has found nothing. */
   expire(): void {
-    this.isLate = true;
+    this.ending ??= 'timeout';
     if (this.isTrying || this.isOver) return;
-    if (this.hasTried) this.end(this.nothing);
+    if (this.state === 'blocked') this.end(this.nothing);
     else this.try();
   }
 
   /** Another node leads. @returns whether the client has to go there */
   leaderChanged(): void {
     const { client, command, services } = this;
-    if (isForwarded(client, services)) return;
+    if (routeOf(client, services) === 'proxy') return;
     // This node answers it, whichever node leads.
     if (command.spec.isRead && readLevelOf(client, services, null) !== 'log') return;
     const slot = commandSlot(command.spec, command.args);
     const elsewhere = services.router.redirectTo(
-      command.inline || client.understandsRedirect,
+      command.inline || client.capabilities.redirect,
       slot,
     );
     if (elsewhere !== null) this.end(elsewhere);
@@ -214,12 +231,15 @@ export class WaitingCommand implements Deferred, Requester {
 
   private end(reply: Reply): void {
     if (this.isOver) return;
-    this.isOver = true;
+    this.state = 'over';
     this.reply = reply;
     this.others.ended(this);
   }
 
   // For the connection.
+
+  /** `WaitingCommands` has it already. */
+  schedule(): void {}
 
   proceed(): Reply | null {
     return this.reply;
@@ -233,7 +253,7 @@ export class WaitingCommand implements Deferred, Requester {
   /** The client may not read its reply any more, so nothing else is taken for it. An attempt that is
    *  already in the log still counts. */
   endInput(): void {
-    this.isLeaving = true;
+    this.ending = 'input-ended';
     if (this.attempt === null) this.end(this.nothing);
     else this.attempt.isWithdrawn = true;
   }
@@ -241,7 +261,7 @@ export class WaitingCommand implements Deferred, Requester {
   /** Nothing may be taken for a client that is gone. */
   abandon(): void {
     if (this.isOver) return;
-    this.isOver = true;
+    this.state = 'over';
     if (this.attempt !== null) this.attempt.isWithdrawn = true;
     this.others.left(this);
   }
@@ -258,6 +278,10 @@ export class WaitingCommand implements Deferred, Requester {
 
   get counts(): Requester['counts'] {
     return this.client.counts;
+  }
+
+  violated(invariant: string): void {
+    this.client.violated(invariant);
   }
 
   detourOf(request: Request, refusal: ErrorReply): ErrorReply {

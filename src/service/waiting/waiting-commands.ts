@@ -4,8 +4,8 @@ import { ValueType } from '../../kv/collections/value-type.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { Client, Services } from '../clients/client.ts';
-import { isForwarded } from '../requests/new-request.ts';
+import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
+import { routeOf } from '../requests/route.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { WaitingCommand } from './waiting-command.ts';
 
@@ -42,8 +42,8 @@ export class WaitingCommands {
 
   /** @param args lent: valid only during this call */
   begin(
-    client: Client,
-    services: Services,
+    client: RequestingClient,
+    services: Services<RequestParts>,
     spec: ReplicatedCommand,
     args: readonly Uint8Array[],
     inline: boolean,
@@ -62,7 +62,7 @@ export class WaitingCommands {
     // error, which only an attempt finds.
     const isBehind =
       type !== ValueType.Stream &&
-      (view.role === 'leader' || isForwarded(client, services)) &&
+      (view.role === 'leader' || routeOf(client, services) === 'proxy') &&
       keys.every((key) => this.queues.has(key) && !machine.hasOtherType(bytesOf(key), type));
     for (const key of keys) this.enqueue(key, waits);
     const timeoutMs = spec.waiting!.timeoutMs(kept);

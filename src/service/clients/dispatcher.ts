@@ -1,0 +1,284 @@
+import type { Reply } from '../../base/reply.ts';
+import { hasTooMany } from '../../kv/commands/command-info.ts';
+import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/commands/command-table.ts';
+import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
+import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
+import type { ReadLevel } from '../../protocol/read-level.ts';
+import { hashPasswords, hasPasswords } from '../access/hash-passwords.ts';
+import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
+import { newRequest } from '../requests/new-request.ts';
+import type { Request } from '../requests/request.ts';
+import { routeOf } from '../requests/route.ts';
+import { redirectWhileQueueing } from '../transactions/transaction-commands.ts';
+import type { OuterCommand, RequestEntrance } from './client.ts';
+import type { ClientConnection } from './client-connection.ts';
+import type { Clients } from './clients.ts';
+import { connectionHandlers } from './connection-handlers.ts';
+import { type Deferred, isDeferred } from './deferred-reply.ts';
+import { waitForUsers } from './settling-command.ts';
+
+/**
+ * What a command that is not fast takes from the budget of a turn, in addition to 1: some take a
+ * hundred microseconds, where most take one.
+ */
+const SLOW_COMMAND_COST = 15;
+
+type Args = readonly Uint8Array[];
+
+/** A command that has been parsed, and keeps the connection from parsing the next one. */
+type Postponed =
+  /** It is dispatched again when all earlier commands are answered. */
+  | { readonly kind: 'held'; readonly args: Args; readonly bytes: number }
+  /** Its passwords are being hashed. Then it is held. */
+  | { readonly kind: 'hashing'; readonly bytes: 0 };
+
+/**
+ * Takes the parsed commands of one connection through four stages. Any stage may answer it:
+ *
+ * 1. **Check**: does the command exist, and may this client use it now? If not, it gets an error.
+ * 2. **Order**: could it overtake an earlier command of this client? Then it is *held*, and starts
+ *    again at stage 1 when all earlier ones are answered.
+ * 3. **Prepare**: passwords are replaced by their hashes, and after MULTI the command is queued.
+ * 4. **Route**: a connection command runs here, a blocking command begins to wait, and every other one
+ *    becomes a `Request` for the router (requests/router.ts).
+ */
+export class Dispatcher implements RequestEntrance {
+  postponed: Postponed | null = null;
+  private readonly connection: ClientConnection;
+  private readonly clients: Clients;
+  /** The command in `dispatch`, as the client has sent it; null between two commands. */
+  private current: Args | null = null;
+  /** The level of the unanswered reads that need no log entry. All of them have the same. */
+  private readsLevel: ReadLevel = 'log';
+  /** The latest request on the route `keyless`, until it is answered. */
+  private keyless: Request | null = null;
+
+  constructor(connection: ClientConnection, clients: Clients) {
+    this.connection = connection;
+    this.clients = clients;
+  }
+
+  /** @param args valid only during this call
+   *  @param inline the command was typed as a line */
+  dispatch(args: Args, inline: boolean): void {
+    this.current = args;
+    const spec = this.check(args);
+    if (spec !== null && this.order(spec, args) && this.prepare(spec, args)) {
+      this.route(spec, args, inline);
+    }
+    this.current = null;
+  }
+
+  /** Dispatches the held command. @returns false if there is none */
+  resume(): boolean {
+    const { postponed } = this;
+    if (postponed?.kind !== 'held') return false;
+    this.postponed = null;
+    this.dispatch(postponed.args, false);
+    return true;
+  }
+
+  // 1. Check.
+
+  /** @returns null if the command was rejected */
+  private check(args: Args): CommandSpec | null {
+    const { connection } = this;
+    if (connection.rejectedModes.isActive && this.answerInRejectedMode(args)) return null;
+    const spec = resolveCommand(args);
+    if ('kind' in spec) {
+      this.rejectRequest(args, spec);
+      return null;
+    }
+    const forbidden = connection.identity.refusalTo(spec, args);
+    if (forbidden !== null) {
+      if (connection.identity.isGone) connection.shed();
+      else this.rejectRequest(args, forbidden);
+      return null;
+    }
+    const refusal = refusalInSubscribedMode(connection, spec);
+    if (refusal !== null) {
+      connection.reply(connection.transaction.reject(args[0]!, refusal));
+      return null;
+    }
+    connection.lastCommand = spec;
+    return spec;
+  }
+
+  /** @returns false if the command doesn't depend on one that was rejected, such as MULTI */
+  private answerInRejectedMode(args: Args): boolean {
+    const { rejectedModes, transaction } = this.connection;
+    const wasInTransaction = rejectedModes.isInTransaction;
+    const answer = rejectedModes.answerTo(args);
+    if (answer === null) return false;
+    if (transaction.isQueueing) transaction.abort();
+    else if (wasInTransaction && !rejectedModes.isInTransaction) transaction.end();
+    this.connection.reply(answer);
+    return true;
+  }
+
+  /** Answers a command that can't run. Between MULTI and EXEC, that makes EXEC fail.
+   *  @param args at least the command's name */
+  rejectRequest(args: Args, why: ErrorReply): void {
+    this.reject(args, this.connection.transaction.reject(args[0]!, why));
+  }
+
+  private reject(args: Args, why: ErrorReply): void {
+    const { connection } = this;
+    if (!connection.transaction.isQueueing) connection.rejectedModes.add(args, why);
+    connection.reply(why);
+  }
+
+  // 2. Order.
+
+  /** @returns false if the command is held */
+  private order(spec: CommandSpec, args: Args): boolean {
+    return !(this.connection.owesReplies && this.mustRunAlone(spec, args) && this.hold(args));
+  }
+
+  /**
+   * Whether the command has to wait for the replies to all earlier ones. Two more cases are known
+   * only in stage 4: a read of another level (`submit`), and some forms of EXEC.
+   */
+  private mustRunAlone(spec: CommandSpec, args: Args): boolean {
+    const { clients, connection } = this;
+    // A write must not take effect before earlier reads, which are answered from a later state.
+    if (connection.counts.reads > 0 && !spec.isRead) return true;
+    // A forwarded command is pending. This one would take another way, and could arrive first.
+    if (this.keyless !== null) return true;
+    if (spec.where === 'connection') return spec.inOrder && !hasTooMany(spec, args.length);
+    if (connection.transaction.isQueueing) return false;
+    if (this.blocks(spec, args)) return true;
+    return routeOf(connection, clients, () => !hasKey(spec, args)) === 'keyless';
+  }
+
+  hold(args: Args): boolean {
+    if (!this.connection.owesReplies) return false;
+    this.keep(args.map((arg) => arg.slice())); // the input buffer will be reused
+    return true;
+  }
+
+  private keep(args: Args): void {
+    if (this.postponed !== null) this.connection.violated('two commands are held at once');
+    const bytes = args.reduce((sum, { length }) => sum + length, 0);
+    this.postponed = { kind: 'held', args, bytes };
+  }
+
+  // 3. Prepare.
+
+  /** @returns false if the command is queued, rejected, or waits for its hashes */
+  private prepare(spec: CommandSpec, args: Args): boolean {
+    if (!hasPasswords(spec, args))
+      return !(this.connection.transaction.isQueueing && this.queue(spec, args));
+    this.hashPasswords(spec, args);
+    return false;
+  }
+
+  /**
+   * The command is dispatched again when its passwords are hashed. A node that would redirect it
+   * saves that work.
+   */
+  private hashPasswords(spec: CommandSpec, args: Args): void {
+    const { clients, connection } = this;
+    const name = args[0]!.slice();
+    const route = routeOf(connection, clients, () => spec.where !== 'connection');
+    const mayRedirect = route === 'redirect' && !connection.transaction.isQueueing;
+    const elsewhere = mayRedirect
+      ? clients.router.redirectTo(connection.capabilities.redirect)
+      : null;
+    this.postponed = { kind: 'hashing', bytes: 0 };
+    const wrong =
+      elsewhere ??
+      hashPasswords(clients, args, (hashed) => {
+        this.postponed = null;
+        if (connection.isClosed) return;
+        if ('kind' in hashed) this.rejectRequest([name], hashed);
+        else this.keep(hashed);
+        clients.processLater(connection);
+      });
+    if (wrong === null) return;
+    this.postponed = null;
+    this.rejectRequest(args, wrong);
+  }
+
+  /** Takes a command after MULTI. @returns false if it runs at once, as EXEC does */
+  private queue(spec: CommandSpec, args: Args): boolean {
+    const { clients, connection } = this;
+    const elsewhere = redirectWhileQueueing(connection, clients, spec, args);
+    if (elsewhere !== null) {
+      this.rejectRequest(args, elsewhere);
+      return true;
+    }
+    const answer = connection.transaction.add(spec, args, clients);
+    if (answer !== null) connection.reply(answer);
+    return answer !== null;
+  }
+
+  // 4. Route.
+
+  private route(spec: CommandSpec, args: Args, inline: boolean): void {
+    const { clients, connection } = this;
+    connection.spoke();
+    if (spec.where === 'connection') {
+      const answer = this.run(spec, args);
+      if (answer === null) return;
+      if (!isDeferred(answer) && answer.kind === 'error') this.reject(args, answer);
+      else connection.answerWith(answer);
+      return;
+    }
+    connection.commands++;
+    if (this.blocks(spec, args)) {
+      connection.answerWith(clients.waiting.begin(connection, clients, spec, args, inline));
+      if (connection.hasInputEnded) connection.deferred?.endInput?.();
+    } else this.replicate(spec, args, inline, null);
+  }
+
+  /** Whether the command may wait for a key, as BLPOP does. */
+  private blocks({ waiting }: ReplicatedCommand, args: Args): boolean {
+    const { nowait } = this.connection.capabilities;
+    return waiting !== null && !nowait && waiting.timeoutMs(args) !== null;
+  }
+
+  run(spec: ConnectionCommand, args: Args): Reply | Deferred | null {
+    const { clients, connection } = this;
+    connection.commands++;
+    if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
+    const waits = waitForUsers(spec, clients, args, (kept) => {
+      const refusal = connection.identity.refusalTo(spec, kept);
+      return refusal ?? connectionHandlers[spec.name](connection, clients, kept);
+    });
+    if (waits !== null) return waits;
+    if (!spec.flags.includes('fast')) clients.spend(SLOW_COMMAND_COST);
+    return connectionHandlers[spec.name](connection, clients, args);
+  }
+
+  replicate(
+    spec: ReplicatedCommand,
+    args: Args,
+    inline: boolean,
+    outer: OuterCommand | null,
+  ): void {
+    const request = newRequest(this.connection, this.clients, spec, args, inline, outer);
+    if ('kind' in request) this.connection.reply(request);
+    else this.submit(request, spec, args);
+  }
+
+  submit(request: Request, spec: ReplicatedCommand, args: Args): void {
+    const { connection } = this;
+    // Each level has its own way through the node, so a read could overtake one of another level.
+    const mayOvertake = connection.counts.reads > 0 && request.level !== this.readsLevel;
+    if (mayOvertake && this.hold(this.current!)) {
+      connection.commands--;
+      return;
+    }
+    this.readsLevel = request.level;
+    if (request.route === 'keyless') this.keyless = request;
+    connection.expect(request);
+    this.clients.router.submit(request, spec, args);
+  }
+
+  /** The request has its reply. */
+  answered(request: Request): void {
+    if (this.keyless === request) this.keyless = null;
+  }
+}

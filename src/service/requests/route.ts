@@ -1,0 +1,28 @@
+import { bytesOf } from '../../base/bytes.ts';
+import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
+import type { Client, Services } from '../clients/client.ts';
+import { REDIRECTED, type Route, type Routing } from './request.ts';
+
+/**
+ * Decides whether a follower forwards a command or redirects its client. All rules for that are here.
+ * @param isKeyless whether the command may take the route `keyless`. It is only called on a follower.
+ */
+export function routeOf(
+  { capabilities, identity }: Client,
+  { peerAuth, router, view }: Services<'peerAuth' | 'router'>,
+  isKeyless: () => boolean = () => false,
+): Route {
+  if (capabilities.redirect) return 'redirect';
+  // To act for a user, a follower must prove that it is a member, which takes the peer secret.
+  if (identity.forEntry !== null && peerAuth === null) return 'redirect';
+  if (router.isProxy) return 'proxy';
+  return view.role !== 'leader' && isKeyless() ? 'keyless' : 'redirect';
+}
+
+/** @param words the command for the leader. It is only called if the command may be forwarded. */
+export function routingOf(route: Route, { identity }: Client, words: () => RequestWords): Routing {
+  if (route === 'redirect') return REDIRECTED;
+  const user = identity.forEntry;
+  const sent = user === null ? words() : ['AS', bytesOf(user.name), ...words()];
+  return { route, forwardedBytes: encodeRequest(sent) };
+}
