@@ -343,7 +343,7 @@ export class Replica {
       if (this.closed) return;
       driver.work(nowMs);
       // What was committed, written and applied has left room in the log.
-      service.retry();
+      service.wakeWaiters();
       driver.carryOut();
     }
     service.endTurn();

@@ -54,7 +54,7 @@ export interface Service {
   /** Committed entries have been applied. */
   work(nowMs: number): void;
   /** The log may have room again. */
-  retry(): void;
+  wakeWaiters(): void;
   /** Sends the replies. */
   endTurn(): void;
 
@@ -75,7 +75,8 @@ export interface Service {
   stored(nowMs: number): void;
   /** The state machine begins its work of this turn. */
   applying(): void;
-  /** Whether a client of this node may wait for the reply. If not, a read is skipped (kv/skipped-reads.ts). */
+  /** Whether a client of this node may wait for the reply. If not, a read is skipped
+   *  (kv/skipped-reads.ts). */
   awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
   /** The state was replaced by that of a snapshot. */

@@ -91,7 +91,7 @@ export class ClientService implements Service {
     this.context.firstAdministrator.run(this.log);
   }
 
-  retry(): void {
+  wakeWaiters(): void {
     this.connections.waiting.run(this.connections.now());
     if (this.router.isWaiting) this.router.retry();
   }

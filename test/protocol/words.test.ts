@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isWord, wordHash } from '../../src/protocol/commands/words.ts';
+import { isWord, wordHash } from '../../src/protocol/commands/word-hash.ts';
 import { bytes } from './chunks.ts';
 
 test('comparison ignores the case of letters and of nothing else', () => {

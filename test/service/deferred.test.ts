@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { OK, type Reply } from '../../src/base/reply.ts';
-import { list } from '../../src/service/admin/client.ts';
+import { list } from '../../src/service/admin/client-commands.ts';
 import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import type { Clients } from '../../src/service/clients/clients.ts';
 import {

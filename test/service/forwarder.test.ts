@@ -24,7 +24,7 @@ import { Forwarder } from '../../src/service/requests/forwarder.ts';
 import { LocalReads } from '../../src/service/requests/local-reads.ts';
 import type { Proposals } from '../../src/service/requests/proposals.ts';
 import { Request } from '../../src/service/requests/request.ts';
-import { SessionPlace } from '../../src/service/requests/session-place.ts';
+import { SessionSlot } from '../../src/service/requests/session-slot.ts';
 import type { ServiceContext } from '../../src/service/service-context.ts';
 
 const GREETED = '%1\r\n+proto\r\n:3\r\n+OK\r\n+OK\r\n';
@@ -271,7 +271,7 @@ describe('a forwarder', () => {
     const writes = (['a', 'b'] as const).map((name) => {
       const write = request(name, 'write');
       write.record = encodeCommand({ kind: 'incrby', key: bytesOf('n'), delta: 1 }, undefined, 7);
-      write.place = new SessionPlace(new Session(id, 0));
+      write.sessionSlot = new SessionSlot(new Session(id, 0));
       write.isDoubtful = name === 'b';
       return write;
     });

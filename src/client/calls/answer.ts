@@ -38,7 +38,7 @@ export interface AnswerHost {
 export class Answer implements Recipient {
   readonly args: readonly Argument[];
   readonly signal: CancelSignal | undefined;
-  /** Null until the call has begun, and if it never will. */
+  /** Null until the call has handedOver, and if it never will. */
   call: PendingCall | null = null;
   private readonly host: AnswerHost;
   /** Null: there is no listener. */

@@ -37,7 +37,7 @@ export const sentenceOf = (why: string, isRead: boolean): string =>
   isRead ? `${why}.` : `${why}. Nothing was written.`;
 
 /** What another has sent for a call. */
-export interface Begun {
+export interface HandedOverAttempt {
   readonly attempt: Attempt;
   readonly connection: Connection;
   /** Null: there is none yet. */
@@ -108,13 +108,13 @@ export class Call {
     this.deadlineTimer = this.clock.timer(deadlineAtMs, () => this.outOfTime());
   }
 
-  /** @param begun null: nothing was sent */
-  start(begun: Begun | null): void {
-    if (begun === null) {
+  /** @param handedOver null: nothing was sent */
+  start(handedOver: HandedOverAttempt | null): void {
+    if (handedOver === null) {
       this.askNext();
       return;
     }
-    const { attempt, connection, outcome } = begun;
+    const { attempt, connection, outcome } = handedOver;
     const { address } = connection;
     if (outcome === null && !attempt.isSent) {
       // It still waits there, so another node may get the command.

@@ -7,7 +7,7 @@ import type { Outcome, Recipient } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
-import { type Begun, Call, type CallOptions, sentenceOf } from './call.ts';
+import { Call, type CallOptions, type HandedOverAttempt, sentenceOf } from './call.ts';
 import { DirectCall } from './direct-call.ts';
 import type { LeaderlessNodes } from './leaderless-nodes.ts';
 
@@ -129,7 +129,7 @@ export class Calls {
     options: CallOptions,
     deadlineAtMs: number,
     recipient: Recipient,
-    begun: Begun | null,
+    handedOver: HandedOverAttempt | null,
   ): Call {
     const { nodes, transport } = this;
     const { turn = null } = recipient;
@@ -140,7 +140,7 @@ export class Calls {
       recipient.ended(outcome);
     });
     this.searching.add(call);
-    call.start(begun);
+    call.start(handedOver);
     return call;
   }
 

@@ -91,8 +91,8 @@ export class DirectCall extends Attempt {
     this.calls.remove(this);
     if (this.mayWait) this.restartClock();
     const { connection, deadlineAtMs, options, recipient, request } = this;
-    const begun = connection === null ? null : { attempt: this, connection, outcome };
-    this.successor = this.calls.search(request, options, deadlineAtMs, recipient, begun);
+    const handedOver = connection === null ? null : { attempt: this, connection, outcome };
+    this.successor = this.calls.search(request, options, deadlineAtMs, recipient, handedOver);
     return this.successor;
   }
 

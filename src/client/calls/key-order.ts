@@ -33,7 +33,7 @@ class KeyQueue {
   readonly key: string;
   first: Link | null = null;
   last: Link | null = null;
-  /** How many of them have begun, and don't wait here. */
+  /** How many of them have handedOver, and don't wait here. */
   running = 0;
   /** Nothing may be sent until none is running, and then only the first. */
   isInterrupted = false;

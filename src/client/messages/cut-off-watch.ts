@@ -2,8 +2,8 @@ import type { Timer } from '../../platform/clock.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Address, formatAddress } from '../address.ts';
 import { LeaderQuestion } from '../leader-question.ts';
+import { MEMBERS, membersIn } from '../nodes/cluster-slots.ts';
 import { type AttemptOutcome, Connection } from '../nodes/connection.ts';
-import { MEMBERS, membersIn } from '../nodes/members.ts';
 import type { Transport } from '../transport.ts';
 
 /** The interval between questions while no messages arrive. */

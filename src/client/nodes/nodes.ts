@@ -2,9 +2,9 @@ import type { ConnectionTrouble } from '../../protocol/resp/command-connection.t
 import { type Address, formatAddress } from '../address.ts';
 import type { Sessions } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
+import { MEMBERS, membersIn } from './cluster-slots.ts';
 import { Connection } from './connection.ts';
 import type { Finding } from './findings.ts';
-import { MEMBERS, membersIn } from './members.ts';
 import { SuccessorSearch } from './successor.ts';
 
 /** Limits the nodes that redirects can add. No cluster has as many. */

@@ -13,7 +13,7 @@ import {
 } from '../errors.ts';
 import { type ConnectionCommand, connectionCommands, lacksSubcommand } from './connection.ts';
 import { type PlannedCommand, plannedCommands } from './planned.ts';
-import { isWord, wordHash } from './words.ts';
+import { isWord, wordHash } from './word-hash.ts';
 
 export type CommandSpec = ReplicatedCommand | ConnectionCommand;
 

@@ -1,5 +1,5 @@
 import { defineConnectionCommands } from './connection-definition.ts';
-import { isWord } from './words.ts';
+import { isWord } from './word-hash.ts';
 
 /** ONCE session sequence [ACK sequence] EXEC: it ends a transaction as EXEC does. */
 export function isExecOnce(args: readonly Uint8Array[]): boolean {

@@ -10,7 +10,7 @@ import {
   type OversizedRequest,
 } from './request-skipper.ts';
 import { firstWord, isSpace, splitInline } from './typed-line.ts';
-import { guardWordsMax, wordsAround } from './words-around.ts';
+import { countWrapperWords, guardWordsMax } from './wrapper-words.ts';
 
 const ASTERISK = 0x2a;
 const DOLLAR = 0x24;
@@ -157,7 +157,10 @@ export class RespParser {
   /** Called before the first argument is read. Returns null if bytes are missing. */
   private hasTooManyWords(): boolean | null {
     const { argsLeft, cursor, input, limits } = this;
-    const around = wordsAround(input.slice(input.at + cursor, input.end), limits.guardWordsMax);
+    const around = countWrapperWords(
+      input.slice(input.at + cursor, input.end),
+      limits.guardWordsMax,
+    );
     return around === null ? null : argsLeft > limits.argumentsMax + around;
   }
 

@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { formatAddress } from '../../platform/network.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   badClientId,
   type ErrorReply,

@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { array, bulk, integer, map, type Reply } from '../../base/reply.ts';
 import { hasKeys, keyPlaces } from '../../kv/commands/command-info.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   invalidArguments,
   invalidCommand,

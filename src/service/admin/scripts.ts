@@ -1,6 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { array, error, OK } from '../../base/reply.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import { subcommandUsage } from '../../protocol/errors.ts';
 import type { ConnectionHandler } from '../clients/client.ts';
 

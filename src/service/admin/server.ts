@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { array, bulk, integer, type Reply, verbatim } from '../../base/reply.ts';
 import { VERSION } from '../../base/version.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import { notAnInteger } from '../../protocol/errors.ts';
 import { isSilent, type NodeView, statusJson } from '../../replica/status.ts';
 import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';

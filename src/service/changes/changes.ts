@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { ErrorReply } from '../../base/reply.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   negativeTimeout,
   notACount,

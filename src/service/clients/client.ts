@@ -15,7 +15,7 @@ import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { NodeView } from '../../replica/status.ts';
 import type { Identity } from '../access/identity.ts';
 import type { Logins } from '../access/logins.ts';
-import type { Members } from '../admin/members.ts';
+import type { Members } from '../admin/member-changes.ts';
 import type { Backups } from '../backups/backups.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
 import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';

@@ -10,7 +10,7 @@ import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { NodeView } from '../../replica/status.ts';
 import type { FirstAdministrator } from '../access/first-administrator.ts';
 import { Logins } from '../access/logins.ts';
-import { Members } from '../admin/members.ts';
+import { Members } from '../admin/member-changes.ts';
 import { Backups } from '../backups/backups.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';

@@ -11,12 +11,12 @@ import { newRequest } from '../requests/new-request.ts';
 import type { Request } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
 import { redirectWhileQueueing } from '../transactions/transaction-commands.ts';
+import { deferUntilAclApplied } from './await-acl.ts';
 import type { OuterCommand, RequestEntrance } from './client.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { Clients } from './clients.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
-import { waitForUsers } from './settling-command.ts';
 
 /**
  * What a command that is not fast takes from the budget of a turn, in addition to 1: some take a
@@ -243,7 +243,7 @@ export class Dispatcher implements RequestEntrance {
     const { clients, connection } = this;
     connection.commands++;
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
-    const waits = waitForUsers(spec, clients, args, (kept) => {
+    const waits = deferUntilAclApplied(spec, clients, args, (kept) => {
       const refusal = connection.identity.refusalTo(spec, kept);
       return refusal ?? connectionHandlers[spec.name](connection, clients, kept);
     });

@@ -1,6 +1,6 @@
 import { OK, type Reply } from '../../base/reply.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import { type ErrorReply, errorCode, notRun, transactionAborted } from '../../protocol/errors.ts';
 
 /**

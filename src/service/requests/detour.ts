@@ -27,10 +27,10 @@ export class Detour {
 
   /** @param refusal the reply otherwise
    *  @param sentMs when the client last sent something */
-  replyTo({ slot }: Request, refusal: ErrorReply, nowMs: number, sentMs: number): ErrorReply {
+  replyTo({ hashSlot }: Request, refusal: ErrorReply, nowMs: number, sentMs: number): ErrorReply {
     if (nowMs >= this.sinceMs + PAUSE_MS) {
       this.sinceMs = nowMs;
-      this.reply = detour(slot, this.view, this.turn);
+      this.reply = detour(hashSlot, this.view, this.turn);
     }
     // What was sent before the first redirect gets the same one: ioredis repeats a pipeline only if
     // all its errors are equal.
@@ -39,10 +39,10 @@ export class Detour {
 }
 
 /** Null if there is no other voter. */
-function detour(slot: number, view: NodeView, turn: number): ErrorReply | null {
+function detour(hashSlot: number, view: NodeView, turn: number): ErrorReply | null {
   const others = view.voters.filter(({ id }) => id !== view.self.id);
   const connected = others.filter(({ id }) => view.isConnectedTo(id));
   const among = connected.length === 0 ? others : connected;
   const voter = among[turn % among.length];
-  return voter === undefined ? null : moved(slot, voter.host, voter.port);
+  return voter === undefined ? null : moved(hashSlot, voter.host, voter.port);
 }

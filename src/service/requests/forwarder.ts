@@ -21,7 +21,7 @@ import { LeaderConnection } from './leader-connection.ts';
 import type { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
 import { ELSEWHERE, type Request, type Requester } from './request.ts';
-import { ForwardingSessions } from './session-place.ts';
+import { ForwardingSessions } from './session-slot.ts';
 
 /** The pause after a refusal or a lost connection before the same leader is tried again. */
 const RETRY_MS = 20;
@@ -43,7 +43,7 @@ const hasSession = ({ record }: Request): boolean => sessionOf(record, ENTRY_HEA
 
 /** Whether a copy may follow if the outcome is unknown. */
 const isRepeatable = (request: Request): boolean =>
-  request.isRead || request.place !== null || hasSession(request);
+  request.isRead || request.sessionSlot !== null || hasSession(request);
 
 /** The member doesn't lead and has appended nothing: the command waits for the next leader. */
 const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUSTERDOWN']);
@@ -174,8 +174,9 @@ export class Forwarder {
     if (this.applying.length === 0) return;
     const { outcomeWaitMs } = this.options.requestTiming;
     for (const one of this.applying.splice(0)) {
-      const { arrivedMs, place } = one.request;
-      if (place!.result === null && nowMs < arrivedMs + outcomeWaitMs) this.applying.push(one);
+      const { arrivedMs, sessionSlot } = one.request;
+      if (sessionSlot!.result === null && nowMs < arrivedMs + outcomeWaitMs)
+        this.applying.push(one);
       else one.request.answer(one.verdict);
     }
   }
@@ -205,9 +206,9 @@ export class Forwarder {
     if (leader === null || this.isDeposed) return false;
     if (leader.id === self.id) {
       // The place prevents that two copies take effect. A place can be refused, so others do without.
-      const { isDoubtful, place, record } = request;
-      if (isDoubtful && place !== null && !hasSession(request)) {
-        request.record = place.addToRecord(record, this.view.clusterLevel);
+      const { isDoubtful, sessionSlot, record } = request;
+      if (isDoubtful && sessionSlot !== null && !hasSession(request)) {
+        request.record = sessionSlot.addToRecord(record, this.view.clusterLevel);
       }
       return this.proposals.propose(request);
     }
@@ -219,14 +220,14 @@ export class Forwarder {
       this.view.clusterLevel >= LEVEL_WITH.users,
     );
     if (!this.link.isOpen || !this.fits(this.link, request)) return false;
-    if (this.needsPlace(request)) request.place = this.sessions.placeFor(request.record);
+    if (this.needsSlot(request)) request.sessionSlot = this.sessions.slotFor(request.record);
     this.link.send(request);
     return true;
   }
 
   /** Whether it could otherwise take effect twice if it is sent again. */
-  private needsPlace(request: Request): boolean {
-    if (request.isRead || !request.takesPlace || request.place !== null) return false;
+  private needsSlot(request: Request): boolean {
+    if (request.isRead || !request.mayUseSession || request.sessionSlot !== null) return false;
     // The leader counts the receivers of a message only if it comes without a session.
     const isPossible = !hasSession(request) && !isPublish(request.record);
     return isPossible && this.view.clusterLevel >= LEVEL_WITH.followerSessions;
@@ -257,7 +258,7 @@ export class Forwarder {
         this.refuseEarlier(request.connection);
         request.connection.lastIndex = ELSEWHERE;
       }
-      if (code === 'REPLYTOOLONG' && request.place !== null)
+      if (code === 'REPLYTOOLONG' && request.sessionSlot !== null)
         this.applying.push({ request, verdict: reply });
       else if (request.isStale && reply.kind !== 'error')
         this.reads.answerOnceCaughtUp(request, reply);
@@ -274,17 +275,17 @@ export class Forwarder {
       this.doubt(request);
       return true;
     }
-    const { place } = request;
-    if (place === null) return false;
+    const { sessionSlot } = request;
+    if (sessionSlot === null) return false;
     if (code === 'NOTAPPLIED') return true;
     if (!SESSION_REFUSED.has(code)) return request.isDoubtful && NOT_APPLIED_CODES.has(code);
-    if (code === 'NOSESSION') this.sessions.forget(place);
-    else this.sessions.foundNoRoom(place);
+    if (code === 'NOSESSION') this.sessions.forget(sessionSlot);
+    else this.sessions.foundNoRoom(sessionSlot);
     // An earlier copy may still take effect. Only in the same place, another one can't do so again.
-    if (request.isDoubtful) return code === 'ONCEFULL' && place.acknowledgesMore;
-    place.end();
-    request.place = null;
-    request.takesPlace = false;
+    if (request.isDoubtful) return code === 'ONCEFULL' && sessionSlot.acknowledgesMore;
+    sessionSlot.end();
+    request.sessionSlot = null;
+    request.mayUseSession = false;
     return true;
   }
 
@@ -369,11 +370,11 @@ export class Forwarder {
     }
   }
 
-  private refusalOf({ slot }: Request): ErrorReply {
+  private refusalOf({ hashSlot }: Request): ErrorReply {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return this.proposals.refusal();
     // The client may reach a leader that this node can't reach.
-    if (this.options.follower !== 'proxy') return moved(slot, leader.host, leader.port);
+    if (this.options.follower !== 'proxy') return moved(hashSlot, leader.host, leader.port);
     return clusterDown(`${self.name} got no answer from the leader, ${leader.name}`);
   }
 }

@@ -110,8 +110,8 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   }
 }
 
-const bytesFor = ({ forwardedBytes, place }: Request): Uint8Array =>
-  place?.addTo(forwardedBytes!) ?? forwardedBytes!;
+const bytesFor = ({ forwardedBytes, sessionSlot }: Request): Uint8Array =>
+  sessionSlot?.addTo(forwardedBytes!) ?? forwardedBytes!;
 
 const greetingOf = (name: string): readonly Uint8Array[] => [
   // Replies in RESP3 lose nothing on the way to a client that speaks it.

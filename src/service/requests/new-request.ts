@@ -44,7 +44,7 @@ export function newRequest(
     services.now(),
     routingOf(route, connection, () => outer?.args ?? args),
   );
-  if (outer !== null) request.takesPlace = false;
+  if (outer !== null) request.mayUseSession = false;
   if (needsEntry) return request;
   const asked = outer?.level ?? null;
   request.level = readLevelOf(connection, services, asked);

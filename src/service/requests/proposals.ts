@@ -135,11 +135,11 @@ export class Proposals {
 
   /** The reply to a request whose entry was replaced by another leader's. Cluster clients repeat a
    *  command after MOVED, and report any other error to the program. */
-  private replaced({ redirectForm, route, slot }: Request): ErrorReply {
+  private replaced({ redirectForm, route, hashSlot }: Request): ErrorReply {
     const { leader, self } = this.view;
     const isRedirected = redirectForm === 'moved' && route === 'redirect';
     if (!isRedirected || leader === null || leader.id === self.id) return notApplied();
-    return moved(slot, leader.host, leader.port);
+    return moved(hashSlot, leader.host, leader.port);
   }
 
   /** A snapshot has replaced the state, so this node can't tell what was committed up to `point`.

@@ -12,7 +12,7 @@ import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
-import type { SessionPlace } from './session-place.ts';
+import type { SessionSlot } from './session-slot.ts';
 
 /**
  * The form in which the client wants to be redirected to the leader (docs/from-redis/clients.md).
@@ -53,7 +53,7 @@ const withDoubt = (reply: Reply): Reply =>
     : reply;
 
 /** A leader has refused an earlier copy (proposals.ts), and that reply was lost. */
-const cancelledInPlace = tryAgain('the disks were almost full when this arrived');
+const cancelledInSlot = tryAgain('the disks were almost full when this arrived');
 
 /** Whether the session says that the command was not applied, and never will be. */
 export const isCancellation = (reply: Reply): boolean =>
@@ -98,14 +98,14 @@ export class Request implements PipelinedCommand {
   readonly bytes: number;
   /** The hash slot of the first key, for MOVED; 0 if there is no key, or the request was appended
    *  at once. */
-  slot = 0;
+  hashSlot = 0;
   /** The entry that this node appended for the request; 0: none. */
   index: Index = INDEX_ZERO;
   term: Term = TERM_ZERO;
   /** The forwarder may send it in a session. */
-  takesPlace = true;
+  mayUseSession = true;
   /** Set by the forwarder when it first sends the command, if that changes something. */
-  place: SessionPlace | null = null;
+  sessionSlot: SessionSlot | null = null;
   /** A copy of the command was sent, and its outcome is unknown. */
   isDoubtful = false;
   /** The client is gone, or may be, so the command must not be appended any more. */
@@ -151,7 +151,7 @@ export class Request implements PipelinedCommand {
       return;
     }
     this.isAnswered = true;
-    this.place?.end();
+    this.sessionSlot?.end();
     const outcome = this.outcomeOf(given);
     const told = this.isLeaderless(outcome) ? this.connection.detourOf(this, outcome) : outcome;
     const reply = this.convert === null ? told : this.convert(told);
@@ -160,10 +160,10 @@ export class Request implements PipelinedCommand {
 
   /** What is true of the command, given the reply to its latest copy. */
   private outcomeOf(reply: Reply): Reply {
-    const known = this.place?.result ?? null;
+    const known = this.sessionSlot?.result ?? null;
     if (known !== null && verdictCode(reply) !== '') return known;
     // The client knows nothing of the place, so the command is as good as new for it.
-    if (this.place !== null && isCancellation(reply)) return cancelledInPlace;
+    if (this.sessionSlot !== null && isCancellation(reply)) return cancelledInSlot;
     return this.isDoubtful ? withDoubt(reply) : reply;
   }
 

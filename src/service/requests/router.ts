@@ -84,7 +84,7 @@ export class Router {
       );
     }
     if (request.level !== 'log') {
-      request.slot ||= commandSlot(spec, args);
+      request.hashSlot ||= commandSlot(spec, args);
       if (this.reads.take(request)) {
         counts.reads++;
         return;
@@ -96,13 +96,13 @@ export class Router {
       request.trace = this.traces.sample(spec.name, request.arrivedMs);
     }
     if (request.route !== 'redirect') {
-      request.slot ||= commandSlot(spec, args);
+      request.hashSlot ||= commandSlot(spec, args);
       this.forwarder.submit(request);
       return;
     }
     const isFirst = this.waiting.length === 0;
     if (isFirst && this.proposals.propose(request)) return;
-    request.slot ||= commandSlot(spec, args);
+    request.hashSlot ||= commandSlot(spec, args);
     if (!isFirst || !this.redirect(request)) this.waiting.push(request);
   }
 
@@ -186,7 +186,7 @@ export class Router {
     if (leader === null || leader.id === self.id) return false;
     const { host, port } = leader;
     const isMoved = request.redirectForm === 'moved';
-    request.answer(isMoved ? moved(request.slot, host, port) : redirect(host, port));
+    request.answer(isMoved ? moved(request.hashSlot, host, port) : redirect(host, port));
     return true;
   }
 

@@ -213,7 +213,7 @@ export function execute(
     // The client of a guarded transaction never hears of a redirect.
     guards.length > 0 ? 'redirect' : undefined,
   );
-  request.slot = slot ?? 0;
+  request.hashSlot = slot ?? 0;
   if (!hasLocal) {
     connection.dispatcher.submit(request, command, args);
     return null;

@@ -24,7 +24,7 @@ export const guardWordsMax = ({ commandKeysMax }: Limits): number => GUARD_WORDS
  * @param guardWords as `guardWordsMax` returns it
  * @returns null if more bytes are needed
  */
-export function wordsAround(bytes: Uint8Array, guardWords: number): number | null {
+export function countWrapperWords(bytes: Uint8Array, guardWords: number): number | null {
   const start = String.fromCharCode(...bytes.subarray(0, START_BYTES)).toUpperCase();
   for (const [word, count] of AROUND) {
     if (start.startsWith(word)) return count + guardWords;

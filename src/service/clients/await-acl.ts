@@ -14,7 +14,7 @@ const ADMINISTRATION = /^(backup|client|member)\||^transfer$/;
  * @param run checks the right again, and runs the command with a copy of its words
  * @returns null: the command can run now
  */
-export function waitForUsers(
+export function deferUntilAclApplied(
   { flags, name }: CommandSpec,
   services: Services,
   args: readonly Uint8Array[],

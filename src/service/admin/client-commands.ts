@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { bulk, integer, NULL, OK, type Reply, verbatim } from '../../base/reply.ts';
 import { formatAddress } from '../../platform/network.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   badClientName,
   badLibraryText,
@@ -21,7 +21,7 @@ import type {
   Services,
 } from '../clients/client.ts';
 import { fits, killFilter, listFilter } from './client-filter.ts';
-import { nameError } from './session.ts';
+import { nameError } from './setup-commands.ts';
 
 // CLIENT …: the connected clients, and what they say about themselves.
 

@@ -3,7 +3,7 @@ import { parseInt64 } from '../../base/int64.ts';
 import { array, bulk, integer, map, OK, PONG, type Reply, simple } from '../../base/reply.ts';
 import { REDIS_VERSION } from '../../base/version.ts';
 import { DEFAULT_NAME } from '../../kv/access/user.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   badClientName,
   type ErrorReply,

@@ -12,7 +12,7 @@ import {
   type Reply,
 } from '../../base/reply.ts';
 import { formatAddress } from '../../platform/network.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import { syntaxError, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import type { NewMember } from '../../raft/configuration-change.ts';
@@ -20,7 +20,7 @@ import { SILENT_AFTER_MS } from '../../replica/status.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
-import type { Members, Plan } from './members.ts';
+import type { Members, Plan } from './member-changes.ts';
 
 const COMMIT_MS = 5000;
 const TRANSFER_MS = 1500;

@@ -21,17 +21,17 @@ const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
 
 /** The place of a forwarded write in a session of this node. With it, the write can be sent again, and
  *  takes effect once. */
-export class SessionPlace {
+export class SessionSlot {
   readonly session: Session;
   private readonly sequence: number;
   /** What the latest copy has acknowledged. */
   private acknowledged = 0;
   /** The reply of the write, once this node has applied its entry. The session keeps only short ones. */
   result: Reply | null = null;
-  private readonly pending: Map<string, SessionPlace>;
+  private readonly pending: Map<string, SessionSlot>;
 
   /** @param pending has this place until it ends */
-  constructor(session: Session, pending = new Map<string, SessionPlace>()) {
+  constructor(session: Session, pending = new Map<string, SessionSlot>()) {
     this.session = session;
     this.sequence = session.begin();
     this.pending = pending.set(nameOf(session.id, this.sequence), this);
@@ -64,11 +64,11 @@ export class SessionPlace {
       : start;
     const words = ['ONCE', session.id, `${sequence}`, 'ACK', `${this.acknowledged}`];
     const count = numberAt(command, 0) + words.length;
-    const place = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
+    const slot = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
     return concatBytes([
       bytesOf(`*${count}\r\n`),
       command.subarray(start, at),
-      bytesOf(place),
+      bytesOf(slot),
       command.subarray(at),
     ]);
   }
@@ -109,7 +109,7 @@ export class ForwardingSessions {
   /** By the name of the user; empty for `default`, as a cluster begins. */
   private readonly sessions = new Map<string, Session>();
   /** The places of writes without an outcome. */
-  private readonly pending = new Map<string, SessionPlace>();
+  private readonly pending = new Map<string, SessionSlot>();
   private crowdedUntilMs = 0;
 
   constructor(context: ServiceContext) {
@@ -119,7 +119,7 @@ export class ForwardingSessions {
   /** @param record of the write
    *  @returns null if other sessions have taken all the room, or if this node is too far behind to begin
    *  one: the cluster would refuse its id as too old */
-  placeFor(record: Uint8Array): SessionPlace | null {
+  slotFor(record: Uint8Array): SessionSlot | null {
     const nowMs = this.context.options.clock.now();
     if (nowMs < this.crowdedUntilMs) return null;
     const user = userOf(record, ENTRY_HEADER_BYTES)?.name ?? '';
@@ -131,17 +131,16 @@ export class ForwardingSessions {
       this.sessions.set(user, session);
     }
     session.usedAtMs = nowMs;
-    return new SessionPlace(session, this.pending);
+    return new SessionSlot(session, this.pending);
   }
 
   /** This node has applied a command. @returns whether that gave a place its result */
   applied(record: Uint8Array, reply: Reply): boolean {
     if (this.pending.size === 0 || verdictCode(reply) !== '') return false;
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
-    const place =
-      session && this.pending.get(nameOf(formatSessionId(session.id), session.sequence));
-    if (place) place.result ??= reply;
-    return Boolean(place);
+    const slot = session && this.pending.get(nameOf(formatSessionId(session.id), session.sequence));
+    if (slot) slot.result ??= reply;
+    return Boolean(slot);
   }
 
   private newId(): string {
@@ -151,13 +150,13 @@ export class ForwardingSessions {
   }
 
   /** The cluster doesn't know the session of this place. */
-  forget({ session }: SessionPlace): void {
+  forget({ session }: SessionSlot): void {
     for (const [user, known] of this.sessions) if (known === session) this.sessions.delete(user);
   }
 
   /** The cluster had no room for the reply. A session that is full itself gets room by its next places.
    */
-  foundNoRoom({ isAlone }: SessionPlace): void {
+  foundNoRoom({ isAlone }: SessionSlot): void {
     if (isAlone) this.crowdedUntilMs = this.context.options.clock.now() + CROWDED_MS;
   }
 }

@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { type Index, index } from '../../base/ids.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { integer } from '../../base/reply.ts';
-import { isWord } from '../../protocol/commands/words.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   badIndex,
   badSnapshotId,
