@@ -46,7 +46,7 @@ export const REMEDIES: Record<Refusal['kind'], string> = {
 
 export const UNLOADABLE_REMEDY =
   'The directory is unchanged; delete nothing in it. If other members still run, leave them running: their ' +
-  'snapshots may have the same fault. Delete the key that is named, if any, and start this node with --join, ' +
+  'snapshots may have the same fault. Delete the key that "dkvs wal verify" names, and start this node with --join, ' +
   '--replace and a new directory. If no member starts, save the other keys with "dkvs recover".';
 
 /** By the operating system's code. */
