@@ -1,12 +1,13 @@
+import type { NodeView } from './node-view.ts';
 import type { Service } from './service.ts';
-import type { NodeView } from './status.ts';
 
 /** The time that a stopping node has to hand over its leadership and to send its last replies. */
 const DRAIN_MS = 2000;
 /** Clients that were redirected send nothing more. After this time without a request, none is on its
  *  way. */
 const QUIET_MS = 50;
-/** Some clients can't follow redirects. The node doesn't wait longer for them after another node leads. */
+/** Some clients can't follow redirects. The node doesn't wait longer for them after another node
+ *  leads. */
 const LINGER_MS = 250;
 
 /**

@@ -12,7 +12,7 @@ import type { Message } from '../raft/messages.ts';
 import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
 import { Storage } from '../storage/storage.ts';
-import { keepState } from './checks/keep-state.ts';
+import { saveWrongState } from './checks/save-wrong-state.ts';
 import { DiskUpkeep } from './disk-upkeep.ts';
 import { Drain } from './drain.ts';
 import { diskFailed, disowned, emptied, type Failure, removed, secondCluster } from './failure.ts';
@@ -21,13 +21,13 @@ import { featureLevelOf, type ReplicaOptions } from './options.ts';
 import { Admission } from './peers/admission.ts';
 import { connectMsOf } from './peers/connect-time.ts';
 import { Joining } from './peers/first-start.ts';
-import { firstMembersOf, StorageIdentityBook } from './peers/identity-book.ts';
+import { DurableIdentityStore, firstMembersOf } from './peers/identity-store.ts';
 import { DIALED_WITHIN_MS } from './peers/peer-dialer.ts';
 import { Peers } from './peers/peers.ts';
 import { RaftDriver } from './raft-driver.ts';
 import type { ReplicaContext } from './replica-context.ts';
-import { ReplicaView } from './reports/node-view.ts';
 import { OperatorLog } from './reports/operator-log.ts';
+import { ReplicaView } from './reports/replica-view.ts';
 import { SyncWatch } from './reports/sync-watch.ts';
 import type { Service } from './service.ts';
 import { StartingState } from './snapshots/restore-at-start.ts';
@@ -258,7 +258,7 @@ export class Replica {
       random: options.random.fork(),
       limits: options.limits,
       connectMs: connectMsOf(options.raftTiming),
-      identity: new StorageIdentityBook(this.storage, this.view),
+      identity: new DurableIdentityStore(this.storage, this.view),
       auth: options.peerAuth,
       members: others,
       given: options.members,
@@ -279,8 +279,8 @@ export class Replica {
           this.driver?.raft.peerProcessGone(clock.now(), peer, incarnation);
           this.turns.soon();
         },
-        onAdmission: (peer, testimony) => {
-          if (!this.closed) this.joining.heard(peer, testimony);
+        onAdmission: (peer, known) => {
+          if (!this.closed) this.joining.heard(peer, known);
         },
         onDisowned: (peer, text) => this.onDisowned(peer, text),
         onKnownElsewhere: (name, place) => {
@@ -414,7 +414,7 @@ export class Replica {
     const { configuration } = driver.snapshots;
     const term = driver.raft.termAt(machine.lastApplied);
     this.endAfter({ distrustedFrom: indexPlus(proven, 1) }, failure, (done) => {
-      keepState(storage, machine, term, configuration, done);
+      saveWrongState(storage, machine, term, configuration, done);
     });
   }
 

@@ -52,7 +52,7 @@ function flip(node: Node, name: string, at: number): void {
   node.disk.damage(name, at, Uint8Array.of(byte ^ 4));
 }
 
-const checkedAt = (node: Node) => node.replica!.view.diskCheckedAtMs;
+const checkedAt = (node: Node) => node.replica!.view.figures.diskCheckedAtMs;
 
 describe('a running node', () => {
   test('repairs every file in which a bit has changed', () => {

@@ -191,7 +191,7 @@ describe('a node with a tight disk', () => {
       const { view } = slow.replica!;
       const { lastIndex } = world.leader!.replica!.view;
       assert.ok(world.until(() => view.lastApplied >= lastIndex));
-      return view.durableIndex < lastIndex;
+      return view.figures.durableIndex < lastIndex;
     };
     assert.deepEqual([CAPACITY, 1000 * CAPACITY].map(appliesEarly), [false, true]);
   });
@@ -224,11 +224,11 @@ describe('a node with a tight disk', () => {
     const { world } = clusterOn(44, CAPACITY, CAPACITY, CAPACITY);
     const node = world.followers[0]!;
     world.run(2000);
-    const { growthBytes } = node.replica!.view;
+    const { growthBytes } = node.replica!.view.figures;
     world.kill(node);
     world.start(node);
     world.run(100);
-    const lostBytes = growthBytes - node.replica!.view.growthBytes;
+    const lostBytes = growthBytes - node.replica!.view.figures.growthBytes;
     assert.ok(Math.abs(lostBytes) < KIB, `${lostBytes}`);
   });
 
@@ -264,7 +264,7 @@ describe('disks of different sizes', () => {
     for (let i = 0; i * VALUE.length < 2 * CAPACITY; i++) {
       assert.equal(client.ask('SET', `k${i}`, VALUE), '+OK');
     }
-    assert.equal(small!.replica!.view.growthBytes, 0);
+    assert.equal(small!.replica!.view.figures.growthBytes, 0);
     assert.equal(leader.replica!.view.storageSpace, 'ok');
     small!.disk.capacityBytes = LARGE;
     const { view } = leader.replica!;

@@ -8,7 +8,7 @@ import type { Network } from '../../src/platform/network.ts';
 import type { PeerAuth } from '../../src/protocol/peer/peer-proof.ts';
 import type { Member } from '../../src/raft/configuration.ts';
 import type { Message, TimeoutNow } from '../../src/raft/messages.ts';
-import type { IdentityBook, SelfIdentity } from '../../src/replica/peers/identity.ts';
+import type { IdentityStore, SelfIdentity } from '../../src/replica/peers/identity.ts';
 import type { PeerEvents } from '../../src/replica/peers/peer-context.ts';
 import { Peers } from '../../src/replica/peers/peers.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
@@ -62,8 +62,8 @@ export class Directory {
   }
 }
 
-/** An IdentityBook over a Directory, whose disk takes its time. */
-export class TestBook implements IdentityBook {
+/** An IdentityStore over a Directory, whose disk takes its time. */
+export class TestBook implements IdentityStore {
   private readonly member: Member;
   private readonly directory: Directory;
   private readonly clock: Clock;

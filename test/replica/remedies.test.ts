@@ -9,7 +9,7 @@ import {
   malformedSnapshot,
   unreadable,
 } from '../../src/replica/failure.ts';
-import { membersImage, StorageIdentityBook } from '../../src/replica/peers/identity-book.ts';
+import { DurableIdentityStore, membersImage } from '../../src/replica/peers/identity-store.ts';
 import { REMEDIES, refusalOf } from '../../src/storage/recovery/refusal.ts';
 import type { Storage } from '../../src/storage/storage.ts';
 import { members } from './peer-world.ts';
@@ -21,7 +21,7 @@ const all = [n1!, n2!, n3!];
 function mismatch(self = n1!, now = all, established = true): Failure | null {
   const state = { name: 'n1', membersImage: membersImage(all), established };
   const storage = { state, recovered: { snapshot: null, configurations: [] } };
-  return StorageIdentityBook.mismatch(storage as unknown as Storage, self.name, now);
+  return DurableIdentityStore.mismatch(storage as unknown as Storage, self.name, now);
 }
 
 describe('the advice after a refused start', () => {

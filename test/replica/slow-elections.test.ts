@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultTiming } from '../../src/raft/timing.ts';
-import { statusJson } from '../../src/replica/status.ts';
+import { statusJson } from '../../src/replica/reports/status-json.ts';
 import { amount } from '../amount.ts';
 import { type Node, World } from './world.ts';
 
@@ -108,7 +108,7 @@ test('L10: a slow disk isn’t stalled while the log needs many syncs for a new 
   const leader = world.leader!;
   const term = termOf(world);
   const client = world.client(leader);
-  const hasRolled = () => leader.replica!.view.storageStats.segments >= 3;
+  const hasRolled = () => leader.replica!.view.figures.storageStats.segments >= 3;
   for (let i = 0; i < 100 && !hasRolled(); i++) {
     client.send('SET', 'k', 'v'.repeat(16_000));
     world.run(1000);

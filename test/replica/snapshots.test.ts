@@ -44,10 +44,10 @@ function agree(world: World): void {
   const isSame = () => {
     const [first, ...others] = up.map(({ replica }) => replica!.view);
     return others.every(
-      ({ lastApplied, stateHash, revision }) =>
+      ({ lastApplied, stateHash, figures }) =>
         lastApplied === first!.lastApplied &&
         stateHash === first!.stateHash &&
-        revision === first!.revision,
+        figures.revision === first!.figures.revision,
     );
   };
   assert.ok(world.until(isSame), 'all nodes come to the same state');
@@ -103,7 +103,11 @@ describe('the log while the same keys are overwritten again and again', () => {
     const cursor = client.ask('SCAN', '0', 'COUNT', '5');
     world.run(500);
     const before = world.nodes.map(({ replica }) => replica!.view);
-    const expected = before.map(({ stateHash, revision, keys }) => ({ stateHash, revision, keys }));
+    const expected = before.map(({ stateHash, figures: { revision, keys } }) => ({
+      stateHash,
+      revision,
+      keys,
+    }));
     for (const node of world.nodes) world.powerOff(node);
     world.startAll();
     for (const node of world.nodes) {
@@ -112,7 +116,8 @@ describe('the log while the same keys are overwritten again and again', () => {
     const again = world.client(world.elect());
     agree(world);
     for (const [i, node] of world.nodes.entries()) {
-      const { stateHash, revision, keys } = node.replica!.view;
+      const { stateHash } = node.replica!.view;
+      const { revision, keys } = node.replica!.view.figures;
       assert.deepEqual({ stateHash, revision, keys }, expected[i]);
     }
     assert.equal(again.ask('SCAN', '0', 'COUNT', '5'), cursor);

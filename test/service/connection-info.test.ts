@@ -76,7 +76,7 @@ describe('INFO', () => {
       loading: 0,
       aof_enabled: 1,
       aof_last_write_status: 'ok',
-      fsyncs: view.storageStats.syncs,
+      fsyncs: view.figures.storageStats.syncs,
       total_commands_processed: 3,
       total_connections_received: 1,
       role: 'master',

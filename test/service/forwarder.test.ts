@@ -15,7 +15,7 @@ import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { Session } from '../../src/protocol/session.ts';
 import type { Member } from '../../src/raft/configuration.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
-import type { NodeView } from '../../src/replica/status.ts';
+import type { NodeView } from '../../src/replica/node-view.ts';
 import type { Turns } from '../../src/replica/turns.ts';
 import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import type { FollowerMode, NodeOptions } from '../../src/service/options.ts';

@@ -80,7 +80,7 @@ describe('clients: places for connections', () => {
     const none = new Raw(world, leader).say('PING\r\n');
     assert.equal(none.heard, '-ERR max number of clients reached\r\n');
     assert.equal(openOf(clients), 5);
-    assert.equal(leader.replica!.view.clients, 10);
+    assert.equal(leader.replica!.view.figures.clients, 10);
   });
 
   it('a new connection has a minute for its first command, and a client may be idle', () => {
@@ -99,7 +99,7 @@ describe('clients: places for connections', () => {
     assert.equal(openOf([silent, drip, nonsense]), 0);
     world.run(300_000);
     assert.equal(client.say('PING\r\n').heard, '+PONG\r\n+PONG\r\n');
-    assert.equal(leader.replica!.view.clients, 1);
+    assert.equal(leader.replica!.view.figures.clients, 1);
   });
 
   it('a connection that was refused or ended is closed soon if the client does not close it', () => {
@@ -116,7 +116,7 @@ describe('clients: places for connections', () => {
     assert.deepEqual([client.ended, client.closed], [true, false]);
     world.run(8000);
     assert.equal(client.closed, true);
-    assert.equal(leader.replica!.view.clients, 0);
+    assert.equal(leader.replica!.view.figures.clients, 0);
   });
 });
 

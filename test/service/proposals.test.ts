@@ -6,7 +6,7 @@ import { OK } from '../../src/base/reply.ts';
 import type { LogPoint } from '../../src/base/snapshot.ts';
 import { errorCode } from '../../src/protocol/errors.ts';
 import type { Member } from '../../src/raft/configuration.ts';
-import type { ReplicaView } from '../../src/replica/reports/node-view.ts';
+import type { ReplicaView } from '../../src/replica/reports/replica-view.ts';
 import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import { defaultRequestTiming } from '../../src/service/options.ts';
 import { Proposals } from '../../src/service/requests/proposals.ts';

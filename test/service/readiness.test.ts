@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { NodeView } from '../../src/replica/status.ts';
+import type { NodeView } from '../../src/replica/node-view.ts';
 import { whyNotReady, whyNotVoting } from '../../src/service/admin/readiness.ts';
 
 const [n1, n2, n3] = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));

@@ -176,12 +176,12 @@ test('reads a snapshot asynchronously, and reports corruption', () => {
   const read = (): { blocks: Uint8Array[]; result: DiskError | null } => {
     const blocks: Uint8Array[] = [];
     let result: DiskError | null | undefined;
-    let goOn: () => void = () => {};
+    let readMore: () => void = () => {};
     run.storage.snapshots.readAll(
       info,
       (block) => blocks.push(block.slice()),
       (resume) => {
-        goOn = resume;
+        readMore = resume;
       },
       (error) => {
         result = error;
@@ -194,7 +194,7 @@ test('reads a snapshot asynchronously, and reports corruption', () => {
       if (result !== undefined) break;
       const piece = concatBytes(blocks).length - before;
       assert.ok(piece < 200_000, `piece by piece, and not ${piece} bytes`);
-      goOn();
+      readMore();
     }
     return { blocks, result };
   };

@@ -11,7 +11,7 @@ import { acquireDirectoryLock } from '../../host/lock.ts';
 import { RaisedState, raisedRevision } from '../../kv/snapshot/raised-state.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { CLUSTER_ID_BYTES, encodeConfiguration, type Member } from '../../raft/configuration.ts';
-import { membersImage, restoredMembersImage } from '../../replica/peers/identity-book.ts';
+import { membersImage, restoredMembersImage } from '../../replica/peers/identity-store.ts';
 import { markAsRestored } from '../../server/directory/restored-mark.ts';
 import { DIRECTORY_ID_BYTES } from '../../storage/log/segment.ts';
 import {

@@ -23,7 +23,7 @@ export class DiskCheck {
   private readonly snapshots: SnapshotSchedule;
   private nextPassMs: number;
   /** Reads the next piece; null: no read waits. */
-  private readOn: (() => void) | null = null;
+  private readNext: (() => void) | null = null;
   private resumeMs = 0;
   private seenApplied = 0;
   private seenAtMs = 0;
@@ -38,22 +38,22 @@ export class DiskCheck {
   }
 
   get nextDeadlineMs(): number {
-    if (this.readOn !== null) return this.resumeMs;
+    if (this.readNext !== null) return this.resumeMs;
     return this.isReading ? Number.POSITIVE_INFINITY : this.nextPassMs;
   }
 
   run(nowMs: number): void {
-    const { readOn } = this;
+    const { readNext } = this;
     if (nowMs < this.nextDeadlineMs) return;
-    this.readOn = null;
-    if (readOn === null) this.begin();
-    else readOn();
+    this.readNext = null;
+    if (readNext === null) this.begin();
+    else readNext();
   }
 
   close(): void {
     this.closed = true;
     // The file is closed when the read has ended.
-    this.readOn = null;
+    this.readNext = null;
   }
 
   private begin(): void {
@@ -105,7 +105,7 @@ export class DiskCheck {
     this.context.turns.soon();
   }
 
-  private readonly between = (goOn: () => void): void => {
+  private readonly between = (readMore: () => void): void => {
     if (this.closed) return;
     const { machine, options, turns } = this.context;
     const nowMs = options.clock.now();
@@ -113,7 +113,7 @@ export class DiskCheck {
     const isIdle = 1000 * entries <= IDLE_ENTRIES_PER_SECOND * (nowMs - this.seenAtMs);
     this.seenApplied = machine.lastApplied;
     this.seenAtMs = nowMs;
-    this.readOn = goOn;
+    this.readNext = readMore;
     this.resumeMs = nowMs + (isIdle ? IDLE_PAUSE_MS : BUSY_PAUSE_MS);
     turns.soon();
   };

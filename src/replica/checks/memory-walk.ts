@@ -2,7 +2,7 @@ import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { type Reread, RereadFindings } from '../../kv/memory/reread.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { WorkPauses } from '../snapshots/work-pauses.ts';
+import { CpuThrottle } from '../snapshots/cpu-throttle.ts';
 
 /** The walk takes at most a hundredth of a processor, … */
 const PAUSE_FACTOR = 99;
@@ -18,7 +18,7 @@ const WALK_MS = 50_000;
 export class MemoryWalk {
   private readonly machine: StateMachine;
   private readonly clock: Clock;
-  private readonly pauses: WorkPauses;
+  private readonly pauses: CpuThrottle;
   private walk: Reread | null = null;
   private begunAtMs = 0;
   /** How much this walk has read. */
@@ -33,7 +33,7 @@ export class MemoryWalk {
   constructor(machine: StateMachine, clock: Clock) {
     this.machine = machine;
     this.clock = clock;
-    this.pauses = new WorkPauses(clock, PAUSE_FACTOR);
+    this.pauses = new CpuThrottle(clock, PAUSE_FACTOR);
     // The state was just made from a verified snapshot and the log.
     this.intactAt = machine.lastApplied;
   }

@@ -7,9 +7,9 @@ import type { AppendEntriesResponse } from '../../raft/messages.ts';
 import { diverged } from '../failure.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
-import type { CheckFigures } from './figures.ts';
+import type { CheckFigures } from './check-figures.ts';
+import { compareHashes } from './compare-hashes.ts';
 import { MemoryWalk } from './memory-walk.ts';
-import { compareHashes } from './verdict.ts';
 
 /** After the first difference, the other nodes get this time to report their hashes. */
 const SETTLED_MS = 1000;

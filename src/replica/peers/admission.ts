@@ -4,7 +4,7 @@ import type { Member } from '../../raft/configuration.ts';
 
 /** What another member knows about this node's name: nothing, this data directory, or another
  *  one. */
-export type Testimony = 'none' | 'same' | 'other';
+export type KnownDirectory = 'none' | 'same' | 'other';
 
 type AdmissionStep =
   /** Asks the others whether they know its name. */
@@ -75,10 +75,10 @@ export class Admission {
     return this.others.filter((m) => !heard.has(m.id)).map((m) => m.name);
   }
 
-  /** @returns false if the testimony rules out that this directory ever joins. */
-  heard(from: NodeId, testimony: Testimony): boolean {
-    if (testimony === 'other') return false;
-    if (testimony === 'none') {
+  /** @returns false if the answer rules out that this directory ever joins. */
+  heard(from: NodeId, known: KnownDirectory): boolean {
+    if (known === 'other') return false;
+    if (known === 'none') {
       this.neverBound.add(from);
       return true;
     }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/ids.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Admission, Testimony } from './admission.ts';
+import type { Admission, KnownDirectory } from './admission.ts';
 
 /** What the replica does at each step of a first start. */
 export interface JoiningEvents {
@@ -44,9 +44,9 @@ export class Joining {
   }
 
   /** A member has said whether it knows this node's name. */
-  heard(from: NodeId, testimony: Testimony): void {
+  heard(from: NodeId, known: KnownDirectory): void {
     if (this.storage.state.established) return;
-    if (this.admission.heard(from, testimony)) this.advance();
+    if (this.admission.heard(from, known)) this.advance();
     else this.events.emptied(from);
   }
 

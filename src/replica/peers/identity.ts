@@ -47,7 +47,7 @@ export interface SelfIdentity {
 }
 
 /** Stores identities. The replica implements it with its storage. */
-export interface IdentityBook {
+export interface IdentityStore {
   self(): SelfIdentity;
   /** The peer's binding, if it is durable. */
   binding(peer: NodeId): Binding | null;
@@ -252,10 +252,10 @@ export function isKnown(clusterId: Uint8Array): boolean {
 /** Binds names to data directories. A binding counts as soon as it is being written to disk.
  *  Otherwise two directories with the same name could be accepted at the same time. */
 export class Bindings {
-  private readonly book: IdentityBook;
+  private readonly book: IdentityStore;
   private readonly underway = new Map<NodeId, { binding: Binding; waiting: (() => void)[] }>();
 
-  constructor(book: IdentityBook) {
+  constructor(book: IdentityStore) {
     this.book = book;
   }
 

@@ -8,7 +8,7 @@ import type { DialTrouble } from '../../protocol/dial-trouble.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
 import type { Message } from '../../raft/messages.ts';
-import type { Bindings, IdentityBook } from './identity.ts';
+import type { Bindings, IdentityStore } from './identity.ts';
 
 /** What a replica learns from the connections with its peers. */
 export interface PeerEvents {
@@ -50,7 +50,7 @@ export interface PeersOptions {
   readonly limits: Limits;
   /** As for `Network.connect`. */
   readonly connectMs: number;
-  readonly identity: IdentityBook;
+  readonly identity: IdentityStore;
   /** The secret that all members share; null: peers are not authenticated. */
   readonly auth: PeerAuth | null;
   /** All members but this node. */

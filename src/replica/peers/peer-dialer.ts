@@ -17,9 +17,9 @@ import type { DenyCode, Frame, Introduction, Refuse, Welcome } from '../../proto
 import { PeerProof } from '../../protocol/peer/peer-proof.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
 import { introduce, isMember, judge, judgeFeatureLevel } from './identity.ts';
+import { PeerAddresses } from './peer-addresses.ts';
 import { type PeerContext, SILENT_TICKS_MAX } from './peer-context.ts';
 import { secretTrouble } from './peer-secret.ts';
-import { Places } from './places.ts';
 
 /** The time between two dials: it doubles from the first value to the second, with jitter. */
 const BACKOFF_MIN_MS = 20;
@@ -49,7 +49,7 @@ export type LinkState =
  */
 export class PeerLink {
   readonly peer: Member;
-  private readonly places: Places;
+  private readonly places: PeerAddresses;
   private readonly context: PeerContext;
   private current: LinkState = 'idle';
   /** The stream of the latest dial. Callbacks of earlier streams are ignored. */
@@ -86,7 +86,7 @@ export class PeerLink {
     this.context = context;
     this.peer = peer;
     const given = context.given.find(({ name }) => name === peer.name) ?? null;
-    this.places = new Places(peerAddress(peer), given === null ? null : peerAddress(given));
+    this.places = new PeerAddresses(peerAddress(peer), given === null ? null : peerAddress(given));
     this.reader = new FrameReader(context.limits);
   }
 

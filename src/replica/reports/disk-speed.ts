@@ -1,6 +1,6 @@
 import type { RaftState } from '../../raft/state.ts';
 import { slowMsOf } from '../../raft/timing.ts';
-import type { DiskSpeed } from '../status.ts';
+import type { DiskSpeed } from './node-figures.ts';
 import type { SyncWatch } from './sync-watch.ts';
 
 /** What the log and STATUS say about the syncs of this node. */

@@ -12,8 +12,9 @@ import type { FoundCorruption } from '../../storage/recovery/log-check.ts';
 import type { RemovedCorruption } from '../../storage/recovery/recovered-log.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { DiskSpace } from '../disk-upkeep.ts';
+import type { ElectionCounts } from '../node-view.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
-import type { DiskSpeed, ElectionCounts } from '../status.ts';
+import type { DiskSpeed } from './node-figures.ts';
 
 /** The time after which the log warns that there is no leader, or no connection to a peer. */
 const MISSING_MS = 5000;

@@ -8,7 +8,7 @@ import type { Storage } from '../../storage/storage.ts';
 import { diskFailed, malformedSnapshot } from '../failure.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
-import { WorkPauses } from './work-pauses.ts';
+import { CpuThrottle } from './cpu-throttle.ts';
 
 /** Work in one slice of `StateRestorer.finish`: about a millisecond. */
 const WORK_PER_SLICE = 10_000;
@@ -29,8 +29,8 @@ export class SnapshotInstaller {
   private restorer: StateRestorer | null = null;
   private read = false;
   /** Reads the next part of the file; null while a read is in flight. */
-  private readOn: (() => void) | null = null;
-  private readonly pauses: WorkPauses;
+  private readNext: (() => void) | null = null;
+  private readonly pauses: CpuThrottle;
 
   constructor(context: ReplicaContext, driver: RaftDriver) {
     this.context = context;
@@ -38,7 +38,7 @@ export class SnapshotInstaller {
     this.storage = context.storage;
     this.hashKey = context.hashKey;
     this.driver = driver;
-    this.pauses = new WorkPauses(context.options.clock);
+    this.pauses = new CpuThrottle(context.options.clock);
   }
 
   /** While true, nothing can be applied. */
@@ -55,13 +55,13 @@ export class SnapshotInstaller {
 
   /** When `run` must be called even if no other event asks for a turn. */
   get nextDeadlineMs(): number {
-    const isResting = this.wanted !== null && (this.read || this.readOn !== null);
+    const isResting = this.wanted !== null && (this.read || this.readNext !== null);
     return isResting ? this.pauses.untilMs : Number.POSITIVE_INFINITY;
   }
 
   /** Does one turn's part of the work. */
   run(nowMs: number): void {
-    const { wanted, readOn } = this;
+    const { wanted, readNext } = this;
     if (wanted === null) return;
     if (this.restorer === null) {
       // The file has its final name only once it is durable, together with the reset of the log.
@@ -70,19 +70,19 @@ export class SnapshotInstaller {
     }
     // A leader has clients that wait for its state.
     if (nowMs < this.pauses.untilMs && this.driver.raft.role !== 'leader') return;
-    this.readOn = null;
+    this.readNext = null;
     if (this.read) this.build(wanted, this.restorer);
-    else readOn?.();
+    else readNext?.();
   }
 
   close(): void {
-    const { readOn } = this;
+    const { readNext } = this;
     this.wanted = null;
     this.restorer = null;
-    this.readOn = null;
+    this.readNext = null;
     this.read = false;
     // The file is closed when it has been read to its end.
-    readOn?.();
+    readNext?.();
   }
 
   private startReading(info: SnapshotInfo): void {
@@ -93,12 +93,12 @@ export class SnapshotInstaller {
       if (!isStill()) return;
       this.pauses.slice(() => this.guarded(info, () => restorer.add(payload)));
     };
-    const between = (goOn: () => void) => {
+    const between = (readMore: () => void) => {
       if (!isStill()) {
-        goOn();
+        readMore();
         return;
       }
-      this.readOn = goOn;
+      this.readNext = readMore;
       this.context.turns.soon();
     };
     this.storage.snapshots.readAll(info, onBlock, between, (error: DiskError | null) => {

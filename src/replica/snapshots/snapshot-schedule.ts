@@ -3,8 +3,8 @@ import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Effects } from '../../raft/effects.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
+import { type CompactionHost, EarlyCompaction } from './early-compaction.ts';
 import { SnapshotInstaller } from './snapshot-installer.ts';
-import { type ReliefHost, SnapshotRelief } from './snapshot-relief.ts';
 import { SnapshotTaker } from './snapshot-taker.ts';
 import { SnapshotTransfers } from './snapshot-transfers.ts';
 
@@ -12,13 +12,13 @@ import { SnapshotTransfers } from './snapshot-transfers.ts';
  * Everything that a replica does with snapshots: it takes them and compacts the log, sends and
  * receives them, and installs what it has received.
  */
-export class SnapshotSchedule implements ReliefHost {
+export class SnapshotSchedule implements CompactionHost {
   private readonly context: ReplicaContext;
   private readonly driver: RaftDriver;
   private readonly taker: SnapshotTaker;
   private readonly transfers: SnapshotTransfers;
   private readonly installer: SnapshotInstaller;
-  private readonly relief: SnapshotRelief;
+  private readonly earlyCompaction: EarlyCompaction;
   /** Snapshots that are being sent. They are kept, together with the log that follows them. */
   private pinned: readonly SnapshotInfo[] = [];
 
@@ -28,7 +28,7 @@ export class SnapshotSchedule implements ReliefHost {
     this.taker = new SnapshotTaker(context, driver.raft, this);
     this.transfers = new SnapshotTransfers(context, driver.raft, this);
     this.installer = new SnapshotInstaller(context, driver);
-    this.relief = new SnapshotRelief(context, this);
+    this.earlyCompaction = new EarlyCompaction(context, this);
     const { snapshot } = context.storage.recovered;
     if (snapshot !== null) this.configuration = snapshot.configuration;
   }
@@ -48,14 +48,14 @@ export class SnapshotSchedule implements ReliefHost {
 
   /** A snapshot is being taken, installed or verified. */
   get isAtWork(): boolean {
-    return this.taker.isTaking || this.installer.isInstalling || this.relief.isAtWork;
+    return this.taker.isTaking || this.installer.isInstalling || this.earlyCompaction.isAtWork;
   }
 
   get nextDeadlineMs(): number {
     // No snapshot is taken during an installation: a deadline for one would cause turns without end.
-    const { installer, relief, taker } = this;
+    const { installer, earlyCompaction, taker } = this;
     if (installer.isInstalling) return installer.nextDeadlineMs;
-    return relief.isAtWork ? Number.POSITIVE_INFINITY : taker.nextDeadlineMs;
+    return earlyCompaction.isAtWork ? Number.POSITIVE_INFINITY : taker.nextDeadlineMs;
   }
 
   /** Requests a snapshot that covers everything up to `index`, even if none is due. */
@@ -76,7 +76,7 @@ export class SnapshotSchedule implements ReliefHost {
 
   /** The log is corrupt before this entry. The state has all of it, so a snapshot can take its place. */
   replaceLogUpTo(index: Index): void {
-    this.relief.needlessUpTo = index;
+    this.earlyCompaction.needlessUpTo = index;
     this.want(index);
   }
 
@@ -85,7 +85,7 @@ export class SnapshotSchedule implements ReliefHost {
     for (const chunk of chunks) this.transfers.take(chunk);
     if (install === null) return;
     this.taker.abandon();
-    this.relief.close();
+    this.earlyCompaction.close();
     this.installer.install(install);
     this.driver.installing(install);
   }
@@ -94,14 +94,14 @@ export class SnapshotSchedule implements ReliefHost {
   run(nowMs: number): void {
     this.installer.run(nowMs);
     if (this.installer.isInstalling) return;
-    this.relief.run();
-    // What the relief frees may be what the next snapshot needs.
-    if (!this.relief.isAtWork || this.taker.isTaking) this.taker.run(nowMs);
+    this.earlyCompaction.run();
+    // What an early compaction frees may be what the next snapshot needs.
+    if (!this.earlyCompaction.isAtWork || this.taker.isTaking) this.taker.run(nowMs);
   }
 
   close(): void {
     this.taker.abandon();
-    this.relief.close();
+    this.earlyCompaction.close();
     this.transfers.close();
     this.installer.close();
   }

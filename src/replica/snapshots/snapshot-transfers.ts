@@ -50,7 +50,7 @@ export class SnapshotTransfers {
     this.sent.delete(follower);
     const verifier = new StateVerifier(this.context.hashKey);
     const onBlock = (payload: Uint8Array) => verifier.add(payload);
-    const between = (goOn: () => void) => this.clock.timer(this.clock.now() + 1, goOn);
+    const between = (readMore: () => void) => this.clock.timer(this.clock.now() + 1, readMore);
     this.storage.snapshots.readAll(snapshot, onBlock, between, (error) => {
       if (error === null && verifier.defect !== null) this.storage.snapshots.distrust(snapshot);
       this.readChunk(request);

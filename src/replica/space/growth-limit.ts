@@ -8,7 +8,7 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { AppendEntriesResponse } from '../../raft/messages.ts';
 import type { Progress } from '../../raft/progress.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { SILENT_AFTER_MS } from '../status.ts';
+import { SILENT_AFTER_MS } from '../node-view.ts';
 import { type DiskRoom, ROOM_FOR_DELETES } from './disk-room.ts';
 import { mayShrink } from './may-shrink.ts';
 

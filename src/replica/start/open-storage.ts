@@ -7,7 +7,7 @@ import type { NewDirectory } from '../../storage/state/hard-state.ts';
 import { Storage } from '../../storage/storage.ts';
 import { type Failure, failureOf } from '../failure.ts';
 import type { ReplicaOptions } from '../options.ts';
-import { membersImage, StorageIdentityBook } from '../peers/identity-book.ts';
+import { DurableIdentityStore, membersImage } from '../peers/identity-store.ts';
 
 /**
  * Opens the data directory, or creates it if it is empty. It must belong to this member of this
@@ -27,7 +27,7 @@ export function openStorage(options: ReplicaOptions, sink: SnapshotSink): Storag
   const storage = Storage.open(disk, limits, freshStartId, () => clock.now(), sink);
   if (!(storage instanceof Storage)) return failureOf(storage);
   return (
-    StorageIdentityBook.mismatch(storage, options.name, options.members, options.isListEditable) ??
+    DurableIdentityStore.mismatch(storage, options.name, options.members, options.isListEditable) ??
     storage
   );
 }

@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/nodes/node-status.ts';
-import { SILENT_AFTER_MS } from '../../replica/status.ts';
+import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus } from './node-status.ts';
 import type { SiteNode } from './site.ts';

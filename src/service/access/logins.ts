@@ -5,7 +5,7 @@ import type { Account } from '../../kv/access/users.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import { tryAgain, wrongPassword } from '../../protocol/errors.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import type { ServiceContext } from '../service-context.ts';

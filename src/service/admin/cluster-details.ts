@@ -2,7 +2,7 @@ import { majorityOf } from '../../base/majority.ts';
 import { array, bulk, integer, map, type Reply, verbatim } from '../../base/reply.ts';
 import { SLOTS } from '../../kv/hash-slot.ts';
 import type { Member } from '../../raft/configuration.ts';
-import { isSilent, type NodeView } from '../../replica/status.ts';
+import { isSilent, type NodeView } from '../../replica/node-view.ts';
 
 /**
  * The cluster in the form that clients of Redis Cluster expect: one shard that owns every slot. The

@@ -3,7 +3,7 @@ import { parseInt64 } from '../../base/int64.ts';
 import { bulk, integer, type Reply } from '../../base/reply.ts';
 import { keySlot, SLOTS } from '../../kv/hash-slot.ts';
 import { invalidSlot, notAnInteger } from '../../protocol/errors.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import { AwaitedReply, inSlices } from '../clients/awaited-reply.ts';
 import type { ConnectionHandler } from '../clients/client.ts';
 import { nobodyToName } from '../requests/refusals.ts';

@@ -33,7 +33,7 @@ function settings({
   const redis: (readonly [string, string])[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
     ['maxclients', String(limits.clientsMax)],
-    ['maxmemory', String(view.dataBytesMax)],
+    ['maxmemory', String(view.figures.dataBytesMax)],
     ['notify-keyspace-events', formatKeyEvents(machine.keyEvents)],
     ['port', String(view.self.port)],
     ['proto-max-bulk-len', String(limits.entryBytesMax)],

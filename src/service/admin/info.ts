@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { OK, verbatim } from '../../base/reply.ts';
 import { REDIS_VERSION, VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
-import { isSilent, type NodeView } from '../../replica/status.ts';
+import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
 
 /** The "name:value" lines of one section. Unknown values are left out. */
@@ -48,8 +48,8 @@ export const info: ConnectionHandler<Counted> = ({ rights }, services, args) => 
 };
 
 function serverFields({ view }: Services): Fields {
-  const seconds = Math.floor(view.uptimeMs / 1000);
-  const { host } = view;
+  const seconds = Math.floor(view.figures.uptimeMs / 1000);
+  const { host } = view.figures;
   return [
     ['redis_version', REDIS_VERSION],
     ['server_name', 'dkvs'],
@@ -78,7 +78,7 @@ function clientFields({
   let blocked = 0;
   for (const connection of connections) if (connection.isWaiting) blocked++;
   return [
-    ['connected_clients', view.clients],
+    ['connected_clients', view.figures.clients],
     ['maxclients', limits.clientsMax],
     ['blocked_clients', blocked],
     ['total_blocking_keys', waiting.keyCount],
@@ -88,13 +88,13 @@ function clientFields({
 /** `maxmemory` limits `used_memory_dataset`. The other sizes are those of the process. */
 function memoryFields({ view }: Services): Fields {
   const limit: Fields = [
-    ['used_memory_dataset', view.dataBytes],
-    ['maxmemory', view.dataBytesMax],
-    ['maxmemory_human', humanBytes(view.dataBytesMax)],
+    ['used_memory_dataset', view.figures.dataBytes],
+    ['maxmemory', view.figures.dataBytesMax],
+    ['maxmemory_human', humanBytes(view.figures.dataBytesMax)],
     ['maxmemory_policy', 'noeviction'],
   ];
-  if (view.host === null) return limit;
-  const { usedBytes, residentBytes, residentPeakBytes } = view.host.memory();
+  if (view.figures.host === null) return limit;
+  const { usedBytes, residentBytes, residentPeakBytes } = view.figures.host.memory();
   return [
     ['used_memory', usedBytes],
     ['used_memory_human', humanBytes(usedBytes)],
@@ -111,17 +111,17 @@ function memoryFields({ view }: Services): Fields {
  */
 function persistenceFields({ view }: Services): Fields {
   const canPassOn = view.leader !== null && view.role !== 'leader';
-  const { batches, bytes, syncs, segments, lastSyncMs } = view.storageStats;
+  const { batches, bytes, syncs, segments, lastSyncMs } = view.figures.storageStats;
   return [
     ['loading', view.isLoading && !canPassOn ? 1 : 0],
-    ['rdb_bgsave_in_progress', view.isTakingSnapshot ? 1 : 0],
+    ['rdb_bgsave_in_progress', view.figures.isTakingSnapshot ? 1 : 0],
     ['aof_enabled', 1],
     ['aof_rewrite_in_progress', 0],
     ['aof_last_write_status', view.storageSpace === 'ok' ? 'ok' : 'err'],
     ['log_segments', segments],
-    ['log_first_index', view.firstIndex],
-    ['snapshot_index', view.snapshot?.index ?? 0],
-    ['snapshot_bytes', view.snapshot?.bytes ?? 0],
+    ['log_first_index', view.figures.firstIndex],
+    ['snapshot_index', view.figures.snapshot?.index ?? 0],
+    ['snapshot_bytes', view.figures.snapshot?.bytes ?? 0],
     ['log_batches_written', batches],
     ['log_bytes_written', bytes],
     ['fsyncs', syncs],
@@ -143,7 +143,7 @@ function counters({
     ['total_net_input_bytes', stats.inputBytes],
     ['total_net_output_bytes', stats.outputBytes],
     ['rejected_connections', stats.refused],
-    ['expired_keys', view.expiry.expiredKeys],
+    ['expired_keys', view.figures.expiry.expiredKeys],
   ]);
 }
 
@@ -205,8 +205,8 @@ function replicationFields({ view }: Services): Fields {
 }
 
 function cpuFields({ view }: Services): Fields {
-  if (view.host === null) return [];
-  const { userSeconds, systemSeconds } = view.host.cpu();
+  if (view.figures.host === null) return [];
+  const { userSeconds, systemSeconds } = view.figures.host.cpu();
   return [
     ['used_cpu_sys', systemSeconds.toFixed(6)],
     ['used_cpu_user', userSeconds.toFixed(6)],
@@ -233,7 +233,7 @@ function raftFields({ view }: Services): Fields {
     ['raft_commit_index', view.commitIndex],
     ['raft_last_applied', view.lastApplied],
     ['raft_last_index', view.lastIndex],
-    ['raft_revision', view.revision],
+    ['raft_revision', view.figures.revision],
     ['raft_feature_level', view.featureLevel],
     ['raft_cluster_level', view.clusterLevel],
     ['raft_campaigns', elections.campaigns],
@@ -257,10 +257,10 @@ function peerFields(view: NodeView): Fields {
 }
 
 function keyspaceFields({ view }: Services): Fields {
-  if (view.keys === 0) return [];
-  const { keys: expires, averageDeadlineMs } = view.expiry;
+  if (view.figures.keys === 0) return [];
+  const { keys: expires, averageDeadlineMs } = view.figures.expiry;
   const ttlMs = expires === 0 ? 0 : Math.max(0, Math.round(averageDeadlineMs - view.wallMs));
-  return [['db0', `keys=${view.keys},expires=${expires},avg_ttl=${ttlMs}`]];
+  return [['db0', `keys=${view.figures.keys},expires=${expires},avg_ttl=${ttlMs}`]];
 }
 
 const UNITS = ['B', 'K', 'M', 'G', 'T'];

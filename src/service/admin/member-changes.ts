@@ -13,8 +13,8 @@ import {
 } from '../../raft/configuration-change.ts';
 import type { Membership } from '../../raft/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { ReplicaView } from '../../replica/reports/node-view.ts';
-import { type FollowerView, isSilent } from '../../replica/status.ts';
+import { type FollowerView, isSilent } from '../../replica/node-view.ts';
+import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 
 /** A change that the leader has appended. */
 export interface AppendedChange {

@@ -16,7 +16,7 @@ import { isWord } from '../../protocol/commands/word-hash.ts';
 import { syntaxError, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import type { NewMember } from '../../raft/configuration-change.ts';
-import { SILENT_AFTER_MS } from '../../replica/status.ts';
+import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';

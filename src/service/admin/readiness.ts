@@ -1,6 +1,6 @@
 import { majorityOf } from '../../base/majority.ts';
 import { noLeaderText, reachesText } from '../../protocol/no-leader.ts';
-import { isSilent, type NodeView } from '../../replica/status.ts';
+import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import { whyNoLeader } from '../requests/refusals.ts';
 
 /** Why a client of this node can't write now, as a sentence; null if it can. A follower is ready while it

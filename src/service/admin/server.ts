@@ -4,7 +4,8 @@ import { array, bulk, integer, type Reply, verbatim } from '../../base/reply.ts'
 import { VERSION } from '../../base/version.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { notAnInteger } from '../../protocol/errors.ts';
-import { isSilent, type NodeView, statusJson } from '../../replica/status.ts';
+import { isSilent, type NodeView } from '../../replica/node-view.ts';
+import { statusJson } from '../../replica/reports/status-json.ts';
 import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 
 // Short answers about a node. INFO is in info.ts.

@@ -3,7 +3,7 @@ import { blob, bulk, integer, map, OK, type Reply } from '../../base/reply.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { noBackup, tryAgain, unreadableBackup } from '../../protocol/errors.ts';
-import type { ReplicaView } from '../../replica/reports/node-view.ts';
+import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { SNAPSHOT_PIECE_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
 import type { SnapshotStore } from '../../storage/snapshot/snapshot-store.ts';

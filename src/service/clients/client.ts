@@ -12,7 +12,7 @@ import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { Identity } from '../access/identity.ts';
 import type { Logins } from '../access/logins.ts';
 import type { Members } from '../admin/member-changes.ts';

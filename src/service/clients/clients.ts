@@ -7,7 +7,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Address, Listener, Stream } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { FirstAdministrator } from '../access/first-administrator.ts';
 import { Logins } from '../access/logins.ts';
 import { Members } from '../admin/member-changes.ts';

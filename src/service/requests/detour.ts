@@ -1,5 +1,5 @@
 import { type ErrorReply, moved } from '../../protocol/errors.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { Request } from './request.ts';
 
 /** A client that goes from node to node finds the end of its way within this time. */

@@ -13,7 +13,7 @@ import {
   unknownOutcome,
 } from '../../protocol/errors.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import type { NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';

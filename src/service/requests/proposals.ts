@@ -12,7 +12,7 @@ import {
   tooLong,
   unknownOutcome,
 } from '../../protocol/errors.ts';
-import type { ReplicaView } from '../../replica/reports/node-view.ts';
+import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { RequestTiming } from '../options.ts';
 import { deletesOnly, diskLow, levelFell, logFull, noLeader } from './refusals.ts';
 import { isCancellation, type Request } from './request.ts';

@@ -3,7 +3,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { array, bulk, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { parseReadLevel } from '../../protocol/read-level.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { Client, RequestHandler, Services } from '../clients/client.ts';
 import { newRequest } from './new-request.ts';
 import { readLevelOf } from './read-level.ts';

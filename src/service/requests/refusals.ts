@@ -9,7 +9,7 @@ import {
 } from '../../protocol/errors.ts';
 import { type NoLeader, noLeaderError } from '../../protocol/no-leader.ts';
 import type { Member } from '../../raft/configuration.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 
 /** The reply to a request that found no room in the log of the leader for so long. */
 export const logFull = (waitedMs: number): ErrorReply =>

@@ -5,7 +5,7 @@ import { NULL, type Reply } from '../../base/reply.ts';
 import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
 import { clusterDown, type ErrorReply, moved, redirect, tryAgain } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import type { RequestTiming } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';

@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/ids.ts';
 import type { Reply } from '../../base/reply.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import type { ExplainedStep, Explanation, StepName } from '../../protocol/explain.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import { type CommandTrace, type FollowerTrace, NEVER } from './command-trace.ts';
 
 const REPLY_TEXT_MAX = 200;

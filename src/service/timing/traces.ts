@@ -5,7 +5,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Explanation } from '../../protocol/explain.ts';
 import type { Effects } from '../../raft/effects.ts';
 import type { Message } from '../../raft/messages.ts';
-import type { NodeView } from '../../replica/status.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import { CommandTrace, NEVER } from './command-trace.ts';
 import { asciiJson, explanationOf } from './explanation.ts';
 import { SlowCommands } from './slow-commands.ts';

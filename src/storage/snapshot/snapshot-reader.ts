@@ -110,7 +110,7 @@ export function readSnapshot(
   disk: Disk,
   { snapshot }: ReadSnapshotFile,
   onBlock: OnBlock,
-  between: (goOn: () => void) => void,
+  between: (readMore: () => void) => void,
   isWanted: () => boolean,
   done: DiskDone,
 ): void {
@@ -125,9 +125,9 @@ export function readSnapshot(
     if (typeof taken === 'string') finish(corruptSnapshot(snapshot, taken));
     else if (verifier.isWhole) finish(null);
     else if (taken === 0) finish(corruptSnapshot(snapshot, 'the file is truncated'));
-    else between(readOn);
+    else between(readNext);
   };
-  const readOn = (): void => {
+  const readNext = (): void => {
     if (!isWanted()) {
       finish(null);
       return;
@@ -140,7 +140,7 @@ export function readSnapshot(
       });
     });
   };
-  readOn();
+  readNext();
 }
 
 /** Reads and verifies [offset, end) of the file, which must consist of complete pieces. */

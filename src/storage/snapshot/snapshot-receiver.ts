@@ -1,6 +1,6 @@
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
-import { GrowingFile } from './growing-file.ts';
+import { PartialFile } from './partial-file.ts';
 import { incomingName, type Snapshot, type SnapshotShape } from './snapshot-file.ts';
 import { type OnBlock, SnapshotVerifier } from './snapshot-verifier.ts';
 
@@ -24,7 +24,7 @@ export class SnapshotReceiver {
   complete: Snapshot | null = null;
   private readonly onBlock: OnBlock;
   private readonly host: SnapshotReceiverHost;
-  private readonly file: GrowingFile;
+  private readonly file: PartialFile;
   private readonly verifier = new SnapshotVerifier();
   private waiting: ChunkDone[] = [];
   private over = false;
@@ -33,7 +33,7 @@ export class SnapshotReceiver {
     this.info = info;
     this.onBlock = onBlock;
     this.host = host;
-    this.file = new GrowingFile(disk, incomingName(info.index), {
+    this.file = new PartialFile(disk, incomingName(info.index), {
       noRoom: (error) => this.giveUp(error.message),
       failed: (error) => {
         this.end();

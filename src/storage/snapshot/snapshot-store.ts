@@ -169,7 +169,7 @@ export class SnapshotStore {
   readAll(
     info: SnapshotInfo,
     onBlock: OnBlock,
-    between: (goOn: () => void) => void,
+    between: (readMore: () => void) => void,
     done: (error: DiskError | null) => void,
   ): void {
     const kept = this.find(info);

@@ -3,7 +3,7 @@ import { ByteWriter } from '../../base/bytes.ts';
 import type { Index } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
-import { GrowingFile } from './growing-file.ts';
+import { PartialFile } from './partial-file.ts';
 import {
   BLOCK_HEADER_BYTES,
   encodeSnapshotFooter,
@@ -43,7 +43,7 @@ export class SnapshotWriter {
   private readonly meta: SnapshotMeta;
   private readonly blockBytes: number;
   private readonly host: SnapshotWriterHost;
-  private readonly file: GrowingFile;
+  private readonly file: PartialFile;
   private building = new ByteWriter(4096);
   /** A buffer that can be reused. */
   private spare = new ByteWriter(4096);
@@ -62,7 +62,7 @@ export class SnapshotWriter {
     this.meta = meta;
     this.blockBytes = blockBytes;
     this.host = host;
-    this.file = new GrowingFile(disk, SNAPSHOT_NEXT_NAME, {
+    this.file = new PartialFile(disk, SNAPSHOT_NEXT_NAME, {
       noRoom: (error) => {
         this.end();
         this.onNoRoom(error);

@@ -10,9 +10,9 @@ import {
 import type { Binding } from '../../storage/state/hard-state.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Failure } from '../failure.ts';
+import type { NodeView } from '../node-view.ts';
 import { startConfiguration } from '../start/start-configuration.ts';
-import type { NodeView } from '../status.ts';
-import { type IdentityBook, isKnown, type SelfIdentity } from './identity.ts';
+import { type IdentityStore, isKnown, type SelfIdentity } from './identity.ts';
 
 /** The first members as bytes. A new data directory stores them, and nodes compare them while the
  *  cluster has no id. */
@@ -55,17 +55,11 @@ function hasAddressesOf(known: readonly Member[], given: readonly Member[]): boo
 
 type IdentityView = Pick<
   NodeView,
-  | 'clusterLevel'
-  | 'featureLevel'
-  | 'isCurrent'
-  | 'lastMemberId'
-  | 'members'
-  | 'newestMemberId'
-  | 'place'
->;
+  'clusterLevel' | 'featureLevel' | 'isCurrent' | 'members' | 'place'
+> & { readonly lastMemberId: NodeId; readonly newestMemberId: NodeId };
 
 /** Stores this node's identity and those of its peers in the hard state. */
-export class StorageIdentityBook implements IdentityBook {
+export class DurableIdentityStore implements IdentityStore {
   private readonly storage: Storage;
   private readonly view: IdentityView;
   private readonly membersCrc: number;

@@ -4,7 +4,7 @@ import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { DiskError } from '../../platform/disk.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 
-export interface ReliefHost {
+export interface CompactionHost {
   /** Whether removing everything that the newest snapshot covers would free anything. */
   wouldFree(newest: SnapshotInfo): boolean;
   /** Removes it. */
@@ -18,16 +18,16 @@ export interface ReliefHost {
  * snapshots and the log since the older one, in case the newer one turns out to be corrupt. Here, the
  * newest is read and verified first. Then the other one and the log before the newest can go.
  */
-export class SnapshotRelief {
+export class EarlyCompaction {
   private readonly context: ReplicaContext;
-  private readonly host: ReliefHost;
+  private readonly host: CompactionHost;
   /** The log is corrupt before this entry, and must be replaced up to there; 0: it isn't. */
   needlessUpTo: Index = INDEX_ZERO;
   private verifying: SnapshotInfo | null = null;
   /** Reads the next part; null while a read is in flight. */
-  private readOn: (() => void) | null = null;
+  private readNext: (() => void) | null = null;
 
-  constructor(context: ReplicaContext, host: ReliefHost) {
+  constructor(context: ReplicaContext, host: CompactionHost) {
     this.context = context;
     this.host = host;
   }
@@ -40,9 +40,9 @@ export class SnapshotRelief {
   run(): void {
     const { room, storage } = this.context;
     if (this.verifying !== null) {
-      const { readOn } = this;
-      this.readOn = null;
-      readOn?.();
+      const { readNext } = this;
+      this.readNext = null;
+      readNext?.();
       return;
     }
     const { newest } = storage.snapshots;
@@ -56,11 +56,11 @@ export class SnapshotRelief {
   }
 
   close(): void {
-    const { readOn } = this;
+    const { readNext } = this;
     this.verifying = null;
-    this.readOn = null;
+    this.readNext = null;
     // The file is closed when it has been read to its end.
-    readOn?.();
+    readNext?.();
   }
 
   private verify(newest: SnapshotInfo): void {
@@ -68,12 +68,12 @@ export class SnapshotRelief {
     this.verifying = newest;
     const isStill = () => this.verifying === newest;
     const contents = new StateVerifier(this.context.hashKey);
-    const between = (goOn: () => void) => {
+    const between = (readMore: () => void) => {
       if (!isStill()) {
-        goOn();
+        readMore();
         return;
       }
-      this.readOn = goOn;
+      this.readNext = readMore;
       turns.soon();
     };
     storage.snapshots.readAll(

@@ -11,7 +11,7 @@ const SLICE_MS_MIN = 0.25;
  * Limits long background work to a part of a processor, by default to a quarter: after each stretch of
  * work comes a pause that is three times as long, for processes that share the processor.
  */
-export class WorkPauses {
+export class CpuThrottle {
   private readonly clock: Clock;
   pauseFactor: number;
   private workedMs = 0;

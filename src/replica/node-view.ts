@@ -1,29 +1,22 @@
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
-import { VERSION } from '../base/version.ts';
 import type { Item } from '../kv/memory/item.ts';
-import type { ExpiryFigures } from '../kv/state-machine.ts';
-import { formatAddress } from '../platform/network.ts';
-import type { HostFigures } from '../platform/process-figures.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { Role } from '../raft/trace.ts';
-import type { StorageStats } from '../storage/storage.ts';
-import type { CheckFigures } from './checks/figures.ts';
-import type { Latencies } from './reports/latencies.ts';
+import type { NodeFigures } from './reports/node-figures.ts';
 
-/** What a node knows about the cluster and about itself, for STATUS, INFO, CLUSTER and
- *  redirects. */
+/**
+ * What a node knows about its cluster and about its own progress in the log. The code that serves clients
+ * reads it to route, hold or refuse a command. It is read-only, and hides the consensus core.
+ */
 export interface NodeView {
+  /** Statistics for INFO and STATUS. No decision depends on them. */
+  readonly figures: NodeFigures;
   readonly self: Member;
   /** By the latest configuration in the log of this node. */
   readonly members: readonly Member[];
   /** The members that have a vote now. The others are learners. */
   readonly voters: readonly Member[];
-  /** The highest id that a member ever had, by the latest committed configuration; 0 if unknown. */
-  readonly lastMemberId: NodeId;
-  /** The same by the latest configuration, committed or not. */
-  readonly newestMemberId: NodeId;
   /** 32 hexadecimal digits; all 0 until the first configuration is committed. */
   readonly clusterId: string;
   /** Null while no leader is known. */
@@ -39,9 +32,6 @@ export interface NodeView {
    *  leader. Null if they are enough, or if the number isn't known. */
   readonly reachableMembers: number | null;
   readonly phase: Phase;
-  /** The cluster has other members, but this node was started as if it were alone. With an empty data
-   *  directory, it could begin a second cluster. */
-  readonly startsAlone: boolean;
   /** The node is new, or hasn't yet applied all entries that were known to be committed when it
    *  started. */
   readonly isLoading: boolean;
@@ -49,37 +39,11 @@ export interface NodeView {
   readonly isSettled: boolean;
   readonly role: Role;
   readonly term: Term;
-  /** The member that has this node's vote in this term; null: none. */
-  readonly votedFor: Member | null;
   readonly commitIndex: Index;
   readonly lastApplied: Index;
   readonly lastIndex: Index;
-  /** Entries up to here are on the disk of this node. */
-  readonly durableIndex: Index;
-  readonly revision: number;
-  readonly keys: number;
-  readonly expiry: ExpiryFigures;
-  /** The size of the data as the limit counts it: the lengths of keys and values, and a fixed overhead
-   *  for each key. */
-  readonly dataBytes: number;
-  /** The limit of the cluster; 0: none. */
-  readonly dataBytesMax: number;
-  readonly clients: number;
   /** `full`: the log has no room for its next file. */
   readonly storageSpace: 'ok' | 'full';
-  readonly diskSpeed: DiskSpeed;
-  /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
-  readonly slowVotesMs: number | null;
-  /** The free space on the disk of this node; Infinity: unknown. */
-  readonly diskFreeBytes: number;
-  /** By how much the data of this node may grow before its disk is too small; Infinity: unknown. */
-  readonly growthBytes: number;
-  /** The first entry in the log of this node. If the log is empty, the index after the last one. */
-  readonly firstIndex: Index;
-  /** The newest durable snapshot of this node; null if there is none. */
-  readonly snapshot: SnapshotInfo | null;
-  /** A snapshot is being taken. */
-  readonly isTakingSnapshot: boolean;
   /** The log of this node was found to be corrupt. It has no vote until a leader has repaired its
    *  log. */
   readonly suspect: boolean;
@@ -93,20 +57,9 @@ export interface NodeView {
   readonly featureLevel: FeatureLevel;
   /** What every member supports, and the log may hold. Only features up to this level can be used. */
   readonly clusterLevel: FeatureLevel;
-  /** The time since the start of this process. */
-  readonly uptimeMs: number;
-  /** The comparison of this node's data with that of the others. */
-  readonly checks: CheckFigures;
-  /** When this node last finished to verify its files, in ms since 1970; null: not since its start. */
-  readonly diskCheckedAtMs: number | null;
   readonly elections: ElectionCounts;
-  readonly storageStats: Readonly<StorageStats>;
-  /** Of the commands that this node has answered as the leader. */
-  readonly latencies: Pick<Latencies, 'count' | 'lastSecond'>;
   /** Milliseconds since 1970, by the clock of the host. Only shown: nothing depends on it. */
   readonly wallMs: number;
-  /** Figures about the process; null where there is none. */
-  readonly host: HostFigures | null;
   /** The cluster has a leader, and this node has applied what that had committed just now. */
   readonly isCurrent: boolean;
   /** How old the state of this node may be, in ms; null: unknown. */
@@ -127,13 +80,6 @@ export interface NodeView {
   /** The keys in the state of this node with a lower serial, newest first. The state must not change
    *  while they are read. */
   keysBefore(serial: number): Iterable<Pick<Item, 'key' | 'serial'>>;
-}
-
-export interface DiskSpeed {
-  /** `slow`: elections take longer than usual. `stalled`: this node can't vote or lead (L10). */
-  readonly condition: 'ok' | 'slow' | 'stalled';
-  /** The shortest of the latest syncs, or the age of one that hangs. */
-  readonly syncMs: number;
 }
 
 /** Elections since the start of this node. */
@@ -177,66 +123,3 @@ export const isSilent = ({ lastHeardMs }: FollowerView): boolean =>
  * `closed`: it has closed its connections, and at most waits for its disk.
  */
 export type Phase = 'joining' | 'running' | 'stopping' | 'closed';
-
-const finite = (bytes: number): number | null =>
-  Number.isFinite(bytes) ? Math.floor(bytes) : null;
-
-/** The reply to STATUS: one JSON object with stable fields (docs/operating/monitoring.md). */
-export function statusJson(view: NodeView): string {
-  const { syncs, syncMs } = view.storageStats;
-  const nameOf = (id: NodeId) => view.members.find((member) => member.id === id)?.name ?? '?';
-  return JSON.stringify({
-    name: view.self.name,
-    address: formatAddress(view.self),
-    peerPort: view.self.peerPort,
-    role: view.role === 'precandidate' ? 'candidate' : view.role,
-    term: view.term,
-    votedFor: view.votedFor?.name ?? null,
-    commitIndex: view.commitIndex,
-    lastApplied: view.lastApplied,
-    lastIndex: view.lastIndex,
-    firstIndex: view.firstIndex,
-    snapshotIndex: view.snapshot?.index ?? 0,
-    phase: view.phase,
-    startsAlone: view.startsAlone,
-    leader: view.leader?.name ?? null,
-    clusterId: view.clusterId,
-    revision: view.revision,
-    keys: view.keys,
-    dataBytes: view.dataBytes,
-    dataBytesMax: view.dataBytesMax,
-    clients: view.clients,
-    memoryBytes: view.host?.memory().residentBytes ?? null,
-    storage: view.storageSpace,
-    diskFreeBytes: finite(view.diskFreeBytes),
-    growthBytes: finite(view.growthBytes),
-    suspect: view.suspect,
-    agreedIndex: view.checks.agreedIndex,
-    differing: view.checks.differing,
-    diskCheckedAtMs: view.diskCheckedAtMs,
-    version: VERSION,
-    featureLevel: view.featureLevel,
-    clusterLevel: view.clusterLevel,
-    members: view.members.map((member) => ({
-      name: member.name,
-      address: formatAddress(member),
-      vote: view.voters.includes(member),
-    })),
-    followers: view.followers.map((follower) => ({
-      name: nameOf(follower.id),
-      matchIndex: follower.matchIndex,
-      lastHeardMs: follower.lastHeardMs,
-      state: follower.state,
-      standing: follower.standing,
-      trouble: follower.trouble,
-    })),
-    durableIndex: view.durableIndex,
-    commands: view.latencies.count,
-    latency: view.latencies.lastSecond,
-    fsyncs: syncs,
-    fsyncMs: Math.round(syncMs * 1000) / 1000,
-    diskSpeed: view.diskSpeed.condition,
-    recentFsyncMs: Math.round(view.diskSpeed.syncMs),
-    slowVotesMs: view.slowVotesMs,
-  });
-}

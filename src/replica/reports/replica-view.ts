@@ -1,41 +1,30 @@
 import { hex } from '../../base/bytes.ts';
 import type { FeatureLevel, LevelHistory } from '../../base/feature-level.ts';
-import {
-  INDEX_ZERO,
-  type Index,
-  indexPlus,
-  NOBODY,
-  type NodeId,
-  nodeId,
-  type Term,
-} from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import { INDEX_ZERO, type Index, NOBODY, type NodeId, nodeId, type Term } from '../../base/ids.ts';
 import type { Item } from '../../kv/memory/item.ts';
-import type { ExpiryFigures, StateMachine } from '../../kv/state-machine.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
-import type { HostFigures } from '../../platform/process-figures.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
 import { whole } from '../../raft/configuration-change.ts';
 import { isVoter } from '../../raft/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Role } from '../../raft/trace.ts';
-import type { Storage, StorageStats } from '../../storage/storage.ts';
-import type { CheckFigures } from '../checks/figures.ts';
-import { featureLevelOf, type ReplicaOptions } from '../options.ts';
-import type { Peers } from '../peers/peers.ts';
-import type { ReplicaLog, Service } from '../service.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { Storage } from '../../storage/storage.ts';
 import {
-  type DiskSpeed,
   type ElectionCounts,
   type FollowerView,
   type LevelBlocker,
   type NodeView,
   type Phase,
   SILENT_AFTER_MS,
-} from '../status.ts';
+} from '../node-view.ts';
+import { featureLevelOf, type ReplicaOptions } from '../options.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { ReplicaLog, Service } from '../service.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
 import type { CurrentState } from '../time/current-state.ts';
 import { Latencies } from './latencies.ts';
+import { type LogFigures, NodeFigures } from './node-figures.ts';
 
 /**
  * What one replica knows of itself and of the cluster. Each value is read from its owner when
@@ -43,34 +32,23 @@ import { Latencies } from './latencies.ts';
  */
 export class ReplicaView implements NodeView {
   /** Null until this node may vote. */
-  log:
-    | (ReplicaLog & {
-        readonly checks: CheckFigures;
-        readonly diskCheck: { readonly finishedAtMs: number | null };
-        readonly currentState: CurrentState;
-        readonly diskSpeed: DiskSpeed;
-        readonly slowVotesMs: number | null;
-      })
-    | null = null;
+  log: (ReplicaLog & LogFigures & { readonly currentState: CurrentState }) | null = null;
   /** The parts of the replica that need this view themselves. */
   parts: { readonly peers: Peers; readonly service: Service } | null = null;
   readonly latencies: Latencies;
   phase: Phase = 'joining';
   readonly featureLevel: FeatureLevel;
   readonly elections: ElectionCounts;
-  readonly host: HostFigures | null;
+  readonly figures: NodeFigures;
   /** Of the cluster, as this start found it. */
   private readonly recoveredLevel: LevelHistory;
   /** While there is no configuration in the log. */
   private readonly firstSelf: Member;
   private readonly firstMembers: readonly Member[];
   private readonly givenPlace: Place | null;
-  private readonly isGivenAlone: boolean;
   private readonly storage: Storage;
-  private readonly room: DiskRoom;
   private readonly machine: StateMachine;
   private readonly clock: Clock;
-  private readonly startedMs: number;
 
   constructor(
     options: ReplicaOptions,
@@ -82,20 +60,17 @@ export class ReplicaView implements NodeView {
     recoveredLevel: LevelHistory,
     elections: ElectionCounts,
   ) {
-    const { clock, host } = options;
+    const { clock } = options;
     this.featureLevel = featureLevelOf(options);
     this.givenPlace = options.place ?? null;
-    this.isGivenAlone = options.members.length === 1;
     this.recoveredLevel = recoveredLevel;
     this.firstSelf = self;
     this.firstMembers = members;
     this.elections = elections;
-    this.host = host ?? null;
+    this.figures = new NodeFigures(options, this, storage, machine, room);
     this.storage = storage;
-    this.room = room;
     this.machine = machine;
     this.clock = clock;
-    this.startedMs = clock.now();
     this.latencies = new Latencies(clock);
   }
 
@@ -117,14 +92,11 @@ export class ReplicaView implements NodeView {
     return this.memberOf(this.firstSelf.id) ?? this.firstSelf;
   }
 
-  get startsAlone(): boolean {
-    return this.isGivenAlone && this.members.length > 1;
-  }
-
   get place(): Place {
     return this.givenPlace ?? this.self;
   }
 
+  /** The highest id that a member ever had, by the latest committed configuration; 0 if unknown. */
   get lastMemberId(): NodeId {
     const { raft } = this;
     const configuration = raft?.configuration ?? null;
@@ -132,6 +104,7 @@ export class ReplicaView implements NodeView {
     return isCommitted ? (configuration?.lastId ?? NOBODY) : NOBODY;
   }
 
+  /** The same by the latest configuration, committed or not. */
   get newestMemberId(): NodeId {
     const configuration = this.raft?.configuration ?? null;
     if (configuration !== null) return whole(configuration).lastId;
@@ -156,14 +129,6 @@ export class ReplicaView implements NodeView {
 
   troubleWith(member: NodeId): string | null {
     return this.parts?.peers.troubleWith(member) ?? null;
-  }
-
-  get checks(): CheckFigures {
-    return this.log?.checks ?? { agreedIndex: INDEX_ZERO, differing: [] };
-  }
-
-  get diskCheckedAtMs(): number | null {
-    return this.log?.diskCheck.finishedAtMs ?? null;
   }
 
   get hopefulUntilMs(): number {
@@ -202,49 +167,8 @@ export class ReplicaView implements NodeView {
     return this.raft?.lastIndex ?? this.storage.recovered.lastIndex;
   }
 
-  get votedFor(): Member | null {
-    const id = this.raft?.state.votedFor;
-    return this.members.find((member) => member.id === id) ?? null;
-  }
-
-  get durableIndex(): Index {
-    return this.raft?.stableIndex ?? this.storage.recovered.lastIndex;
-  }
-
-  get firstIndex(): Index {
-    return indexPlus(this.storage.base.index, 1);
-  }
-
-  get snapshot(): SnapshotInfo | null {
-    return this.storage.snapshots.newest;
-  }
-
-  get isTakingSnapshot(): boolean {
-    return this.log?.snapshots.isTaking ?? false;
-  }
-
   get clusterId(): string {
     return hex(this.storage.state.clusterId);
-  }
-
-  get revision(): number {
-    return this.machine.revision;
-  }
-
-  get keys(): number {
-    return this.machine.size;
-  }
-
-  get expiry(): ExpiryFigures {
-    return this.machine.expiry;
-  }
-
-  get dataBytes(): number {
-    return this.machine.dataBytes;
-  }
-
-  get dataBytesMax(): number {
-    return this.machine.dataBytesMax;
   }
 
   /** Equal on all replicas that have applied the same entries. */
@@ -252,28 +176,8 @@ export class ReplicaView implements NodeView {
     return this.machine.hash();
   }
 
-  get clients(): number {
-    return this.parts?.service.clients ?? 0;
-  }
-
   get storageSpace(): 'ok' | 'full' {
     return this.storage.space;
-  }
-
-  get diskSpeed(): DiskSpeed {
-    return this.log?.diskSpeed ?? { condition: 'ok', syncMs: 0 };
-  }
-
-  get slowVotesMs(): number | null {
-    return this.log?.slowVotesMs ?? null;
-  }
-
-  get diskFreeBytes(): number {
-    return this.room.freeBytes;
-  }
-
-  get growthBytes(): number {
-    return this.room.growthBytes;
   }
 
   get suspect(): boolean {
@@ -339,16 +243,8 @@ export class ReplicaView implements NodeView {
     return this.log?.currentState.includes(timeMs) ?? false;
   }
 
-  get uptimeMs(): number {
-    return this.clock.now() - this.startedMs;
-  }
-
   get wallMs(): number {
     return this.clock.wallMs();
-  }
-
-  get storageStats(): Readonly<StorageStats> {
-    return this.storage.stats;
   }
 
   othersHolding(index: Index): number {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Places } from '../../src/replica/peers/places.ts';
+import { PeerAddresses } from '../../src/replica/peers/peer-addresses.ts';
 
 describe('where a peer may be', () => {
   const known = { host: 'a', port: 1 };
 
   it('is where the log and the command line say, in turn', () => {
-    const places = new Places(known, { host: 'b', port: 1 });
+    const places = new PeerAddresses(known, { host: 'b', port: 1 });
     const tried = [0, 1, 2].map(() => {
       const { host } = places.current;
       places.tryNext();
@@ -16,7 +16,7 @@ describe('where a peer may be', () => {
   });
 
   it('is where the peer itself says, before anything else', () => {
-    const places = new Places(known, { host: 'b', port: 1 });
+    const places = new PeerAddresses(known, { host: 'b', port: 1 });
     places.heard({ host: 'c', port: 1 });
     const tried = [0, 1, 2].map(() => {
       const { host } = places.current;
@@ -32,7 +32,7 @@ describe('where a peer may be', () => {
 
   it('is one place if both agree, or the command line says nothing', () => {
     for (const given of [null, { ...known }]) {
-      const places = new Places(known, given);
+      const places = new PeerAddresses(known, given);
       places.tryNext();
       assert.equal(places.current, known);
     }

@@ -6,7 +6,7 @@ import { step } from '../disk-steps.ts';
 const SYNC_EVERY_BYTES = 1024 * 1024;
 
 /** Reports the failure of a growing file. No other callback follows. */
-export interface GrowingFileEvents {
+export interface PartialFileEvents {
   /** The disk is full. The file has been removed. */
   noRoom(error: DiskError): void;
   /** Any other error, which is final. */
@@ -20,12 +20,12 @@ interface Task {
 
 /** An unfinished file. It is written from start to end, synced repeatedly, and renamed once it is
  *  complete and durable. Calls are queued and carried out one after another. */
-export class GrowingFile {
+export class PartialFile {
   /** What the disk has taken. Bytes that are still queued need space yet. */
   writtenBytes = 0;
   private readonly disk: Disk;
   private readonly name: string;
-  private readonly events: GrowingFileEvents;
+  private readonly events: PartialFileEvents;
   private file: DiskFile | null = null;
   private tasks: Task[] = [];
   private busy = false;
@@ -35,7 +35,7 @@ export class GrowingFile {
   private onIdle: () => void = () => {};
 
   /** Creates the file only at the first `append`. */
-  constructor(disk: Disk, name: string, events: GrowingFileEvents) {
+  constructor(disk: Disk, name: string, events: PartialFileEvents) {
     this.disk = disk;
     this.name = name;
     this.events = events;

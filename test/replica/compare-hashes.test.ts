@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareHashes } from '../../src/replica/checks/verdict.ts';
+import { compareHashes } from '../../src/replica/checks/compare-hashes.ts';
 
 const three = [['a', 'b', 'c']];
 

@@ -10,7 +10,7 @@ const PENDING_BYTES_MAX = 4 * 1024 * 1024;
  * doesn't trust it, gives it another name. Without room on the disk, there is none.
  * @param configuration null: the node doesn't know it yet, and nothing is written
  */
-export function keepState(
+export function saveWrongState(
   { snapshots }: Storage,
   machine: StateMachine,
   term: Term,

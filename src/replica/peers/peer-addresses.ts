@@ -7,7 +7,7 @@ const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port 
  * the peer itself says. Members may move while no leader can write that to the log. After each failed
  * dial, the next place is tried.
  */
-export class Places {
+export class PeerAddresses {
   private readonly known: readonly Address[];
   private said: Address | null = null;
   private at = 0;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Clock } from '../../src/platform/clock.ts';
-import { WorkPauses } from '../../src/replica/snapshots/work-pauses.ts';
+import { CpuThrottle } from '../../src/replica/snapshots/cpu-throttle.ts';
 
 /** A clock that advances only during work. */
 class WorkClock {
@@ -18,7 +18,7 @@ class WorkClock {
 
 test('long work takes a quarter of the time, in short stretches', () => {
   const time = new WorkClock();
-  const pauses = new WorkPauses(time.clock);
+  const pauses = new CpuThrottle(time.clock);
   let workedMs = 0;
   let longestMs = 0;
   for (let i = 0; i < 1000; i++) {
@@ -36,7 +36,7 @@ test('long work takes a quarter of the time, in short stretches', () => {
 
 test('work that takes no time by the clock pauses now and then, too', () => {
   const time = new WorkClock();
-  const pauses = new WorkPauses(time.clock);
+  const pauses = new CpuThrottle(time.clock);
   for (let i = 0; i < 3; i++) pauses.slice(() => {});
   assert.equal(pauses.untilMs, 0);
   pauses.slice(() => {});

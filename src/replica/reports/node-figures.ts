@@ -1,0 +1,172 @@
+import { INDEX_ZERO, type Index, indexPlus } from '../../base/ids.ts';
+import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { ExpiryFigures, StateMachine } from '../../kv/state-machine.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { HostFigures } from '../../platform/process-figures.ts';
+import type { Member } from '../../raft/configuration.ts';
+import type { Raft } from '../../raft/raft.ts';
+import type { Storage, StorageStats } from '../../storage/storage.ts';
+import type { CheckFigures } from '../checks/check-figures.ts';
+import type { ReplicaOptions } from '../options.ts';
+import type { DiskRoom } from '../space/disk-room.ts';
+import type { Latencies } from './latencies.ts';
+
+export interface DiskSpeed {
+  /** `slow`: elections take longer than usual. `stalled`: this node can't vote or lead (L10). */
+  readonly condition: 'ok' | 'slow' | 'stalled';
+  /** The shortest of the latest syncs, or the age of one that hangs. */
+  readonly syncMs: number;
+}
+
+/** The statistics that exist only once the consensus core runs. */
+export interface LogFigures {
+  readonly raft: Raft;
+  readonly snapshots: { readonly isTaking: boolean };
+  readonly checks: CheckFigures;
+  readonly diskCheck: { readonly finishedAtMs: number | null };
+  readonly diskSpeed: DiskSpeed;
+  readonly slowVotesMs: number | null;
+}
+
+/** What the statistics need from `ReplicaView`. */
+interface ViewParts {
+  readonly members: readonly Member[];
+  readonly latencies: Latencies;
+  readonly log: LogFigures | null;
+  readonly parts: { readonly service: { readonly clients: number } } | null;
+}
+
+/**
+ * The statistics of one node, for INFO and STATUS, and through STATUS for the metrics. Each is read from
+ * its owner on request. To add one, write a getter here, and a field in status-json.ts.
+ */
+export class NodeFigures {
+  /** Figures about the process; null where there is none. */
+  readonly host: HostFigures | null;
+  private readonly view: ViewParts;
+  private readonly storage: Storage;
+  private readonly machine: StateMachine;
+  private readonly room: DiskRoom;
+  private readonly clock: Clock;
+  private readonly startedMs: number;
+  private readonly isGivenAlone: boolean;
+
+  constructor(
+    options: ReplicaOptions,
+    view: ViewParts,
+    storage: Storage,
+    machine: StateMachine,
+    room: DiskRoom,
+  ) {
+    this.host = options.host ?? null;
+    this.view = view;
+    this.storage = storage;
+    this.machine = machine;
+    this.room = room;
+    this.clock = options.clock;
+    this.startedMs = options.clock.now();
+    this.isGivenAlone = options.members.length === 1;
+  }
+
+  /** The latency of the commands that this node has answered as the leader. */
+  get latencies(): Pick<Latencies, 'count' | 'lastSecond'> {
+    return this.view.latencies;
+  }
+
+  /** The cluster has other members, but this node was started as if it were alone. With an empty data
+   *  directory, it could begin a second cluster. */
+  get startsAlone(): boolean {
+    return this.isGivenAlone && this.view.members.length > 1;
+  }
+
+  /** The member that has this node's vote in this term; null: none. */
+  get votedFor(): Member | null {
+    const id = this.view.log?.raft.state.votedFor;
+    return this.view.members.find((member) => member.id === id) ?? null;
+  }
+
+  /** Entries up to here are on the disk of this node. */
+  get durableIndex(): Index {
+    return this.view.log?.raft.stableIndex ?? this.storage.recovered.lastIndex;
+  }
+
+  get revision(): number {
+    return this.machine.revision;
+  }
+
+  get keys(): number {
+    return this.machine.size;
+  }
+
+  get expiry(): ExpiryFigures {
+    return this.machine.expiry;
+  }
+
+  /** The size of the data as the limit counts it: the lengths of keys and values, and a fixed overhead
+   *  for each key. */
+  get dataBytes(): number {
+    return this.machine.dataBytes;
+  }
+
+  /** The limit of the cluster; 0: none. */
+  get dataBytesMax(): number {
+    return this.machine.dataBytesMax;
+  }
+
+  get clients(): number {
+    return this.view.parts?.service.clients ?? 0;
+  }
+
+  get diskSpeed(): DiskSpeed {
+    return this.view.log?.diskSpeed ?? { condition: 'ok', syncMs: 0 };
+  }
+
+  /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
+  get slowVotesMs(): number | null {
+    return this.view.log?.slowVotesMs ?? null;
+  }
+
+  /** The free space on the disk of this node; Infinity: unknown. */
+  get diskFreeBytes(): number {
+    return this.room.freeBytes;
+  }
+
+  /** By how much the data of this node may grow before its disk is too small; Infinity: unknown. */
+  get growthBytes(): number {
+    return this.room.growthBytes;
+  }
+
+  /** The first entry in the log of this node. If the log is empty, the index after the last one. */
+  get firstIndex(): Index {
+    return indexPlus(this.storage.base.index, 1);
+  }
+
+  /** The newest durable snapshot of this node; null if there is none. */
+  get snapshot(): SnapshotInfo | null {
+    return this.storage.snapshots.newest;
+  }
+
+  /** A snapshot is being taken. */
+  get isTakingSnapshot(): boolean {
+    return this.view.log?.snapshots.isTaking ?? false;
+  }
+
+  /** The time since the start of this process. */
+  get uptimeMs(): number {
+    return this.clock.now() - this.startedMs;
+  }
+
+  /** The comparison of this node's data with that of the others. */
+  get checks(): CheckFigures {
+    return this.view.log?.checks ?? { agreedIndex: INDEX_ZERO, differing: [] };
+  }
+
+  /** When this node last finished to verify its files, in ms since 1970; null: not since its start. */
+  get diskCheckedAtMs(): number | null {
+    return this.view.log?.diskCheck.finishedAtMs ?? null;
+  }
+
+  get storageStats(): Readonly<StorageStats> {
+    return this.storage.stats;
+  }
+}
