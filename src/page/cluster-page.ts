@@ -12,7 +12,7 @@ import { NodeList } from './views/node-list.ts';
 import { openPrompt, showHint } from './views/prompt.ts';
 import { showSlowCommands } from './views/slow-commands.ts';
 
-/** Figures that changed more often would be hard to read. */
+/** The interval between updates of the figures. Faster changes would be hard to read. */
 const FIGURES_MS = 250;
 const ASK_SLOWEST_MS = 3000;
 

@@ -1,4 +1,4 @@
-/** How a server delivers the page. The page's own requests are relative to its address. */
+/** The files and headers with which a server delivers the page. The page uses only relative URLs. */
 
 /** The page needs nothing else: no inline script or style, no other host, and no HTML made from text. */
 export const CONTENT_SECURITY_POLICY = [
@@ -14,7 +14,7 @@ export const CONTENT_SECURITY_POLICY = [
   "trusted-types 'none'",
 ].join('; ');
 
-/** For the playground, as part of its files: it also runs workers, and needs no server. */
+/** The policy in the playground's HTML. The playground also runs workers, and needs no server. */
 export const PLAYGROUND_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -31,9 +31,9 @@ export const PLAYGROUND_POLICY = [
 export const TOKEN_HEADER = 'dkvs-token';
 
 export interface PageFile {
-  /** In the browser. */
+  /** The path in the URL. */
   readonly path: string;
-  /** From the root of the package. */
+  /** The path from the root of the package. */
   readonly file: string;
   /** For the header Content-Type. */
   readonly type: string;

@@ -1,12 +1,15 @@
 /** What the live page shows, as JSON. The server sends it whenever it has changed. */
 export interface LiveCluster {
-  /** In the order of their names. */
+  /** Sorted by name. */
   readonly nodes: readonly LiveNode[];
   /** Whether the page may act on the nodes: only for a local cluster, and with the token of its link. */
   readonly canAct: boolean;
 }
 
-/** `frozen`, `cut-off` and `stopped`: the page has done it. `unreachable`: it doesn't answer. */
+/**
+ * `frozen`, `cut-off` and `stopped` are results of the page's own buttons. `unreachable` means that the
+ * node doesn't answer.
+ */
 export type LiveCondition = 'runs' | 'frozen' | 'cut-off' | 'stopped' | 'unreachable';
 
 /** One node. Unknown values are null. */
@@ -14,7 +17,7 @@ export interface LiveNode {
   readonly name: string;
   readonly address: string;
   readonly condition: LiveCondition;
-  /** Why nothing is known about it, in the words of an operator; null if it answers. */
+  /** Why the node doesn't answer, as a sentence for an operator; null if it answers. */
   readonly trouble: string | null;
   readonly role: 'leader' | 'follower' | 'candidate' | null;
   readonly term: number | null;
@@ -38,27 +41,27 @@ export interface LiveNode {
 
 /** The reply to `POST /command`, whose body is the line that the visitor has typed. */
 export interface CommandReply {
-  /** As the command line shows it. For EXPLAIN, the JSON text. */
+  /** The reply as the command line prints it. For EXPLAIN, the JSON text. */
   readonly text: string;
 }
 
 /** What the page can do to a node: `POST /nodes/NAME/ACTION`. An error is answered as plain text. */
 export type NodeAction = 'kill' | 'start' | 'freeze' | 'continue' | 'cut-off' | 'connect';
 
-/** How far a node is: indexes of log entries. */
+/** The progress of a node, as indexes of log entries. */
 export interface LiveLog {
   readonly first: number;
-  /** Written, not yet certainly on disk. */
+  /** The last entry that was appended. It may not be on disk yet. */
   readonly appended: number;
   readonly onDisk: number;
   readonly committed: number;
   readonly applied: number;
 }
 
-/** Of the last second. */
+/** A node's traffic in the last second. */
 export interface LiveTraffic {
   readonly commandsPerSecond: number;
-  /** From the arrival of a command until its reply; null without commands. */
+  /** The median latency of commands; null if there were none. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly fsyncsPerSecond: number;

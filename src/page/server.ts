@@ -3,20 +3,25 @@ import type { TOKEN_HEADER } from './delivery.ts';
 import type { CommandReply, LiveCluster, NodeAction } from './live-cluster.ts';
 
 const RETRY_MS = 500;
-/** The server sends something at least every 10 seconds. */
+/**
+ * A connection that is silent for this long counts as lost. The server sends something every 10
+ * seconds.
+ */
 const SILENT_MS = 25_000;
 
-/** The compiler checks that it's the same, so the browser needn't load that module. */
+/** A copy of TOKEN_HEADER that the compiler checks, so that the browser needn't load that module. */
 const tokenHeader: typeof TOKEN_HEADER = 'dkvs-token';
 
-/** Next to the page. `fetch` refuses a relative address if that of the page has a login. */
+/**
+ * Resolves a path against the page's URL. `fetch` refuses a relative one if the page's URL has a login.
+ */
 const at = (path: string): URL => new URL(path, location.href);
 
-/** What the page gets from the server that delivered it. */
+/** The page's client for the HTTP server that delivered it. */
 export class Server {
   private readonly headers: Readonly<Record<string, string>>;
 
-  /** @param token from the link that the server has printed; empty: the page may only watch */
+  /** @param token from the link that the server has printed; without one, the page may only watch */
   constructor(token: string) {
     this.headers = token === '' ? {} : { [tokenHeader]: token };
   }
@@ -30,7 +35,7 @@ export class Server {
       try {
         await this.readLive(onCluster);
       } catch (error) {
-        // A failed fetch is a TypeError. So is a bug, which belongs in the browser's log.
+        // A failed fetch throws a TypeError, as many bugs do. So it goes to the browser's log.
         console.info('The live connection ended:', error);
       }
       onLost();

@@ -10,7 +10,7 @@ declare const trustedTypes:
   | { createPolicy(name: string, rules: ScriptUrlPolicy): ScriptUrlPolicy }
   | undefined;
 
-/** The page's policy allows no other script than these. */
+/** The page's Trusted Types policy allows only these worker scripts. */
 const scripts: ScriptUrlPolicy = {
   createScriptURL: (without) =>
     isRuleName(without) ? `cluster-without-${without}.js` : 'cluster.js',
@@ -18,13 +18,16 @@ const scripts: ScriptUrlPolicy = {
 const trusted =
   typeof trustedTypes === 'undefined' ? scripts : trustedTypes.createPolicy('cluster', scripts);
 
-/** A moment, as the worker sends it. */
+/** The state of the playground at one time, as the worker sends it. */
 export interface Picture extends Scenario {
-  /** How many requests it had carried out. */
+  /** How many of the page's requests the worker had carried out by then. */
   readonly answered: number;
 }
 
-/** The thread that runs the cluster: another build for each rule that is switched off. */
+/**
+ * The page's handle on the worker thread that runs the cluster. Each rule that is switched off needs a
+ * worker with another build.
+ */
 export class ClusterWorker {
   private readonly onScenario: (scenario: Scenario) => void;
   private readonly onFailure: (reason: string) => void;
@@ -32,9 +35,11 @@ export class ClusterWorker {
   private without: RuleName | null = null;
   private asked = 0;
   private answered = 0;
-  /** The number of the request that has opened the current story. Earlier pictures are of another one. */
+  /**
+   * The number of the request that opened the current story. Answers to earlier requests are ignored.
+   */
   private opened = 0;
-  /** Where the visitor wants to go once the worker has time. Only the last wish counts. */
+  /** The latest jump in time that the visitor asked for while the worker was busy. */
   private wish: Request | null = null;
 
   constructor(onScenario: (scenario: Scenario) => void, onFailure: (reason: string) => void) {

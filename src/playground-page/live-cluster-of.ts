@@ -1,7 +1,7 @@
 import type { LiveCluster, LiveNode } from '../page/live-cluster.ts';
 import type { NodeView, View } from '../playground/view.ts';
 
-/** The cluster in the form of the live page, whose words fit here, too. */
+/** Converts a view to the live page's format, so that the playground can reuse its descriptions. */
 export const liveClusterOf = ({ nodes }: View): LiveCluster => ({
   nodes: nodes.map(liveNodeOf),
   canAct: true,

@@ -64,7 +64,7 @@ function show(scenario: Scenario): void {
   writeAddress(scenario);
 }
 
-/** The address always reproduces what the page shows. */
+/** Updates the URL, so that it always reproduces what the page shows. */
 function writeAddress({ isPlaying, story }: Scenario): void {
   const nowMs = performance.now();
   if (isPlaying && nowMs - addressedMs < ADDRESS_MS) return;
@@ -92,7 +92,7 @@ function goTo(atMs: number): void {
   worker.send({ kind: 'go', atMs });
 }
 
-/** Opens the story of the address. */
+/** Opens the story in the page's URL. */
 function openAddress(): void {
   const fragment = location.hash.slice(1);
   if (fragment === written && latest !== null) return;
@@ -111,7 +111,7 @@ function openStory({
   readonly begins: unknown;
   readonly without: RuleName | null;
 }): void {
-  // As an address of its own, so that the browser's Back returns to the last scene.
+  // Each scene gets a history entry, so that the browser's Back button returns to the previous one.
   const story = `scene=${begins}${without === null ? '' : `&without=${without}`}`;
   history.pushState(null, '', `#${story}`);
   openAddress();
@@ -156,7 +156,7 @@ byId('copy').addEventListener('click', async () => {
 });
 addEventListener('keydown', (event) => {
   const isBusy = event.ctrlKey || event.metaKey || event.altKey;
-  // A button only needs the space bar.
+  // A focused button keeps only the space bar for itself. Input fields keep all keys.
   const users = event.key === ' ' ? 'input, select, button, summary' : 'input, select';
   const isElsewhere = (event.target as Element).closest(users) !== null;
   const key = keys[event.key];

@@ -2,7 +2,7 @@ import type { View } from '../playground/view.ts';
 
 interface Question {
   readonly line: string;
-  /** Its call is a later one. */
+  /** The call for this line has a higher id than this. */
   readonly afterId: number;
   readonly atMs: number;
   readonly resolve: (answer: string) => void;

@@ -5,13 +5,13 @@ import type { Picture } from './cluster-worker.ts';
 /** About sixty times per second. */
 const FRAME_MS = 16;
 
-// The thread that runs the cluster. The page shows it, and would stutter if it ran here.
+// The cluster runs in this worker thread, because it would make the page stutter.
 
 let session: Session | null = null;
 let lastMs = performance.now();
 /** How many requests have been carried out. */
 let answered = 0;
-/** The page has shown the last picture, and has time for the next one. */
+/** Whether the page has drawn the last frame, so that it can take the next one. */
 let isSeen = true;
 let hasNews = false;
 

@@ -2,7 +2,10 @@ import { utf8Decode } from '../base/utf8.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
 
-/** How a command ended, in the style of redis-cli. @param isPage the reply is a text for people */
+/**
+ * Formats the outcome of a command in the style of redis-cli.
+ * @param isPage whether the reply is text for people, which is shown without quotes
+ */
 export function answerText(outcome: Outcome, isPage: boolean): string {
   switch (outcome.kind) {
     case 'reply': {

@@ -28,9 +28,9 @@ export class Callers {
   }
 
   /**
-   * Sends a typed line.
-   * @param heard gets what the client was told
-   * @returns null if quotes are missing, or the line is empty
+   * Sends a command line that was typed.
+   * @param heard receives the text of the answer
+   * @returns null if the line is empty or lacks a closing quote
    */
   call(
     name: string,
@@ -62,7 +62,7 @@ export class Callers {
     return filmed;
   }
 
-  /** The judges follow what clients do with keys. */
+  /** Reports a command to the invariant checkers, which follow what clients do with keys. */
   private invoke(name: string, args: readonly string[]): SimOperation | null {
     const kind = kindOf(args[0]!.toLowerCase());
     if (kind !== 'read' && kind !== 'write') return null;

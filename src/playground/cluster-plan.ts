@@ -6,7 +6,7 @@ import { drawWorkload } from '../sim/clients/operations.ts';
 import type { Plan } from '../sim/plan.ts';
 import { defaultPipeOptions } from '../sim/platform/network.ts';
 
-/** The cluster of a scene. */
+/** The settings of a scene's cluster. */
 export interface ClusterSettings {
   readonly nodes: number;
   readonly seed: number;
@@ -14,13 +14,13 @@ export interface ClusterSettings {
   readonly networkMs: number;
   /** How long a disk takes for one operation. A sync needs two: write and fsync. */
   readonly diskMs: number;
-  /** Entries go out one by one, each after the answer to the one before. */
+  /** The leader sends entries one at a time, each after the previous one was acknowledged. */
   readonly isOneByOne: boolean;
 }
 
 export const usualCluster: ClusterSettings = {
   nodes: 3,
-  // With this one, the time of day is right on all nodes.
+  // With this seed, the wall clocks of all nodes are correct.
   seed: 2,
   networkMs: 12,
   diskMs: 6,
@@ -29,7 +29,10 @@ export const usualCluster: ClusterSettings = {
 
 const KIB = 1024;
 
-/** Small files, because each world has all of them in memory, and a log that stays in memory. */
+/**
+ * Files are small, because each simulated cluster keeps all of them in memory. The log stays in memory,
+ * too.
+ */
 const limits: Limits = {
   ...defaultLimits,
   batchBytesMax: 16 * KIB,
@@ -41,7 +44,7 @@ const limits: Limits = {
   snapshotLogBytesMin: 1024 * KIB,
 };
 
-/** Slower than the default, because messages take so long that one can see them. */
+/** The timeouts are longer than the defaults, because messages are slow enough to watch. */
 const timing: RaftTiming = {
   heartbeatMs: 100,
   electionTimeoutMinMs: 500,
@@ -51,7 +54,7 @@ const timing: RaftTiming = {
   storageStallMs: 1500,
 };
 
-/** A cluster without load and faults: whatever happens to it is done by a scene or by hand. */
+/** Plans a simulation without load or faults. Only a scene or the visitor makes things happen in it. */
 export function planOf(settings: ClusterSettings): Plan {
   const { diskMs, isOneByOne, networkMs, nodes, seed } = settings;
   const random = new Prng(seed);
@@ -71,7 +74,7 @@ export function planOf(settings: ClusterSettings): Plan {
     turns: 'immediate',
     clockRates: Array.from({ length: nodes }, () => 1),
     workload: { ...drawWorkload(random, 1, null), applications: 0 },
-    // Reads need no log entry, but a majority.
+    // Reads skip the log, but a majority confirms them.
     reads: { readers: 0, nodeLevel: 'index', staleChance: 0, hasEqualBuilds: true, seed },
     follower: 'redirect',
     hasFeatures: true,

@@ -5,7 +5,7 @@ import type { World } from '../sim/world.ts';
 import type { Callers } from './callers.ts';
 import type { Film } from './film.ts';
 
-/** What a scene or a visitor can reach. */
+/** The parts of a simulation that an action can change. */
 export interface Scenery {
   readonly world: World;
   readonly film: Film;
@@ -14,14 +14,15 @@ export interface Scenery {
 
 /** How long a delayed message takes. */
 const DELAY_MS = 300;
-/** From one end of a continent to the other. */
+/** The delay to a distant node: about that across a continent. */
 const FAR_MS = 60;
 
 /** The scene's own client, which changes the members. */
 const OPERATOR = 'operator';
 
 /**
- * What can be done to a cluster by hand, by its name in a link. Each returns whether it was possible.
+ * Everything that a scene or the visitor can do to a cluster, by its name in a link. Each function
+ * returns whether the action was possible.
  */
 const DEEDS = {
   /** kill -9: the page cache survives, so nothing that was written is lost. */
@@ -58,7 +59,7 @@ const DEEDS = {
     process.resume();
     return true;
   }),
-  /** No other node reaches it. Clients do. */
+  /** Cuts a node off from the other nodes. Clients still reach it. */
   'cut-off': on(({ world }, server) => {
     for (const other of othersOf(world, server)) world.network.cut(server.host, other.host);
     return true;
@@ -67,7 +68,7 @@ const DEEDS = {
     for (const other of othersOf(world, server)) world.network.heal(server.host, other.host);
     return true;
   }),
-  /** The link between two nodes. */
+  /** Cuts the link between two nodes. */
   cut: (scenery: Scenery, a: string, b: string) =>
     ofBoth(scenery, a, b, (from, to) => scenery.world.network.cut(from, to)),
   join: (scenery: Scenery, a: string, b: string) =>
@@ -81,7 +82,7 @@ const DEEDS = {
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     return true;
   }),
-  /** All ways between it and the other nodes become this much longer. */
+  /** Moves a node far away from the others. */
   far: on(({ film }, { host }) => {
     film.distances.set(host, FAR_MS);
     return true;
@@ -119,7 +120,7 @@ const DEEDS = {
   },
 } satisfies Record<string, (scenery: Scenery, ...words: string[]) => boolean>;
 
-/** How often a disk is checked for a write that has begun. */
+/** The interval at which `tear` looks for a write in progress. */
 const WRITE_CHECK_MS = 1;
 
 function tearNextWrite(world: World, server: SimServer, run: number): void {
@@ -128,7 +129,7 @@ function tearNextWrite(world: World, server: SimServer, run: number): void {
   else world.scheduler.after(WRITE_CHECK_MS, () => tearNextWrite(world, server, run));
 }
 
-/** @param survivors draws which sectors survive */
+/** Cuts the power of a node. @param survivors decides which unsynced sectors reach the disk */
 function cutPower(server: SimServer, survivors: Prng): void {
   server.abandoned = true;
   server.disk.crash(survivors);
@@ -141,7 +142,7 @@ class NothingSurvives extends Prng {
   }
 }
 
-/** Every second sector. */
+/** A stand-in for randomness that lets every second sector survive. */
 class HalfSurvives extends Prng {
   private survives = false;
 
@@ -152,7 +153,7 @@ class HalfSurvives extends Prng {
 }
 
 export type DeedName = keyof typeof DEEDS;
-/** The name, and what it is done to. */
+/** An action: its name, followed by its arguments, such as `['kill', 'n1']`. */
 export type Deed = readonly [name: DeedName, ...words: string[]];
 
 export const isDeedName = (name: string): name is DeedName => Object.hasOwn(DEEDS, name);

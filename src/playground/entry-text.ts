@@ -28,7 +28,7 @@ function textOf({ record, type }: Entry): string {
       try {
         return commandText(wordsOf(command));
       } catch {
-        // The words are those of the reference machine, which doesn't know every command.
+        // The text comes from the reference machine, which doesn't know every command.
         return command.kind;
       }
     }

@@ -18,15 +18,15 @@ import type { Fate, Postmaster } from './wire.ts';
 /** A message between two nodes. */
 export interface FilmedMessage {
   readonly id: number;
-  /** Node ids. */
+  /** The ids of the sender and the receiver. */
   readonly from: number;
   readonly to: number;
   readonly kind: Message['kind'];
   readonly text: string;
-  /** Not a heartbeat or its answer. */
+  /** False for a heartbeat or its answer. */
   readonly isNews: boolean;
   readonly sentAtMs: number;
-  /** Null: it is still on its way. */
+  /** Null while the message is in flight. */
   endedAtMs: number | null;
   end: 'arrived' | 'lost' | 'held up' | null;
 }
@@ -49,7 +49,7 @@ export interface FilmedState {
   readonly state: Role | 'down';
 }
 
-/** The disk of a node had something to write. */
+/** A period in which a node's disk was writing. */
 export interface FilmedSync {
   readonly node: number;
   readonly fromMs: number;
@@ -59,10 +59,13 @@ export interface FilmedSync {
 /** An index and a term name one entry, whichever log has it (§5.3). */
 export const placeInLogs = (index: number, term: number): string => `${index} ${term}`;
 
-/** How much is kept of each kind. */
+/** At least this many messages, calls, states and syncs are kept. */
 const KEPT_MAX = 600;
 
-/** Records what happens in a world, for a diagram of the last moments. */
+/**
+ * Records the messages, client calls, roles and disk syncs of a simulation, for the page's timeline. It
+ * is also the filter for messages in flight, so the visitor can drop or delay one.
+ */
 export class Film extends Observer implements Postmaster {
   messages: FilmedMessage[] = [];
   calls: FilmedCall[] = [];
@@ -70,11 +73,11 @@ export class Film extends Observer implements Postmaster {
   syncs: FilmedSync[] = [];
   /** What each entry does, by `placeInLogs`. A node keeps only the newest ones in memory. */
   readonly texts = new Map<string, string>();
-  /** What has been decided about messages on their way. */
+  /** What the visitor has decided for messages in flight, by their ids. */
   readonly fates = new Map<number, Fate>();
   /** By host: how far it is from all others, in ms. */
   readonly distances = new Map<string, number>();
-  /** Arrived, but put off by hand. */
+  /** The messages that the visitor has delayed, and that are not delivered yet. */
   private readonly late: FilmedMessage[] = [];
   private readonly onTheirWay = new Map<string, FilmedMessage[]>();
   /** By sender and receiver: the last entry that the sender has acknowledged. */
@@ -85,7 +88,7 @@ export class Film extends Observer implements Postmaster {
   private world: SimWorldView | null = null;
   private lastId = 0;
 
-  /** @param filmsWorkload whether the world has clients of its own */
+  /** @param filmsWorkload whether the simulation has clients of its own, as a run of `dkvs sim` does */
   constructor(filmsWorkload: boolean) {
     super();
     this.filmsWorkload = filmsWorkload;
@@ -114,7 +117,7 @@ export class Film extends Observer implements Postmaster {
     }
   }
 
-  /** The disk works as long as something of the log, the term or the vote is only in memory. */
+  /** A disk counts as busy while part of the log, the term or the vote is only in memory. */
   override stepped(node: SimNode): void {
     const state = node.raftState;
     if (state === null) return;
@@ -126,7 +129,7 @@ export class Film extends Observer implements Postmaster {
     if (isWriting !== this.busyDisks.has(node.id)) this.diskIs(node, isWriting);
   }
 
-  /** The clients of a run of `dkvs sim`. Those of a scene call `call` themselves. */
+  /** Records the clients of a run of `dkvs sim`. The clients of a scene use `call` instead. */
   override invoked(operation: SimOperation): void {
     if (!this.filmsWorkload) return;
     const { args, client } = operation;
@@ -160,7 +163,7 @@ export class Film extends Observer implements Postmaster {
     return call;
   }
 
-  // Postmaster
+  // The methods of Postmaster.
 
   posted(message: Message): void {
     const { from, kind, to } = message;
@@ -210,7 +213,7 @@ export class Film extends Observer implements Postmaster {
     return (this.distances.get(fromHost) ?? 0) + (this.distances.get(toHost) ?? 0);
   }
 
-  /** Heartbeats and their answers tell nothing new. */
+  /** Whether a message is more than a heartbeat or its answer. */
   private isNews(message: Message): boolean {
     if (message.kind === 'AppendEntries') return message.entries.length > 0;
     if (message.kind !== 'AppendEntriesResponse' || !message.success) return true;
@@ -244,7 +247,7 @@ export class Film extends Observer implements Postmaster {
   }
 }
 
-/** Adds one, and forgets the oldest when there are many. */
+/** Appends an item, and drops the oldest ones when there are too many. */
 function kept<One>(all: One[], added: One): One[] {
   all.push(added);
   return all.length > 2 * KEPT_MAX ? all.slice(-KEPT_MAX) : all;

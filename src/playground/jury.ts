@@ -1,21 +1,21 @@
 import { Observer, type SimNode, Violation } from '../sim/observer.ts';
 
-/** A judge has found that a rule is broken. */
+/** A violation that an invariant checker has found. */
 export interface Verdict {
   /** The number in SPEC.md, such as "S7"; for a crash, the error's name. */
   readonly invariant: string;
-  /** What the judge saw, in the words of the simulator. */
+  /** The checker's own description of the violation. */
   readonly text: string;
   readonly atMs: number;
   /** The hash of the run at this moment: what `dkvs sim` prints for a run that fails here. */
   readonly hash: string;
-  /** The node at which it was seen; null: it wasn't one node. */
+  /** The node at which the violation was seen; null if it concerns no single node. */
   readonly node: string | null;
-  /** The entry of its log that it was about; null: none. */
+  /** The index of the log entry that it concerns; null if there is none. */
   readonly entry: number | null;
 }
 
-/** More of them say the same again. */
+/** Further violations are mostly consequences of the first ones. */
 const VERDICTS_MAX = 8;
 
 type Event = Exclude<keyof Observer, 'constructor'>;
@@ -24,12 +24,14 @@ const events = Object.getOwnPropertyNames(Observer.prototype).filter(
 ) as readonly Event[];
 
 /**
- * The judges of the simulator, for a cluster that goes on after a violation. A judge that has spoken is
- * no longer asked, because what it knows may be wrong from then on.
+ * Runs the simulator's invariant checkers, and collects their violations instead of ending the run. A
+ * checker that has reported one is switched off, because its own state may be wrong from then on.
  */
 export class Jury {
   readonly verdicts: Verdict[] = [];
-  /** What the judges can't judge from now on; null: nothing. It isn't the cluster's fault. */
+  /**
+   * The error with which a checker itself has failed; null if none has. It isn't the cluster's fault.
+   */
   excuse: string | null = null;
   readonly members: readonly Observer[];
   private readonly moment: () => Pick<Verdict, 'atMs' | 'hash'>;
@@ -39,7 +41,7 @@ export class Jury {
     this.members = judges.map((judge) => this.patient(judge));
   }
 
-  /** Something has ended the world: a violation that it found itself, or a crash of the code. */
+  /** Records what has ended the simulation: a violation that it found itself, or a crash. */
   ended(thrown: unknown): void {
     const { message, name } = thrown instanceof Error ? thrown : new Error(String(thrown));
     const isViolation = thrown instanceof Violation;
@@ -53,7 +55,7 @@ export class Jury {
     this.verdicts.push({ invariant, text, ...this.moment(), ...place });
   }
 
-  /** Overrides the same events as the judge, so the others still cost nothing. */
+  /** Wraps a checker so that it doesn't throw. Events that the checker ignores still cost nothing. */
   private patient(judge: Observer): Observer {
     let isSilent = false;
     const patient = new (class extends Observer {})();
@@ -82,7 +84,7 @@ export class Jury {
 type Place = Pick<Verdict, 'node' | 'entry'>;
 const NO_PLACE: Place = { node: null, entry: null };
 
-/** Where the event happened at which a judge has spoken. */
+/** Finds the node and log entry of the event at which a checker has reported a violation. */
 function placeOf(event: Event, news: readonly unknown[]): Place {
   switch (event) {
     case 'applied': {

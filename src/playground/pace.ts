@@ -1,10 +1,10 @@
 import type { Speed } from './remote.ts';
 import type { Stage } from './stage.ts';
 
-/** Simulated time per real time while something is on its way. */
+/** The ratio of simulated to real time while a message is in flight or a disk is writing. */
 const SLOW = 1 / 25;
 const QUICK = 1 / 2;
-/** How long a reader needs for a word, and to look up from the diagram. */
+/** The pause for reading a caption: this much per word, plus READ_MIN_MS. */
 const READ_WORD_MS = 230;
 const READ_MIN_MS = 1500;
 /** The diagram shows what happened in this much real time. */
@@ -19,7 +19,7 @@ export class Pace {
   private readingMs = 0;
   private current = SLOW;
 
-  /** The visitor is somewhere else in the story. */
+  /** Called when the visitor has jumped to another time. It ends the pause for reading. */
   moved({ captions }: Stage): void {
     this.captions = captions.length;
     this.readingMs = 0;
@@ -41,7 +41,7 @@ export class Pace {
     const isBusy =
       film.messages.some(({ end, isNews }) => end === null && isNews) ||
       film.syncs.some(({ toMs }) => toMs === null);
-    // Gradually, because jumps are hard to follow.
+    // The speed changes gradually, because jumps are hard to follow.
     const goal = isBusy ? SLOW : QUICK;
     this.current += (goal - this.current) * Math.min(1, elapsedMs / (isBusy ? 60 : 600));
     return this.current * elapsedMs;

@@ -9,35 +9,36 @@ import { StabilityJudge } from './stability-judge.ts';
 import { type Script, Stage } from './stage.ts';
 import type { DoneDeed, Story } from './story.ts';
 
-/** How far apart the kept stages are. Going back costs at most this much of the past. */
+/** The simulated time between two checkpoints. Going back replays at most this much. */
 const APART_MS = 20_000;
 const KEPT_MAX = 6;
-/** A cluster needs a second or two until it can serve. */
+/** The limit on the start-up that a scene skips. A cluster needs a second or two until it can serve. */
 const OPENING_MAX_MS = 20_000;
 const OPENING_STEP_MS = 10;
-/** What one step passes over at most, if nothing happens. */
+/** One step skips at most this much time if nothing visible happens. */
 const STEP_MAX_MS = 2000;
 
 interface KeptStage {
   readonly stage: Stage;
-  /** How many of the deeds have happened on it. */
+  /** How many of the deeds were performed on this stage. */
   readonly done: number;
 }
 
 /**
- * Plays a story. Going back means playing it again from the beginning, or from a stage that was kept at
- * an earlier moment.
+ * Plays a story forwards and backwards. A simulation can't run backwards or be copied, but it is
+ * deterministic. So going back means replaying, from the start or from a checkpoint: a second
+ * simulation that was run up to an earlier time while the page was idle.
  */
 export class Player {
   stage: Stage;
   private begins: Story['begins'];
   private deeds: readonly DoneDeed[];
-  /** How many of the deeds have happened on the stage. Those after it are undone by the next deed. */
+  /** How many of the deeds were performed so far. A new deed discards the remaining ones. */
   private done = 0;
-  /** The latest moment of this story that was shown. */
+  /** The latest time that the visitor has seen in this story. */
   latestMs = 0;
   private kept: KeptStage[] = [];
-  /** On its way to the next moment to be kept. */
+  /** The checkpoint that is being prepared. */
   private scout: KeptStage | null = null;
 
   constructor({ atMs, begins, deeds }: Pick<Story, 'atMs' | 'begins' | 'deeds'>) {
@@ -73,7 +74,7 @@ export class Player {
     this.play(to);
   }
 
-  /** Goes on until something happens that one can see. */
+  /** Advances to the next visible event. */
   step(): void {
     const before = this.sight();
     const untilMs = this.atMs + STEP_MAX_MS;
@@ -83,7 +84,7 @@ export class Player {
     }
   }
 
-  /** Goes back to the last moment before this one at which one could see a change. */
+  /** Goes back to the previous visible event. */
   stepBack(): void {
     const { film } = this.stage;
     const now = this.atMs;
@@ -96,7 +97,7 @@ export class Player {
     this.goTo(Math.max(0, ...moments.filter((ms) => ms < now)));
   }
 
-  /** Does something to the cluster. Whatever had been done later belongs to another story. */
+  /** Performs a deed now. If the visitor has gone back, the deeds after this time are discarded. */
   perform(deed: Deed): boolean {
     if (!this.stage.perform(deed)) return false;
     this.deeds = [...this.deeds.slice(0, this.done), { atMs: this.atMs, deed }];
@@ -108,7 +109,7 @@ export class Player {
   }
 
   /**
-   * Prepares for going back, for a few milliseconds of processor time.
+   * Works on the next checkpoint, for a few milliseconds of CPU time.
    * @returns whether there is more to prepare
    */
   prepare(sliceMs = 500): boolean {
@@ -126,7 +127,9 @@ export class Player {
     return true;
   }
 
-  /** The oldest kept stage goes on, if there are enough. That is much shorter than a new beginning. */
+  /**
+   * Once there are enough checkpoints, the oldest one is advanced. That is much faster than a new run.
+   */
   private newScout(goalMs: number): KeptStage {
     const [oldest] = this.kept;
     if (oldest === undefined || this.kept.length < KEPT_MAX || oldest.stage.atMs > goalMs) {
@@ -136,7 +139,7 @@ export class Player {
     return oldest;
   }
 
-  /** The latest moment that should be kept, and isn't; null: there is none. */
+  /** The latest time that needs a checkpoint and has none; null if none is missing. */
   private missingMs(): number | null {
     const last = Math.floor((this.atMs - APART_MS / 2) / APART_MS);
     for (let at = last; at > Math.max(0, last - KEPT_MAX); at--) {
@@ -151,7 +154,7 @@ export class Player {
     this.latestMs = Math.max(this.latestMs, this.atMs);
   }
 
-  /** Skips the start of the cluster, up to the first words of the scene. */
+  /** Skips the start of the cluster, up to the scene's first caption. */
   private open(): void {
     if (typeof this.begins !== 'string') return;
     while (this.stage.captions.length === 0 && !this.stage.isOver && this.atMs < OPENING_MAX_MS) {
@@ -169,7 +172,7 @@ export class Player {
     return new Stage(plan, scriptOf(scene), [new StabilityJudge()]);
   }
 
-  /** Changes whenever something happens that the page shows. */
+  /** A text that changes whenever something happens that the page shows. */
   private sight(): string {
     const { film } = this.stage;
     const { calls, messages, states, syncs } = film;
@@ -190,7 +193,10 @@ function scriptOf(scene: Scene): Script {
   };
 }
 
-/** @returns how many of the deeds have happened then */
+/**
+ * Advances a stage, and performs the deeds that become due.
+ * @returns how many of the deeds were performed in all
+ */
 function playOn(stage: Stage, deeds: readonly DoneDeed[], done: number, toMs: number): number {
   let next = done;
   for (let one = deeds[next]; one !== undefined && one.atMs <= toMs; one = deeds[next]) {

@@ -3,16 +3,19 @@ import type { RuleName } from './rules.ts';
 import type { SceneName } from './scenes/scenes.ts';
 import type { View } from './view.ts';
 
-/** `auto`: slow while something happens, faster in between, and with time to read. */
+/**
+ * The ratio of simulated to real time. `auto` is slow while something happens, faster in between, and
+ * pauses for captions.
+ */
 export type Speed = 'auto' | number;
 
 /** What the page asks of the worker that runs the cluster. */
 export type Request =
   | {
       readonly kind: 'open';
-      /** A link's fragment. */
+      /** The story, as the fragment of a link. */
       readonly story: string;
-      /** Text appears at once, and nothing moves by itself. */
+      /** The visitor prefers reduced motion: text appears at once, and nothing plays by itself. */
       readonly isStill: boolean;
     }
   | { readonly kind: 'play'; readonly isPlaying: boolean }
@@ -27,7 +30,7 @@ export interface Scenario {
   /** How much simulated time the diagram shows. */
   readonly windowMs: number;
   readonly isPlaying: boolean;
-  /** Null: a run of `dkvs sim`. */
+  /** Null for a run of `dkvs sim`. */
   readonly scene: SceneName | null;
   readonly without: RuleName | null;
   /** The fragment of a link to this moment. */

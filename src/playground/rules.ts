@@ -1,4 +1,4 @@
-/** A rule that can be switched off: the page then loads another build of the cluster. */
+/** A rule of Raft that the visitor can switch off. The page then loads a build that lacks it. */
 export interface Rule {
   /** The rule, as a sentence. */
   readonly text: string;

@@ -4,10 +4,10 @@ import type { Request, Scenario } from './remote.ts';
 import { storyOf, storyText } from './story.ts';
 import { viewOf } from './view.ts';
 
-/** A tab that was in the background doesn't catch up. */
+/** The limit on one tick, so that a tab that was in the background doesn't jump ahead. */
 const ELAPSED_MAX_MS = 250;
 
-/** One visitor at one cluster: what a worker does with the requests of its page. */
+/** The playground of one visitor, as it runs in the worker. It carries out the page's requests. */
 export class Session {
   private player: Player;
   private without: ReturnType<typeof storyOf>['without'] = null;
@@ -52,13 +52,13 @@ export class Session {
     const verdicts = player.stage.jury.verdicts.length;
     const byMs = pace.next(player.stage, Math.min(elapsedMs, ELAPSED_MAX_MS));
     if (byMs > 0) player.advance(player.atMs + byMs);
-    // The visitor has to see what went wrong.
+    // Playback stops at the first violation, so that the visitor sees it.
     const hasNews = player.stage.jury.verdicts.length > verdicts;
     if (player.stage.isOver || (hasNews && verdicts === 0)) this.isPlaying = false;
     return true;
   }
 
-  /** Works ahead while nothing else is to be done. @returns whether there is more */
+  /** Prepares checkpoints while the worker is idle. @returns whether there is more to prepare */
   prepare(): boolean {
     return this.player.prepare();
   }
@@ -81,7 +81,7 @@ export class Session {
     const story = storyOf(text);
     const player = new Player(story);
     this.without = story.without;
-    // A link to a moment shows that moment.
+    // A link to a certain time opens paused at that time.
     this.isPlaying = !isStill && story.atMs === null;
     return player;
   }

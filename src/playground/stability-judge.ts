@@ -3,8 +3,8 @@ import { Observer, type SimNode, type SimWorldView, Violation } from '../sim/obs
 import type { SimServer } from '../sim/server.ts';
 
 /**
- * L3 while a cluster runs: no node deposes a leader that a majority follows. `dkvs sim` judges that only
- * after its faults have stopped, because during some of them a leader may well lose its place.
+ * Checks invariant L3 all the time: no node deposes a leader that a majority follows. `dkvs sim` checks
+ * that only after its faults have stopped, because some faults may rightly cost a leader its role.
  */
 export class StabilityJudge extends Observer {
   private world: SimWorldView | null = null;
@@ -36,7 +36,8 @@ export class StabilityJudge extends Observer {
     const followers = nodes.filter((other) => {
       const { clock, raftState } = other as SimServer;
       const isFollower = raftState?.leaderId === node.id && raftState.currentTerm === term;
-      // It has heard its leader so recently that it would not help to depose it.
+      // The follower has heard from its leader so recently that it would refuse to vote for another
+      // node.
       return isFollower && raftState.isLoyal(clock!.now());
     });
     const isMajority = 2 * (followers.length + 1) > membership.voters.length;

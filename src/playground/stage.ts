@@ -11,8 +11,8 @@ import { momentAfter } from './moment.ts';
 import { PeerWire } from './wire.ts';
 
 /**
- * When a script continues: at this time, or once this holds. The condition may look at everything but
- * the time, because it is asked after each event, and not between them.
+ * What a script waits for: a time, or a condition. The condition must not depend on the time, because
+ * it is only evaluated after each event.
  */
 export type Cue = number | (() => boolean);
 
@@ -25,29 +25,30 @@ export interface Caption {
 export type Script = (stage: Stage) => Generator<Cue, void, void>;
 
 /**
- * One simulated cluster under control. The same plan, script and deeds at the same times give the same
- * events, in however many steps the time passes.
+ * A stage is one running simulation: a cluster, the script that drives it, a recording for the page,
+ * and the invariant checkers. The same plan, script and deeds at the same times give the same events,
+ * however the time is divided into steps.
  */
 export class Stage implements Scenery {
   readonly world: World;
   readonly film: Film;
   readonly callers: Callers;
   readonly jury: Jury;
-  /** The last known state of the core of each node, by id. It outlives the process. */
+  /** The last known Raft state of each node, by id. It is kept when the node's process ends. */
   readonly cores = new Map<number, NonNullable<SimNode['raftState']>>();
   private readonly log = new TraceLog(null);
   private readonly script: Generator<Cue, void, void>;
   private cue: Cue | null;
-  /** The world can't continue: its code has crashed, or found a violation itself. */
+  /** The simulation can't continue: its code has crashed, or has found a violation itself. */
   isOver = false;
   /** The script has nothing more to do. */
   isPlayed = false;
-  /** Nodes whose processes the script holds for a moment, so that another one is first. */
+  /** The nodes that the script has paused for a moment, so that another node wins a race. */
   readonly held = new Set<string>();
-  /** What the script tells the visitor. */
+  /** The texts that the script has shown to the visitor. */
   readonly captions: Caption[] = [];
 
-  /** @param judges besides those of `dkvs sim` */
+  /** @param judges invariant checkers in addition to those of `dkvs sim` */
   constructor(plan: Plan, script: Script, judges: readonly Observer[] = []) {
     const moment = () => ({ atMs: momentAfter(this.atMs), hash: this.hash });
     this.jury = new Jury([...allJudges(), ...judges], moment);

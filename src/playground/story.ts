@@ -4,24 +4,27 @@ import { exactly, momentAfter } from './moment.ts';
 import { isRuleName, type RuleName } from './rules.ts';
 import { isSceneName, type SceneName } from './scenes/scenes.ts';
 
-/** Something that was done by hand. */
+/** A deed of the visitor, with its time. */
 export interface DoneDeed {
   readonly atMs: number;
   readonly deed: Deed;
 }
 
-/** Everything that a link holds. The same story gives the same events. */
+/**
+ * A story is everything that a link holds: a scene, and what the visitor did in it. The same story
+ * gives the same events.
+ */
 export interface Story {
   /** A scene, or a run of `dkvs sim`. */
   readonly begins: SceneName | RunSettings;
-  /** The rule that is switched off; null: none. */
+  /** The rule that is switched off; null if all are on. */
   readonly without: RuleName | null;
   readonly deeds: readonly DoneDeed[];
-  /** The moment that is shown; null: the beginning. */
+  /** The time to show; null for the beginning. */
   readonly atMs: number | null;
 }
 
-/** As the fragment of an address: `scene=failover&do=1250~kill~n1&at=1300`. */
+/** Encodes a story as the fragment of a URL: `scene=failover&do=1250~kill~n1&at=1300`. */
 export function storyText({ atMs, begins, deeds, without }: Story): string {
   const parts = typeof begins === 'string' ? [['scene', begins]] : runParts(begins);
   if (without !== null) parts.push(['without', without]);
@@ -36,7 +39,7 @@ export function storyText({ atMs, begins, deeds, without }: Story): string {
 export const linkTo = (run: RunSettings, ms: number): string =>
   storyText({ begins: run, without: null, deeds: [], atMs: momentAfter(ms) });
 
-/** Reads a fragment. What it doesn't understand is left out, so that old links still show something. */
+/** Decodes a URL fragment. Unknown parts are ignored, so that old links still show something. */
 export function storyOf(text: string): Story {
   const fields = text
     .replace(/^#/, '')
@@ -59,7 +62,7 @@ export function storyOf(text: string): Story {
 }
 
 const COUNT = /^\d{1,15}$/;
-/** An hour. A visitor would wait too long for more. */
+/** A link may point to the first hour only. Replaying more would keep the visitor waiting too long. */
 const MOMENT_MAX_MS = 3_600_000;
 
 const isMoment = (text: string): boolean =>
@@ -71,7 +74,7 @@ function deedOf(value: string): readonly DoneDeed[] {
   return [{ atMs: exactly(Number(at)), deed: [name, ...words] }];
 }
 
-/** Besides what a fragment needs, the characters that separate words here. */
+/** Escapes a word for a URL fragment, including the `~` that separates words. */
 const escaped = (word: string): string => encodeURIComponent(word).replaceAll('~', '%7E');
 
 function unescaped(word: string): string {
@@ -82,7 +85,7 @@ function unescaped(word: string): string {
   }
 }
 
-// The names are those of the options of `dkvs sim`.
+// The settings of a run are encoded under the names of the options of `dkvs sim`.
 
 function runParts(run: RunSettings): [string, string][] {
   const { judges, nodes, onlyFaults, operationsPerSecond, seconds, seed } = run;

@@ -1,6 +1,6 @@
 import type { Verdict } from './jury.ts';
 
-/** What a judge has found, for people who don't know the judges. */
+/** A violation, explained for visitors who don't know the invariants. */
 export interface PlainVerdict extends Verdict {
   readonly title: string;
   readonly meaning: string;
@@ -11,7 +11,7 @@ interface Meaning {
   readonly meaning: string;
 }
 
-/** By the numbers of SPEC.md. */
+/** The explanation of each invariant, by its number in SPEC.md. */
 const MEANINGS: Readonly<Record<string, Meaning>> = {
   S1: {
     title: 'One term has two leaders',

@@ -13,7 +13,7 @@ import type { Player } from './player.ts';
 import type { Caption, Stage } from './stage.ts';
 import { type PlainVerdict, plainVerdict } from './verdict-text.ts';
 
-/** How far an entry is on one node. Each includes those before it. */
+/** How far an entry has come on one node. Each state includes the earlier ones. */
 export type EntryStage = 'memory' | 'disk' | 'committed' | 'applied';
 
 export interface EntryView {
@@ -27,7 +27,7 @@ export interface NodeView {
   readonly id: number;
   readonly name: string;
   readonly condition: 'runs' | 'frozen' | 'cut-off' | 'stopped';
-  /** Why it has ended by itself; null: it hasn't. */
+  /** Why the node has stopped by itself; null if it hasn't. */
   readonly trouble: string | null;
   readonly role: Role | null;
   readonly term: number;
@@ -46,7 +46,7 @@ export interface NodeView {
   readonly onDisk: number;
   readonly committed: number;
   readonly applied: number;
-  /** The end of its log, or of what its disk has of it. */
+  /** The last entries of its log. For a node that is down, the last ones on its disk. */
   readonly entries: readonly EntryView[];
   readonly keys: number | null;
 }
@@ -61,7 +61,7 @@ export interface View {
   readonly nodes: readonly NodeView[];
   /** Pairs of nodes that can't reach each other, in at least one direction. */
   readonly cuts: readonly (readonly [string, string])[];
-  /** Of the last moments. */
+  /** The recent messages, for the timeline. */
   readonly messages: readonly FilmedMessage[];
   readonly states: readonly FilmedState[];
   readonly syncs: readonly FilmedSync[];
@@ -208,7 +208,7 @@ function cutsBetween({ world }: Stage, nodes: readonly SimServer[]): View['cuts'
   );
 }
 
-/** A message that waits for its link looks as if it had stopped half-way. TCP sends it again later. */
+/** A message on a cut link is shown as stopped halfway. TCP retransmits it later. */
 function asSeen({ film, world }: Stage, message: FilmedMessage): FilmedMessage {
   if (message.end !== null) return message;
   const [from, to] = [world.servers[message.from - 1]!, world.servers[message.to - 1]!];
@@ -217,7 +217,7 @@ function asSeen({ film, world }: Stage, message: FilmedMessage): FilmedMessage {
   return { ...message, end: 'held up', endedAtMs: message.sentAtMs + wayMs / 2 };
 }
 
-/** Those in the window, and before them the last one of each node. */
+/** The states since `fromMs`, and for each node the last one before that. */
 function statesSince(states: readonly FilmedState[], fromMs: number): readonly FilmedState[] {
   const before = new Map<number, FilmedState>();
   for (const state of states) if (state.atMs < fromMs) before.set(state.node, state);

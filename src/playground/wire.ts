@@ -23,14 +23,14 @@ export type Fate =
   /** It arrives this much later, in ms. */
   | number;
 
-/** Hears of all messages between nodes, and decides what happens to them. */
+/** Is told of every message between nodes, and decides whether it is delivered, dropped or delayed. */
 export interface Postmaster {
   posted(message: Message): void;
   /** Called in the order in which the messages of one connection were sent. */
   arriving(from: number, to: number): Fate;
-  /** The message is there after all: it was delayed or overtaken. */
+  /** A message that was delayed or overtaken has now been delivered. */
   arrived(from: number, to: number): void;
-  /** Messages that were on their way have been lost with their connection. */
+  /** A connection has broken, and its messages in flight are lost. */
   broken(fromHost: string, toHost: string): void;
   /** How much longer packets take between these hosts than between others. */
   extraMs(fromHost: string, toHost: string): number;
@@ -125,7 +125,7 @@ const closing = (
   },
 });
 
-/** Nodes listen for each other on ports above those for clients. */
+/** Ports from this one on are for other nodes. Lower ones are for clients. */
 const PEER_PORT_FIRST = 17_000;
 const isForPeers = ({ port }: Address): boolean =>
   port >= PEER_PORT_FIRST && port < PEER_PORT_FIRST + 1000;
@@ -169,19 +169,19 @@ class ObservedStream implements Stream {
   }
 }
 
-/** The sender, the receiver and the term follow the header of each message of Raft. */
+/** The length of a Raft frame up to the end of its sender, receiver and term. */
 const ADDRESSED_BYTES = FRAME_HEADER_BYTES + 16;
 
 type Later = (delayMs: number, act: () => void) => void;
 
-/** Takes a stream of frames apart where a message is to arrive late or never. */
+/** Splits an incoming byte stream into frames, so that a single message can be delayed or dropped. */
 class Gate {
   private readonly post: Postmaster;
   private readonly pass: (bytes: Uint8Array) => void;
   private readonly later: Later;
-  /** The beginning of a frame whose rest hasn't arrived. The receiver has it already. */
+  /** The start of an incomplete frame. These bytes were already passed on to the receiver. */
   private begun: Uint8Array = EMPTY_BYTES;
-  /** Whole frames that wait for the next one, or for the end of a frame that has begun. */
+  /** Complete frames that are held back until the next frame, or the incomplete one, has passed. */
   private waiting: Uint8Array[] = [];
 
   constructor(post: Postmaster, pass: (bytes: Uint8Array) => void, later: Later) {
@@ -245,7 +245,7 @@ class Gate {
   }
 }
 
-/** Where the frame at `at` ends; 0: it isn't complete. */
+/** The offset at which the frame at `at` ends; 0 if it is incomplete. */
 function frameEnd(bytes: Uint8Array, at: number): number {
   if (at + FRAME_HEADER_BYTES > bytes.length) return 0;
   const end = at + readU32(bytes, at + 4);

@@ -16,7 +16,10 @@ const changes: Record<LiveCondition, string> = {
   unreachable: 'does not answer',
 };
 
-/** Finds out what has happened by comparing each state with the one before. */
+/**
+ * Detects events, such as elections and failures, by comparing each state of the cluster with the
+ * previous one.
+ */
 export class Happenings {
   private before: LiveCluster | null = null;
   /** The last known leader and its term. */

@@ -14,7 +14,7 @@ export interface Sample {
   readonly fsyncMs: number | null;
 }
 
-/** What the leader did in the last minute. */
+/** The leader's figures over the last minute, for the charts. */
 export class Minute {
   readonly samples: Sample[] = [];
 
@@ -22,7 +22,8 @@ export class Minute {
     const leader = leaderOf(cluster);
     const traffic = leader?.traffic ?? null;
     const name = leader?.name ?? null;
-    // The newest sample is replaced until its time is over. Another leader always gets its own.
+    // The newest sample is overwritten until it is SAMPLE_MS old. A new leader always starts a new
+    // sample.
     const [previous, newest] = this.samples.slice(-2);
     const isRecent = newest !== undefined && newest.atMs - previous!.atMs < SAMPLE_MS;
     if (isRecent && newest.leader === name) this.samples.pop();

@@ -35,7 +35,7 @@ export function defectOf(node: LiveNode): string | null {
 }
 
 export interface NodeRole {
-  /** `idle`: it works, but has no leader. `down`: it can't help to store a write. */
+  /** `idle`: the node is healthy, but has no leader. `down`: it can't help to store a write. */
   readonly kind: 'leader' | 'follower' | 'candidate' | 'idle' | 'down';
   /** `leader`, `follows n2`, `frozen` */
   readonly text: string;
@@ -60,7 +60,7 @@ export function entriesBehind(cluster: LiveCluster, node: LiveNode, log: LiveLog
   const leader = leaderOf(cluster);
   if (leader === null || leader.log === null || log === null || node === leader) return 0;
   const behind = leader.log.appended - log.appended;
-  // The nodes are asked one after the other, so a busy one seems to be some milliseconds behind.
+  // The nodes are polled one after the other, so under load a healthy node seems slightly behind.
   const isNoise = behind <= (leader.traffic?.commandsPerSecond ?? 0) / 4;
   return node.condition === 'runs' && isNoise ? 0 : Math.max(behind, 0);
 }

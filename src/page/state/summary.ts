@@ -11,7 +11,7 @@ export interface Summary {
   readonly tone: 'good' | 'reduced' | 'down';
 }
 
-/** The state of the cluster in words, for everybody. */
+/** Describes the state of the cluster in plain sentences. */
 export function summaryOf(cluster: LiveCluster): Summary {
   const summary = workOf(cluster);
   const differing = cluster.nodes.filter(({ differs }) => differs === true);

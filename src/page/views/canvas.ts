@@ -8,7 +8,7 @@ export class Canvas {
 
   /** @param redraw called when the size or the colours have changed */
   constructor(redraw: () => void) {
-    // Everything that it shows is also there as text.
+    // Screen readers skip the canvas, because everything on it is also there as text.
     this.element.ariaHidden = 'true';
     new ResizeObserver(() => {
       const scale = window.devicePixelRatio;

@@ -5,7 +5,9 @@ import { byId, element, setText } from './dom.ts';
 
 type Figure = Exclude<keyof Sample, 'atMs' | 'leader'>;
 
-/** One or two figures of the leader: the value of now, and lines of the last minute. */
+/**
+ * A chart of one or two of the leader's figures: their current values, and lines for the last minute.
+ */
 class Chart {
   private readonly value = element('dd', 'chart-value');
   private readonly more = element('dd', 'chart-more');
@@ -72,7 +74,7 @@ function drawFlag(canvas: Canvas, context: CanvasRenderingContext2D, x: number):
   context.fill();
 }
 
-/** Where another leader took over. */
+/** The samples at which a new leader took over. */
 function newLeaders(samples: readonly Sample[]): readonly Sample[] {
   let last: string | null = null;
   return samples.filter(({ leader }) => {
@@ -82,7 +84,7 @@ function newLeaders(samples: readonly Sample[]): readonly Sample[] {
   });
 }
 
-/** The next of 1, 2, 5, 10, 20, … so that small changes don't move the whole line. */
+/** Rounds the maximum up to 1, 2, 5, 10, 20, … so that small changes don't rescale the chart. */
 function niceMax(values: readonly number[]): number {
   const max = Math.max(...values, 0.001);
   const power = 10 ** Math.floor(Math.log10(max));

@@ -19,7 +19,7 @@ export function byId<Kind extends HTMLElement = HTMLElement>(id: string): Kind {
   return found as Kind;
 }
 
-/** Changes the text only if it is another one, because a change costs layout and is announced. */
+/** Sets the text only if it differs, because a change costs a layout and screen readers announce it. */
 export function setText(target: Element, text: string): void {
   if (target.textContent !== text) target.textContent = text;
 }

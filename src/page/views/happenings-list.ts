@@ -4,7 +4,7 @@ import { byId, element } from './dom.ts';
 
 const SHOWN_MAX = 40;
 
-/** Adds to what has happened. The newest is the first. */
+/** Adds events to the top of the page's list. */
 export function showHappenings(happenings: readonly Happening[]): void {
   const list = byId('happenings');
   for (const { at, kind, text } of happenings) {

@@ -37,7 +37,7 @@ export class NodeDetails {
   }
 }
 
-/** The facts in their order, each with its title. Null: not known. */
+/** The facts about a node in display order, each with its title. An unknown value is null. */
 function factsOf(
   node: LiveNode,
   log: LiveLog | null,

@@ -58,7 +58,10 @@ export class NodeList {
     });
   }
 
-  /** The line runs from the first to the last node of the leader's group. Others only let it pass. */
+  /**
+   * Draws the line from the leader to its followers. It passes the rows of other nodes without touching
+   * them.
+   */
   private link(cluster: LiveCluster): void {
     const leader = leaderOf(cluster);
     const isLinked = cluster.nodes.map((node) => node === leader || follows(node, leader));

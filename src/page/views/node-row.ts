@@ -4,7 +4,7 @@ import { entriesBehind, positionOf, roleOf } from '../state/roles.ts';
 import { button, element, setText } from './dom.ts';
 import { NodeDetails } from './node-details.ts';
 
-/** Does something to a node. Resolves when it is done, or has failed and the page has said so. */
+/** Acts on a node. Resolves when that is done, or when the page has shown the failure. */
 export type Act = (node: string, action: NodeAction) => Promise<void>;
 
 export const actionTexts: Record<NodeAction, string> = {
@@ -24,7 +24,7 @@ const possibleActions: Record<LiveCondition, readonly NodeAction[]> = {
   unreachable: ['start'],
 };
 
-/** One node: who it is, its log, how it is, and what can be done to it. */
+/** The row of one node, with its name and role, its log, its health, and its buttons. */
 export class NodeRow {
   readonly element = element('li', 'node');
   private readonly name: string;

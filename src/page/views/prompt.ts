@@ -7,7 +7,7 @@ const SHOWN_MAX = 100;
 
 const input = byId<HTMLInputElement>('line');
 const history: string[] = [];
-/** The place in the history that is shown; its end is the new line. */
+/** The position in the history of commands. The position after the last one is the new line. */
 let place = 0;
 let shownHint = '';
 

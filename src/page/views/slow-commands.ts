@@ -5,7 +5,7 @@ import { timeBar, waterfall } from './waterfall.ts';
 
 const SHOWN_MAX = 6;
 
-/** The shown commands, so that an open one stays open. */
+/** The elements of the listed commands. They are reused, so that an expanded one stays expanded. */
 let items = new Map<string, HTMLElement>();
 
 /** Shows the slowest recent commands. A click shows the steps of one. */

@@ -9,16 +9,22 @@ const MARGIN = 4;
 
 const SLOW_MOTION_MS = { appended: 60, onDisk: 130, committed: 200, applied: 270 };
 
-/** After this time, a mark has gone two thirds of its way. */
+/** After this time, a moving mark has covered two thirds of its distance. */
 const GLIDE_MS = 60;
 
-/** Moves a mark towards its place: fast at first, then slower. One that has to go back jumps. */
+/**
+ * Moves a mark towards its target, fast at first and then slower. A mark that has to move backwards
+ * jumps.
+ */
 export function glide(from: number, to: number, elapsedMs: number, glideMs = GLIDE_MS): number {
   const left = (to - from) * Math.exp(-elapsedMs / glideMs);
   return left < 0.02 ? to : to - left;
 }
 
-/** The end of a node's log. Each cell is one entry, or a round number of them. */
+/**
+ * Draws the end of a node's log as a tape of cells. Each cell is one entry, or a round number of
+ * entries.
+ */
 export class Tape {
   readonly canvas: Canvas;
   private shown: LiveLog | null = null;

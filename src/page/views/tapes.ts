@@ -6,7 +6,7 @@ const CELLS_PER_SECOND_MAX = 12;
 /** The page often shares the computer with the nodes, so it draws only every other frame. */
 const FRAME_MS = 25;
 
-/** The tapes of all nodes. They share one scale, so that a node that is behind is seen to be behind. */
+/** The tapes of all nodes. They share one scale, so that a lagging node is visibly behind. */
 export class Tapes {
   private readonly tapes = new Map<string, Tape>();
   private readonly scale = new TapeScale();
@@ -54,7 +54,7 @@ export class Tapes {
     if (this.isMoving) requestAnimationFrame(this.frame);
   };
 
-  /** @returns whether everything is where it belongs */
+  /** Moves all tapes for one frame. @returns whether they have all arrived */
   private move(elapsedMs: number): boolean {
     const newest = this.newest();
     this.head = glide(this.head, newest, elapsedMs);
@@ -93,7 +93,7 @@ class TapeScale {
     if (isFirst || perSecond < 0) return false;
     const before = this.entriesPerCell;
     while (perSecond / this.entriesPerCell > CELLS_PER_SECOND_MAX) this.entriesPerCell *= 10;
-    // Far below the limit, so that a steady load doesn't change the scale again and again.
+    // Zoom in only far below the limit, so that a steady load doesn't change the scale again and again.
     while (this.entriesPerCell > 1 && perSecond / this.entriesPerCell < CELLS_PER_SECOND_MAX / 25) {
       this.entriesPerCell /= 10;
     }

@@ -61,7 +61,7 @@ function stepRow(step: ExplainedStep, endUs: number): HTMLElement {
 
 function piece({ name, fromUs, toUs }: ExplainedStep, endUs: number): HTMLElement {
   const made = element('span', `piece ${kinds[name]}`);
-  // The policy forbids style attributes, but not this.
+  // The content security policy forbids style attributes, but allows setting properties.
   made.style.setProperty('--from', String(fromUs / endUs));
   made.style.setProperty('--size', String((toUs - fromUs) / endUs));
   return made;

@@ -2,12 +2,12 @@ import { Canvas } from '../../page/views/canvas.ts';
 import type { FilmedMessage } from '../../playground/film.ts';
 import type { Scenario } from '../../playground/remote.ts';
 
-/** Where messages of an unknown way are, until one has arrived. */
+/** The assumed travel time between two nodes, until a message between them has arrived. */
 const WAY_MS = 14;
 const LABELS_MAX = 6;
-/** No node has this id. */
+/** The id of the clients' lane. No node has it. */
 const CLIENTS = 0;
-/** Room for the heads of messages at the right end. */
+/** Room for arrowheads at the right edge. */
 const MARGIN = 10;
 
 /** The place of a node in the diagram. */
@@ -18,15 +18,18 @@ interface Lane {
 }
 
 /**
- * The last moments, with time from left to right: each node has a line, and messages go from line to
- * line. Those on their way end at the present, at the right.
+ * Draws the timeline, with time from left to right. Each node has a line, and messages go from line to
+ * line. Messages in flight end at the right edge, which is the present.
  */
 export class Board {
   readonly canvas: Canvas;
   private scenario: Scenario | null = null;
   private readonly laneOf: (node: string | null) => HTMLElement | null;
 
-  /** @param laneOf the element in whose middle the line of a node runs; of the clients for null */
+  /**
+   * @param laneOf returns the element through whose middle a node's line runs; for null, the clients'
+   * line
+   */
   constructor(laneOf: (node: string | null) => HTMLElement | null) {
     this.laneOf = laneOf;
     this.canvas = new Canvas(() => this.draw());
@@ -98,7 +101,7 @@ export class Board {
     context.setLineDash([]);
   }
 
-  /** Each command, from the question to the answer. */
+  /** Draws each command of a client, from its request to its reply. */
   private drawCalls(context: Context, lane: Lane | undefined, xOf: Scale): void {
     if (lane === undefined) return;
     const { atMs, calls } = this.scenario!.view;
@@ -157,10 +160,10 @@ export class Board {
     }
   }
 
-  /** What the messages on their way say. */
+  /** Labels the messages in flight. */
   private drawLabels(context: Context, lanes: Lanes, xOf: Scale): void {
     const { atMs, messages } = this.scenario!.view;
-    // Those between the same nodes are at the same place.
+    // Labels of messages between the same nodes would overlap, so only the latest is drawn.
     const latest = new Map<string, FilmedMessage>();
     for (const message of messages) {
       const isOnItsWay = message.end === null && message.isNews;

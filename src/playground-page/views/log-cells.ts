@@ -20,7 +20,7 @@ export class LogCells {
     this.element.ariaLabel = 'Log';
   }
 
-  /** @param first the index of the first cell @param marked entries that a judge has named */
+  /** @param first the index of the first cell @param marked the entries that a violation concerns */
   update(
     entries: readonly EntryView[],
     first: number,

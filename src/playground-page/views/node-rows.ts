@@ -6,7 +6,7 @@ import type { Deed, DeedName } from '../../playground/deeds.ts';
 import type { NodeView, View } from '../../playground/view.ts';
 import { LogCells } from './log-cells.ts';
 
-/** Fewer don't show how logs differ, and more have no room. */
+/** How many log entries a row shows. Fewer wouldn't show how logs differ, and more don't fit. */
 const CELLS = 7;
 
 const TEXTS = {
@@ -37,7 +37,7 @@ const MAIN: Record<NodeView['condition'], readonly NodeDeed[]> = {
 
 export type Do = (deed: Deed) => void;
 
-/** One row for each node: who it is, its line in the diagram, its log, and what can be done to it. */
+/** One row for each node, with its name and role, its line in the diagram, its log, and its buttons. */
 export class NodeRows {
   private readonly rows = new Map<string, NodeRow>();
   private readonly act: Do;
@@ -81,7 +81,7 @@ export class NodeRows {
   }
 }
 
-/** What clients ask, and what they were told last. */
+/** The row of the clients, with the latest command and its reply. */
 class ClientRow {
   readonly element = element('li', 'node clients');
   readonly lane = element('div', 'lane-place');

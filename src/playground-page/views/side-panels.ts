@@ -11,7 +11,7 @@ import type { StoryActions } from './story-panel.ts';
 
 const MESSAGES_MAX = 8;
 
-/** Messages that a visitor can stop, while they are on their way. */
+/** Lists the messages in flight, with buttons to drop or delay them. */
 export class Traffic {
   private readonly act: Do;
   private readonly items = new Map<number, HTMLLIElement>();
@@ -64,7 +64,10 @@ export class Traffic {
   }
 }
 
-/** One button for each pair of nodes. A pressed one is cut. The last button adds a node. */
+/**
+ * One button for each pair of nodes, which cuts their link while it is pressed. The last button adds a
+ * node.
+ */
 export class Links {
   private readonly act: Do;
   private shown = '';
@@ -116,10 +119,10 @@ export function showRules(without: RuleName | null, open: StoryActions['open']):
   byId('rules').replaceChildren(...items);
 }
 
-/** What the judges have found: one of it with its meaning, and the titles of the rest. */
+/** Shows the violations: one with its explanation, and the titles of the others. */
 export class Verdicts {
   private readonly goTo: (atMs: number) => void;
-  /** The invariant that the visitor has chosen; null: the latest. */
+  /** The invariant that the visitor has chosen; null for the latest. */
   private chosen: string | null = null;
   private shown = '';
 
@@ -133,7 +136,7 @@ export class Verdicts {
     this.shown = shown;
     const section = byId('verdicts');
     section.hidden = verdicts.length === 0 && excuse === null;
-    // What came last is the worst: the first ones only made it possible.
+    // The last violation is usually the worst, and the earlier ones are its causes.
     const main = verdicts.find(({ invariant }) => invariant === this.chosen) ?? verdicts.at(-1);
     const items = [];
     if (main !== undefined) items.push(cardOf(main));

@@ -14,7 +14,7 @@ export interface StoryActions {
   readonly open: (story: Pick<Story, 'begins' | 'without'>) => void;
 }
 
-/** What the scene tells, and what to try after it. */
+/** Shows the captions of a scene, and afterwards its suggestions. */
 export class StoryPanel {
   private readonly actions: StoryActions;
   private shownNext = '';
@@ -23,7 +23,7 @@ export class StoryPanel {
     this.actions = actions;
   }
 
-  /** Shows another scene. @param begins null: a run of `dkvs sim` */
+  /** Shows another scene. @param begins null for a run of `dkvs sim` */
   open(begins: SceneName | null, without: RuleName | null): void {
     const scene: Scene | null = begins === null ? null : SCENES[begins];
     const idea = scene?.idea ?? 'A run of dkvs sim, with its clients and its faults.';

@@ -6,7 +6,10 @@ import type { Cue, Stage } from '../stage.ts';
 
 export type Acting<Result = void> = Generator<Cue, Result, void>;
 
-/** The words in which a scene says what happens. */
+/**
+ * The methods with which a scene drives its cluster: show a caption, wait, send a command, elect a
+ * node.
+ */
 export class Director {
   private readonly stage: Stage;
 
@@ -37,7 +40,7 @@ export class Director {
     return this.stage.callers.call(client, line)!;
   }
 
-  /** Holds the node back without showing it, as if it were slower than the others. */
+  /** Pauses a node without showing it as frozen, as if it were slower than the others. */
   hold(name: string): void {
     this.stage.held.add(name);
     this.do('freeze', name);
@@ -69,7 +72,7 @@ export class Director {
     return this.names.filter((name) => !names.includes(name));
   }
 
-  /** A cluster that works, and has nothing left to do. */
+  /** Waits until the cluster has a leader and is idle. */
   *ready(): Acting {
     const isQuiet = () => {
       const { leader: node, servers } = this.stage.world;
@@ -84,8 +87,8 @@ export class Director {
   }
 
   /**
-   * This node becomes the leader: the others can't campaign until it asks for their votes.
-   * @param absent stays as it is
+   * Makes this node the leader, by pausing the others until it asks for their votes.
+   * @param absent a node to leave alone
    */
   *elect(name: string, absent: string | null = null): Acting {
     const rivals = this.others(name).filter((one) => one !== absent && this.server(one).isUp);

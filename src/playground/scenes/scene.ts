@@ -13,7 +13,7 @@ export type Suggestion =
 
 export interface Scene {
   readonly title: string;
-  /** What it shows, in one sentence. */
+  /** What the scene shows, in one sentence. */
   readonly idea: string;
   readonly cluster?: Partial<ClusterSettings>;
   /** The rule of Raft that prevents the accident in this scene. */

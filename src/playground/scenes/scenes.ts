@@ -10,7 +10,7 @@ import { returning } from './returning.ts';
 import { tornLog } from './torn-log.ts';
 import { twoVotes } from './two-votes.ts';
 
-/** By their names in links, in the order in which they teach Raft. */
+/** All scenes by their names in links, in the order in which they teach Raft. */
 export const SCENES = {
   free,
   election,

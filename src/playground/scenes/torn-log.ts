@@ -1,6 +1,6 @@
 import type { Scene } from './scene.ts';
 
-/** So long that it takes several sectors of the disk. */
+/** A value that spans several disk sectors. */
 const LONG = 'z'.repeat(2000);
 
 export const tornLog: Scene = {
