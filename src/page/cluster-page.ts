@@ -1,12 +1,12 @@
 import type { LiveCluster, NodeAction } from './live-cluster.ts';
 import { Server } from './server.ts';
-import { Happenings } from './state/happenings.ts';
-import { Minute } from './state/minute.ts';
+import { EventDetector } from './state/events.ts';
+import { RecentSamples } from './state/recent-samples.ts';
 import { leaderOf } from './state/roles.ts';
 import { Tour } from './state/tour.ts';
 import { showCharts } from './views/charts.ts';
 import { byId, setText } from './views/dom.ts';
-import { showHappenings } from './views/happenings-list.ts';
+import { showEvents } from './views/event-list.ts';
 import { showHeadline } from './views/headline.ts';
 import { NodeList } from './views/node-list.ts';
 import { openPrompt, showHint } from './views/prompt.ts';
@@ -17,8 +17,8 @@ const FIGURES_MS = 250;
 const ASK_SLOWEST_MS = 3000;
 
 const server = new Server(location.hash.slice(1));
-const minute = new Minute();
-const happenings = new Happenings();
+const minute = new RecentSamples();
+const events = new EventDetector();
 const tour = new Tour();
 
 const nodes = new NodeList(act);
@@ -34,7 +34,7 @@ function show(cluster: LiveCluster): void {
   showHeadline(cluster);
   nodes.update(cluster, nowMs);
   minute.add(cluster, nowMs);
-  showHappenings(happenings.compare(cluster, nowMs));
+  showEvents(events.compare(cluster, nowMs));
   byId('try').hidden = !cluster.canAct;
   if (cluster.canAct) showHint(tour.hint(cluster), act);
   if (isFirst) showFigures(cluster);
@@ -72,7 +72,7 @@ async function act(node: string, action: NodeAction): Promise<void> {
     if (action === 'kill') tour.stopped(node, wasLeader);
   } catch (error) {
     const text = `${node}: ${error instanceof Error ? error.message : error}`;
-    showHappenings([{ at: new Date(), kind: 'trouble', text }]);
+    showEvents([{ at: new Date(), kind: 'trouble', text }]);
   }
 }
 

@@ -1,5 +1,5 @@
-import type { Request, Scenario } from '../playground/remote.ts';
 import { isRuleName, type RuleName } from '../playground/rules.ts';
+import type { PlaybackState, Request } from '../playground/worker-messages.ts';
 
 interface ScriptUrlPolicy {
   createScriptURL(name: string): string;
@@ -19,7 +19,7 @@ const trusted =
   typeof trustedTypes === 'undefined' ? scripts : trustedTypes.createPolicy('cluster', scripts);
 
 /** The state of the playground at one time, as the worker sends it. */
-export interface Picture extends Scenario {
+export interface Frame extends PlaybackState {
   /** How many of the page's requests the worker had carried out by then. */
   readonly answered: number;
 }
@@ -29,7 +29,7 @@ export interface Picture extends Scenario {
  * worker with another build.
  */
 export class ClusterWorker {
-  private readonly onScenario: (scenario: Scenario) => void;
+  private readonly onPlaybackState: (playback: PlaybackState) => void;
   private readonly onFailure: (reason: string) => void;
   private worker: Worker | null = null;
   private without: RuleName | null = null;
@@ -40,23 +40,26 @@ export class ClusterWorker {
    */
   private opened = 0;
   /** The latest jump in time that the visitor asked for while the worker was busy. */
-  private wish: Request | null = null;
+  private pendingJump: Request | null = null;
 
-  constructor(onScenario: (scenario: Scenario) => void, onFailure: (reason: string) => void) {
-    this.onScenario = onScenario;
+  constructor(
+    onPlaybackState: (playback: PlaybackState) => void,
+    onFailure: (reason: string) => void,
+  ) {
+    this.onPlaybackState = onPlaybackState;
     this.onFailure = onFailure;
   }
 
   open(story: string, without: RuleName | null, isStill: boolean): void {
     if (this.worker === null || without !== this.without) this.start(without);
-    this.wish = null;
+    this.pendingJump = null;
     this.send({ kind: 'open', story, isStill });
     this.opened = this.asked;
   }
 
   send(request: Request): void {
     if (request.kind === 'go' && this.asked > this.answered) {
-      this.wish = request;
+      this.pendingJump = request;
       return;
     }
     this.asked++;
@@ -69,7 +72,7 @@ export class ClusterWorker {
     this.asked = 0;
     this.answered = 0;
     const worker = new Worker(trusted.createScriptURL(without ?? ''), { type: 'module' });
-    worker.addEventListener('message', ({ data }: MessageEvent<Picture>) => {
+    worker.addEventListener('message', ({ data }: MessageEvent<Frame>) => {
       if (worker === this.worker) this.take(data);
     });
     worker.addEventListener('error', ({ message }) => {
@@ -78,14 +81,14 @@ export class ClusterWorker {
     this.worker = worker;
   }
 
-  private take(picture: Picture): void {
-    this.answered = picture.answered;
-    const { wish } = this;
-    if (wish !== null && this.answered === this.asked) {
-      this.wish = null;
-      this.send(wish);
+  private take(frame: Frame): void {
+    this.answered = frame.answered;
+    const { pendingJump } = this;
+    if (pendingJump !== null && this.answered === this.asked) {
+      this.pendingJump = null;
+      this.send(pendingJump);
     }
-    if (this.answered >= this.opened) this.onScenario(picture);
+    if (this.answered >= this.opened) this.onPlaybackState(frame);
     this.worker!.postMessage('seen');
   }
 }

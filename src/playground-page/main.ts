@@ -1,10 +1,10 @@
 import { byId, element, setText } from '../page/views/dom.ts';
 import { showHeadline } from '../page/views/headline.ts';
 import { openPrompt } from '../page/views/prompt.ts';
-import type { Deed } from '../playground/deeds.ts';
-import type { Scenario, Speed } from '../playground/remote.ts';
+import type { Action } from '../playground/actions.ts';
 import { isRuleName, type RuleName } from '../playground/rules.ts';
 import { SCENES, type SceneName } from '../playground/scenes/scenes.ts';
+import type { PlaybackState, Speed } from '../playground/worker-messages.ts';
 import { ClusterWorker } from './cluster-worker.ts';
 import { liveClusterOf } from './live-cluster-of.ts';
 import { Replies, VISITOR } from './replies.ts';
@@ -29,14 +29,14 @@ const replies = new Replies();
 const scenes = byId<HTMLSelectElement>('scene');
 const moment = byId<HTMLInputElement>('moment');
 
-let latest: Scenario | null = null;
+let latest: PlaybackState | null = null;
 let isFirst = true;
 let addressedMs = 0;
 /** The fragment that this page has written itself. */
 let written = '';
 
-function show(scenario: Scenario): void {
-  const { isPlaying, scene, view, without } = scenario;
+function show(playback: PlaybackState): void {
+  const { isPlaying, scene, view, without } = playback;
   const cluster = liveClusterOf(view);
   if (isFirst) {
     storyPanel.open(scene, without);
@@ -46,11 +46,11 @@ function show(scenario: Scenario): void {
     document.body.classList.remove('starting');
   }
   isFirst = false;
-  latest = scenario;
+  latest = playback;
   showHeadline(cluster);
   document.title = `${document.title} playground`;
   rows.update(view, cluster);
-  board.update(scenario);
+  board.update(playback);
   storyPanel.update(scene, without, view);
   traffic.update(view);
   links.update(view);
@@ -61,11 +61,11 @@ function show(scenario: Scenario): void {
   if (document.activeElement !== moment || isPlaying) moment.value = `${view.atMs}`;
   setText(byId('clock'), `${(view.atMs / 1000).toFixed(3)} s`);
   setText(byId('proof'), `${view.events} events, hash ${view.hash}`);
-  writeAddress(scenario);
+  writeAddress(playback);
 }
 
 /** Updates the URL, so that it always reproduces what the page shows. */
-function writeAddress({ isPlaying, story }: Scenario): void {
+function writeAddress({ isPlaying, story }: PlaybackState): void {
   const nowMs = performance.now();
   if (isPlaying && nowMs - addressedMs < ADDRESS_MS) return;
   if (written === story) return;
@@ -78,8 +78,8 @@ function fail(reason: string): void {
   setText(byId('summary'), `The cluster of this page has stopped: ${reason}`);
 }
 
-function act(deed: Deed): void {
-  worker.send({ kind: 'do', deed });
+function act(action: Action): void {
+  worker.send({ kind: 'do', action });
 }
 
 function ask(line: string): void {

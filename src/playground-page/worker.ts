@@ -1,6 +1,6 @@
-import type { Request } from '../playground/remote.ts';
 import { Session } from '../playground/session.ts';
-import type { Picture } from './cluster-worker.ts';
+import type { Request } from '../playground/worker-messages.ts';
+import type { Frame } from './cluster-worker.ts';
 
 /** About sixty times per second. */
 const FRAME_MS = 16;
@@ -30,7 +30,7 @@ function show(): void {
   if (session === null) return;
   isSeen = false;
   hasNews = false;
-  postMessage({ ...session.scenario, answered } satisfies Picture);
+  postMessage({ ...session.playback, answered } satisfies Frame);
 }
 
 function run(): void {

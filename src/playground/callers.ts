@@ -11,20 +11,20 @@ import { SimClock } from '../sim/platform/clock.ts';
 import { SimProcess } from '../sim/platform/process.ts';
 import type { World } from '../sim/world.ts';
 import { answerText } from './answer-text.ts';
-import type { Film, FilmedCall } from './film.ts';
+import type { RecordedCall, Recording } from './recording.ts';
 
 const DEADLINE_MS = 5000;
 
 /** The clients of a scene, by name. They use DKVS's client library. */
 export class Callers {
   private readonly world: World;
-  private readonly film: Film;
+  private readonly recording: Recording;
   private readonly clients = new Map<string, Client>();
   private operations = 0;
 
-  constructor(world: World, film: Film) {
+  constructor(world: World, recording: Recording) {
     this.world = world;
-    this.film = film;
+    this.recording = recording;
   }
 
   /**
@@ -36,10 +36,10 @@ export class Callers {
     name: string,
     line: string,
     heard: (outcome: Outcome) => void = () => {},
-  ): FilmedCall | null {
+  ): RecordedCall | null {
     const args = splitInline(utf8Encode(line))?.map((arg) => byteString(arg)) ?? [];
     if (args.length === 0) return null;
-    const filmed = this.film.call(name, line);
+    const recorded = this.recording.call(name, line);
     const client = this.clientOf(name);
     const isExplained = args.length > 1 && args[0]!.toUpperCase() === 'EXPLAIN';
     const operation = this.invoke(name, isExplained ? args.slice(1) : args);
@@ -49,7 +49,7 @@ export class Callers {
       : null;
     if (change !== null) observer.membersAsked(change);
     client.submit(args, DEADLINE_MS, (outcome) => {
-      this.film.answer(filmed, outcome, answerText(outcome, isExplained));
+      this.recording.answer(recorded, outcome, answerText(outcome, isExplained));
       // An explanation holds only a short text of the reply.
       const isKnown = !isExplained || outcome.kind !== 'reply';
       const judged = isKnown ? judgedOutcome(outcome) : UNTOLD;
@@ -59,7 +59,7 @@ export class Callers {
       }
       heard(outcome);
     });
-    return filmed;
+    return recorded;
   }
 
   /** Reports a command to the invariant checkers, which follow what clients do with keys. */

@@ -1,5 +1,5 @@
-import type { Speed } from './remote.ts';
 import type { Stage } from './stage.ts';
+import type { Speed } from './worker-messages.ts';
 
 /** The ratio of simulated to real time while a message is in flight or a disk is writing. */
 const SLOW = 1 / 25;
@@ -28,7 +28,7 @@ export class Pace {
   /** @returns how much simulated time passes in `elapsedMs` */
   next(stage: Stage, elapsedMs: number): number {
     if (this.speed !== 'auto') return this.speed * elapsedMs;
-    const { captions, film } = stage;
+    const { captions, recording } = stage;
     if (captions.length > this.captions) {
       const { text } = captions.at(-1)!;
       this.readingMs = READ_MIN_MS + READ_WORD_MS * text.split(' ').length;
@@ -39,8 +39,8 @@ export class Pace {
       return 0;
     }
     const isBusy =
-      film.messages.some(({ end, isNews }) => end === null && isNews) ||
-      film.syncs.some(({ toMs }) => toMs === null);
+      recording.messages.some(({ end, isNews }) => end === null && isNews) ||
+      recording.syncs.some(({ toMs }) => toMs === null);
     // The speed changes gradually, because jumps are hard to follow.
     const goal = isBusy ? SLOW : QUICK;
     this.current += (goal - this.current) * Math.min(1, elapsedMs / (isBusy ? 60 : 600));

@@ -1,13 +1,13 @@
 import { drawPlan } from '../sim/draw-plan.ts';
+import type { Action } from './actions.ts';
 import { planOf, usualCluster } from './cluster-plan.ts';
-import type { Deed } from './deeds.ts';
 import { exactly, momentAfter } from './moment.ts';
 import { Director } from './scenes/director.ts';
 import type { Scene } from './scenes/scene.ts';
 import { SCENES } from './scenes/scenes.ts';
 import { StabilityJudge } from './stability-judge.ts';
 import { type Script, Stage } from './stage.ts';
-import type { DoneDeed, Story } from './story.ts';
+import type { Story, TimedAction } from './story.ts';
 
 /** The simulated time between two checkpoints. Going back replays at most this much. */
 const APART_MS = 20_000;
@@ -18,9 +18,9 @@ const OPENING_STEP_MS = 10;
 /** One step skips at most this much time if nothing visible happens. */
 const STEP_MAX_MS = 2000;
 
-interface KeptStage {
+interface Checkpoint {
   readonly stage: Stage;
-  /** How many of the deeds were performed on this stage. */
+  /** How many of the actions were performed on this stage. */
   readonly done: number;
 }
 
@@ -32,18 +32,18 @@ interface KeptStage {
 export class Player {
   stage: Stage;
   private begins: Story['begins'];
-  private deeds: readonly DoneDeed[];
-  /** How many of the deeds were performed so far. A new deed discards the remaining ones. */
+  private actions: readonly TimedAction[];
+  /** How many of the actions were performed so far. A new action discards the remaining ones. */
   private done = 0;
   /** The latest time that the visitor has seen in this story. */
   latestMs = 0;
-  private kept: KeptStage[] = [];
+  private checkpoints: Checkpoint[] = [];
   /** The checkpoint that is being prepared. */
-  private scout: KeptStage | null = null;
+  private preparing: Checkpoint | null = null;
 
-  constructor({ atMs, begins, deeds }: Pick<Story, 'atMs' | 'begins' | 'deeds'>) {
+  constructor({ atMs, begins, actions }: Pick<Story, 'atMs' | 'begins' | 'actions'>) {
     this.begins = begins;
-    this.deeds = [...deeds].sort((a, b) => a.atMs - b.atMs);
+    this.actions = [...actions].sort((a, b) => a.atMs - b.atMs);
     this.stage = this.newStage();
     if (atMs === null) this.open();
     else this.goTo(atMs);
@@ -55,7 +55,7 @@ export class Player {
 
   /** The story up to this moment. */
   get story(): Omit<Story, 'without'> {
-    return { begins: this.begins, deeds: this.deeds.slice(0, this.done), atMs: this.atMs };
+    return { begins: this.begins, actions: this.actions.slice(0, this.done), atMs: this.atMs };
   }
 
   advance(toMs: number): void {
@@ -66,8 +66,8 @@ export class Player {
   goTo(atMs: number): void {
     const to = Math.max(0, exactly(atMs));
     if (to < this.atMs) {
-      const nearest = this.kept.findLast(({ stage }) => stage.atMs <= to);
-      if (nearest !== undefined) this.kept.splice(this.kept.indexOf(nearest), 1);
+      const nearest = this.checkpoints.findLast(({ stage }) => stage.atMs <= to);
+      if (nearest !== undefined) this.checkpoints.splice(this.checkpoints.indexOf(nearest), 1);
       this.stage = nearest?.stage ?? this.newStage();
       this.done = nearest?.done ?? 0;
     }
@@ -76,9 +76,9 @@ export class Player {
 
   /** Advances to the next visible event. */
   step(): void {
-    const before = this.sight();
+    const before = this.visibleState();
     const untilMs = this.atMs + STEP_MAX_MS;
-    while (this.atMs < untilMs && this.sight() === before && !this.stage.isOver) {
+    while (this.atMs < untilMs && this.visibleState() === before && !this.stage.isOver) {
       const nextMs = this.stage.world.scheduler.nextMs;
       this.play(Math.min(untilMs, momentAfter(Math.max(nextMs, this.atMs + 0.001))));
     }
@@ -86,25 +86,25 @@ export class Player {
 
   /** Goes back to the previous visible event. */
   stepBack(): void {
-    const { film } = this.stage;
+    const { recording } = this.stage;
     const now = this.atMs;
     const moments = [
-      ...film.messages.flatMap(({ endedAtMs, sentAtMs }) => [sentAtMs, endedAtMs ?? 0]),
-      ...film.states.map(({ atMs }) => atMs),
-      ...film.calls.flatMap(({ answeredAtMs, askedAtMs }) => [askedAtMs, answeredAtMs ?? 0]),
-      ...film.syncs.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? 0]),
+      ...recording.messages.flatMap(({ endedAtMs, sentAtMs }) => [sentAtMs, endedAtMs ?? 0]),
+      ...recording.states.map(({ atMs }) => atMs),
+      ...recording.calls.flatMap(({ answeredAtMs, askedAtMs }) => [askedAtMs, answeredAtMs ?? 0]),
+      ...recording.syncs.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? 0]),
     ].map(momentAfter);
     this.goTo(Math.max(0, ...moments.filter((ms) => ms < now)));
   }
 
-  /** Performs a deed now. If the visitor has gone back, the deeds after this time are discarded. */
-  perform(deed: Deed): boolean {
-    if (!this.stage.perform(deed)) return false;
-    this.deeds = [...this.deeds.slice(0, this.done), { atMs: this.atMs, deed }];
+  /** Performs an action now. If the visitor has gone back, the actions after this time are discarded. */
+  perform(action: Action): boolean {
+    if (!this.stage.perform(action)) return false;
+    this.actions = [...this.actions.slice(0, this.done), { atMs: this.atMs, action }];
     this.done++;
     this.latestMs = this.atMs;
-    this.kept = this.kept.filter(({ stage }) => stage.atMs < this.atMs);
-    this.scout = null;
+    this.checkpoints = this.checkpoints.filter(({ stage }) => stage.atMs < this.atMs);
+    this.preparing = null;
     return true;
   }
 
@@ -115,27 +115,29 @@ export class Player {
   prepare(sliceMs = 500): boolean {
     const goalMs = this.missingMs();
     if (goalMs === null) return false;
-    this.scout ??= this.newScout(goalMs);
-    const { stage } = this.scout;
+    this.preparing ??= this.startCheckpoint(goalMs);
+    const { stage } = this.preparing;
     const toMs = Math.min(goalMs, stage.atMs + sliceMs);
-    const done = playOn(stage, this.deeds, this.scout.done, toMs);
-    this.scout = { stage, done };
+    const done = playOn(stage, this.actions, this.preparing.done, toMs);
+    this.preparing = { stage, done };
     if (stage.atMs < goalMs && !stage.isOver) return true;
-    this.kept = [...this.kept, this.scout].sort((a, b) => a.stage.atMs - b.stage.atMs);
-    this.scout = null;
-    if (this.kept.length > KEPT_MAX) this.kept.shift();
+    this.checkpoints = [...this.checkpoints, this.preparing].sort(
+      (a, b) => a.stage.atMs - b.stage.atMs,
+    );
+    this.preparing = null;
+    if (this.checkpoints.length > KEPT_MAX) this.checkpoints.shift();
     return true;
   }
 
   /**
    * Once there are enough checkpoints, the oldest one is advanced. That is much faster than a new run.
    */
-  private newScout(goalMs: number): KeptStage {
-    const [oldest] = this.kept;
-    if (oldest === undefined || this.kept.length < KEPT_MAX || oldest.stage.atMs > goalMs) {
+  private startCheckpoint(goalMs: number): Checkpoint {
+    const [oldest] = this.checkpoints;
+    if (oldest === undefined || this.checkpoints.length < KEPT_MAX || oldest.stage.atMs > goalMs) {
       return { stage: this.newStage(), done: 0 };
     }
-    this.kept.shift();
+    this.checkpoints.shift();
     return oldest;
   }
 
@@ -144,13 +146,13 @@ export class Player {
     const last = Math.floor((this.atMs - APART_MS / 2) / APART_MS);
     for (let at = last; at > Math.max(0, last - KEPT_MAX); at--) {
       const atMs = at * APART_MS;
-      if (!this.kept.some(({ stage }) => stage.atMs === atMs || stage.isOver)) return atMs;
+      if (!this.checkpoints.some(({ stage }) => stage.atMs === atMs || stage.isOver)) return atMs;
     }
     return null;
   }
 
   private play(toMs: number): void {
-    this.done = playOn(this.stage, this.deeds, this.done, toMs);
+    this.done = playOn(this.stage, this.actions, this.done, toMs);
     this.latestMs = Math.max(this.latestMs, this.atMs);
   }
 
@@ -173,9 +175,9 @@ export class Player {
   }
 
   /** A text that changes whenever something happens that the page shows. */
-  private sight(): string {
-    const { film } = this.stage;
-    const { calls, messages, states, syncs } = film;
+  private visibleState(): string {
+    const { recording } = this.stage;
+    const { calls, messages, states, syncs } = recording;
     const ended = messages.reduce((sum, { end }) => sum + Number(end !== null), 0);
     const synced = syncs.reduce((sum, { toMs }) => sum + Number(toMs !== null), 0);
     const answered = calls.reduce((sum, { answer }) => sum + Number(answer !== null), 0);
@@ -194,14 +196,14 @@ function scriptOf(scene: Scene): Script {
 }
 
 /**
- * Advances a stage, and performs the deeds that become due.
- * @returns how many of the deeds were performed in all
+ * Advances a stage, and performs the actions that become due.
+ * @returns how many of the actions were performed in all
  */
-function playOn(stage: Stage, deeds: readonly DoneDeed[], done: number, toMs: number): number {
+function playOn(stage: Stage, actions: readonly TimedAction[], done: number, toMs: number): number {
   let next = done;
-  for (let one = deeds[next]; one !== undefined && one.atMs <= toMs; one = deeds[next]) {
+  for (let one = actions[next]; one !== undefined && one.atMs <= toMs; one = actions[next]) {
     stage.advance(one.atMs);
-    stage.perform(one.deed);
+    stage.perform(one.action);
     next++;
   }
   stage.advance(toMs);

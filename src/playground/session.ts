@@ -1,8 +1,8 @@
 import { Pace } from './pace.ts';
 import { Player } from './player.ts';
-import type { Request, Scenario } from './remote.ts';
 import { storyOf, storyText } from './story.ts';
 import { viewOf } from './view.ts';
+import type { PlaybackState, Request } from './worker-messages.ts';
 
 /** The limit on one tick, so that a tab that was in the background doesn't jump ahead. */
 const ELAPSED_MAX_MS = 250;
@@ -39,7 +39,7 @@ export class Session {
         player.goTo(request.atMs);
         break;
       case 'do':
-        player.perform(request.deed);
+        player.perform(request.action);
         return;
     }
     pace.moved(this.player.stage);
@@ -49,11 +49,11 @@ export class Session {
   tick(elapsedMs: number): boolean {
     if (!this.isPlaying) return false;
     const { pace, player } = this;
-    const verdicts = player.stage.jury.verdicts.length;
+    const verdicts = player.stage.monitor.verdicts.length;
     const byMs = pace.next(player.stage, Math.min(elapsedMs, ELAPSED_MAX_MS));
     if (byMs > 0) player.advance(player.atMs + byMs);
     // Playback stops at the first violation, so that the visitor sees it.
-    const hasNews = player.stage.jury.verdicts.length > verdicts;
+    const hasNews = player.stage.monitor.verdicts.length > verdicts;
     if (player.stage.isOver || (hasNews && verdicts === 0)) this.isPlaying = false;
     return true;
   }
@@ -63,7 +63,7 @@ export class Session {
     return this.player.prepare();
   }
 
-  get scenario(): Scenario {
+  get playback(): PlaybackState {
     const { isPlaying, pace, player, without } = this;
     const { windowMs } = pace;
     const { story } = player;

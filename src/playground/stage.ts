@@ -3,18 +3,18 @@ import { Observer, type SimNode } from '../sim/observer.ts';
 import type { Plan } from '../sim/plan.ts';
 import { TraceLog } from '../sim/trace-log.ts';
 import { World } from '../sim/world.ts';
+import { type Action, type ActionTarget, perform } from './actions.ts';
 import { Callers } from './callers.ts';
-import { type Deed, perform, type Scenery } from './deeds.ts';
-import { Film } from './film.ts';
-import { Jury } from './jury.ts';
+import { InvariantMonitor } from './invariant-monitor.ts';
 import { momentAfter } from './moment.ts';
+import { Recording } from './recording.ts';
 import { PeerWire } from './wire.ts';
 
 /**
  * What a script waits for: a time, or a condition. The condition must not depend on the time, because
  * it is only evaluated after each event.
  */
-export type Cue = number | (() => boolean);
+export type WaitCondition = number | (() => boolean);
 
 export interface Caption {
   readonly atMs: number;
@@ -22,23 +22,23 @@ export interface Caption {
 }
 
 /** Decides what happens by itself: a scene, or the faults and clients of a run of `dkvs sim`. */
-export type Script = (stage: Stage) => Generator<Cue, void, void>;
+export type Script = (stage: Stage) => Generator<WaitCondition, void, void>;
 
 /**
  * A stage is one running simulation: a cluster, the script that drives it, a recording for the page,
- * and the invariant checkers. The same plan, script and deeds at the same times give the same events,
+ * and the invariant checkers. The same plan, script and actions at the same times give the same events,
  * however the time is divided into steps.
  */
-export class Stage implements Scenery {
+export class Stage implements ActionTarget {
   readonly world: World;
-  readonly film: Film;
+  readonly recording: Recording;
   readonly callers: Callers;
-  readonly jury: Jury;
+  readonly monitor: InvariantMonitor;
   /** The last known Raft state of each node, by id. It is kept when the node's process ends. */
   readonly cores = new Map<number, NonNullable<SimNode['raftState']>>();
   private readonly log = new TraceLog(null);
-  private readonly script: Generator<Cue, void, void>;
-  private cue: Cue | null;
+  private readonly script: Generator<WaitCondition, void, void>;
+  private awaited: WaitCondition | null;
   /** The simulation can't continue: its code has crashed, or has found a violation itself. */
   isOver = false;
   /** The script has nothing more to do. */
@@ -51,18 +51,18 @@ export class Stage implements Scenery {
   /** @param judges invariant checkers in addition to those of `dkvs sim` */
   constructor(plan: Plan, script: Script, judges: readonly Observer[] = []) {
     const moment = () => ({ atMs: momentAfter(this.atMs), hash: this.hash });
-    this.jury = new Jury([...allJudges(), ...judges], moment);
+    this.monitor = new InvariantMonitor([...allJudges(), ...judges], moment);
     const isSimRun = Number.isFinite(plan.healAtMs);
-    this.film = new Film(isSimRun);
-    const witness = new Witness(this.cores);
-    const world = new World(plan, [this.log, ...this.jury.members, this.film, witness]);
+    this.recording = new Recording(isSimRun);
+    const lastStates = new LastStates(this.cores);
+    const world = new World(plan, [this.log, ...this.monitor.members, this.recording, lastStates]);
     this.world = world;
     const { limits } = plan;
     world.network.between = (network, host, process) =>
-      new PeerWire(network, host, process, world.scheduler, limits, this.film);
-    this.callers = new Callers(world, this.film);
+      new PeerWire(network, host, process, world.scheduler, limits, this.recording);
+    this.callers = new Callers(world, this.recording);
     this.script = script(this);
-    this.cue = 0;
+    this.awaited = 0;
   }
 
   get atMs(): number {
@@ -80,24 +80,24 @@ export class Stage implements Scenery {
       this.follow(toMs);
     } catch (thrown) {
       this.isOver = true;
-      this.jury.ended(thrown);
+      this.monitor.ended(thrown);
     }
   }
 
-  perform(deed: Deed): boolean {
-    return !this.isOver && perform(this, deed);
+  perform(action: Action): boolean {
+    return !this.isOver && perform(this, action);
   }
 
   private follow(toMs: number): void {
     const { scheduler } = this.world;
     for (;;) {
-      const { cue } = this;
-      const hasCome = typeof cue === 'number' ? cue <= toMs : cue !== null;
+      const { awaited } = this;
+      const hasCome = typeof awaited === 'number' ? awaited <= toMs : awaited !== null;
       if (!hasCome) break;
-      if (typeof cue === 'number') scheduler.run(cue);
-      else if (!scheduler.runUntil(cue!, toMs)) break;
+      if (typeof awaited === 'number') scheduler.run(awaited);
+      else if (!scheduler.runUntil(awaited!, toMs)) break;
       const { done, value } = this.script.next();
-      this.cue = done === true ? null : value;
+      this.awaited = done === true ? null : value;
       this.isPlayed = done === true;
     }
     scheduler.run(toMs);
@@ -105,7 +105,7 @@ export class Stage implements Scenery {
 }
 
 /** Remembers the state of nodes whose process has ended. */
-class Witness extends Observer {
+class LastStates extends Observer {
   private readonly cores: Stage['cores'];
 
   constructor(cores: Stage['cores']) {

@@ -1,13 +1,13 @@
 import { defaultSettings, type RunSettings } from '../sim/plan.ts';
-import { type Deed, isDeedName } from './deeds.ts';
+import { type Action, isActionName } from './actions.ts';
 import { exactly, momentAfter } from './moment.ts';
 import { isRuleName, type RuleName } from './rules.ts';
 import { isSceneName, type SceneName } from './scenes/scenes.ts';
 
-/** A deed of the visitor, with its time. */
-export interface DoneDeed {
+/** An action of the visitor, with its time. */
+export interface TimedAction {
   readonly atMs: number;
-  readonly deed: Deed;
+  readonly action: Action;
 }
 
 /**
@@ -19,17 +19,17 @@ export interface Story {
   readonly begins: SceneName | RunSettings;
   /** The rule that is switched off; null if all are on. */
   readonly without: RuleName | null;
-  readonly deeds: readonly DoneDeed[];
+  readonly actions: readonly TimedAction[];
   /** The time to show; null for the beginning. */
   readonly atMs: number | null;
 }
 
 /** Encodes a story as the fragment of a URL: `scene=failover&do=1250~kill~n1&at=1300`. */
-export function storyText({ atMs, begins, deeds, without }: Story): string {
+export function storyText({ atMs, begins, actions, without }: Story): string {
   const parts = typeof begins === 'string' ? [['scene', begins]] : runParts(begins);
   if (without !== null) parts.push(['without', without]);
-  for (const done of deeds) {
-    parts.push(['do', [done.atMs, ...done.deed].map((word) => escaped(`${word}`)).join('~')]);
+  for (const done of actions) {
+    parts.push(['do', [done.atMs, ...done.action].map((word) => escaped(`${word}`)).join('~')]);
   }
   if (atMs !== null) parts.push(['at', `${atMs}`]);
   return parts.map(([name, value]) => `${name}=${value}`).join('&');
@@ -37,7 +37,7 @@ export function storyText({ atMs, begins, deeds, without }: Story): string {
 
 /** The fragment that shows something that happened in a run of `dkvs sim`. */
 export const linkTo = (run: RunSettings, ms: number): string =>
-  storyText({ begins: run, without: null, deeds: [], atMs: momentAfter(ms) });
+  storyText({ begins: run, without: null, actions: [], atMs: momentAfter(ms) });
 
 /** Decodes a URL fragment. Unknown parts are ignored, so that old links still show something. */
 export function storyOf(text: string): Story {
@@ -56,7 +56,7 @@ export function storyOf(text: string): Story {
   return {
     begins: COUNT.test(sim) ? runOf(Number(sim), fieldOf) : isSceneName(scene) ? scene : 'free',
     without: isRuleName(without) ? without : null,
-    deeds: fields.flatMap(([name, value]) => (name === 'do' ? deedOf(value) : [])),
+    actions: fields.flatMap(([name, value]) => (name === 'do' ? actionOf(value) : [])),
     atMs: isMoment(at) ? exactly(Number(at)) : null,
   };
 }
@@ -68,10 +68,10 @@ const MOMENT_MAX_MS = 3_600_000;
 const isMoment = (text: string): boolean =>
   /^\d{1,7}(\.\d+)?$/.test(text) && Number(text) <= MOMENT_MAX_MS;
 
-function deedOf(value: string): readonly DoneDeed[] {
+function actionOf(value: string): readonly TimedAction[] {
   const [at = '', name = '', ...words] = value.split('~').map(unescaped);
-  if (!isMoment(at) || !isDeedName(name)) return [];
-  return [{ atMs: exactly(Number(at)), deed: [name, ...words] }];
+  if (!isMoment(at) || !isActionName(name)) return [];
+  return [{ atMs: exactly(Number(at)), action: [name, ...words] }];
 }
 
 /** Escapes a word for a URL fragment, including the `~` that separates words. */

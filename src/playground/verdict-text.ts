@@ -1,4 +1,4 @@
-import type { Verdict } from './jury.ts';
+import type { Verdict } from './invariant-monitor.ts';
 
 /** A violation, explained for visitors who don't know the invariants. */
 export interface PlainVerdict extends Verdict {

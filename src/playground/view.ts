@@ -2,14 +2,14 @@ import type { Index } from '../base/ids.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Role } from '../raft/trace.ts';
 import type { SimServer } from '../sim/server.ts';
-import {
-  type FilmedCall,
-  type FilmedMessage,
-  type FilmedState,
-  type FilmedSync,
-  placeInLogs,
-} from './film.ts';
 import type { Player } from './player.ts';
+import {
+  placeInLogs,
+  type RecordedCall,
+  type RecordedMessage,
+  type RecordedState,
+  type RecordedSync,
+} from './recording.ts';
 import type { Caption, Stage } from './stage.ts';
 import { type PlainVerdict, plainVerdict } from './verdict-text.ts';
 
@@ -62,17 +62,17 @@ export interface View {
   /** Pairs of nodes that can't reach each other, in at least one direction. */
   readonly cuts: readonly (readonly [string, string])[];
   /** The recent messages, for the timeline. */
-  readonly messages: readonly FilmedMessage[];
-  readonly states: readonly FilmedState[];
-  readonly syncs: readonly FilmedSync[];
-  readonly calls: readonly FilmedCall[];
+  readonly messages: readonly RecordedMessage[];
+  readonly states: readonly RecordedState[];
+  readonly syncs: readonly RecordedSync[];
+  readonly calls: readonly RecordedCall[];
   readonly captions: readonly Caption[];
   /** The scene has nothing more to do. */
   readonly isPlayed: boolean;
   /** The cluster can't go on. */
   readonly isOver: boolean;
   readonly verdicts: readonly PlainVerdict[];
-  readonly excuse: string | null;
+  readonly checkerError: string | null;
 }
 
 /** How many entries of each log are shown. */
@@ -82,7 +82,7 @@ const MESSAGES_MAX = 400;
 
 /** @param windowMs how much of the past the diagram shows */
 export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): View {
-  const { captions, film, hash, isOver, isPlayed, jury, world } = stage;
+  const { captions, recording, hash, isOver, isPlayed, monitor, world } = stage;
   const fromMs = atMs - windowMs;
   const isRecent = (endedAtMs: number | null) => endedAtMs === null || endedAtMs >= fromMs;
   const lastIndex = Math.max(0, ...[...stage.cores.values()].map(({ log }) => log.lastIndex));
@@ -94,18 +94,18 @@ export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): Vie
     events: world.scheduler.events,
     nodes: nodes.map((server) => nodeView(stage, server, lastIndex)),
     cuts: cutsBetween(stage, nodes),
-    messages: film.messages
+    messages: recording.messages
       .filter(({ endedAtMs }) => isRecent(endedAtMs))
       .slice(-MESSAGES_MAX)
       .map((message) => asSeen(stage, message)),
-    states: statesSince(film.states, fromMs),
-    syncs: film.syncs.filter(({ toMs }) => isRecent(toMs)),
-    calls: film.calls.slice(-CALLS),
+    states: statesSince(recording.states, fromMs),
+    syncs: recording.syncs.filter(({ toMs }) => isRecent(toMs)),
+    calls: recording.calls.slice(-CALLS),
     captions,
     isPlayed,
     isOver,
-    verdicts: jury.verdicts.map((verdict) => plainVerdict(verdict)),
-    excuse: jury.excuse,
+    verdicts: monitor.verdicts.map((verdict) => plainVerdict(verdict)),
+    checkerError: monitor.checkerError,
   };
 }
 
@@ -168,7 +168,7 @@ const UNKNOWN = {
 type Marks = Pick<NodeView, 'appended' | 'onDisk' | 'committed' | 'applied'>;
 
 function entriesOf(
-  { film }: Stage,
+  { recording }: Stage,
   { log }: RaftState,
   marks: Marks,
   from: number,
@@ -176,7 +176,7 @@ function entriesOf(
   const entries: EntryView[] = [];
   for (let index = Math.max(from, log.base.index + 1); index <= marks.appended; index++) {
     const term = log.termAt(index as Index);
-    const text = film.texts.get(placeInLogs(index, term)) ?? '';
+    const text = recording.texts.get(placeInLogs(index, term)) ?? '';
     entries.push({ index, term, text, stage: stageOf(index, marks) });
   }
   return entries;
@@ -209,17 +209,17 @@ function cutsBetween({ world }: Stage, nodes: readonly SimServer[]): View['cuts'
 }
 
 /** A message on a cut link is shown as stopped halfway. TCP retransmits it later. */
-function asSeen({ film, world }: Stage, message: FilmedMessage): FilmedMessage {
+function asSeen({ recording, world }: Stage, message: RecordedMessage): RecordedMessage {
   if (message.end !== null) return message;
   const [from, to] = [world.servers[message.from - 1]!, world.servers[message.to - 1]!];
-  const wayMs = world.plan.pipe.delayMaxMs + film.extraMs(from.host, to.host);
+  const wayMs = world.plan.pipe.delayMaxMs + recording.extraMs(from.host, to.host);
   if (world.nowMs - message.sentAtMs <= wayMs || !isCut(world, from, to)) return message;
   return { ...message, end: 'held up', endedAtMs: message.sentAtMs + wayMs / 2 };
 }
 
 /** The states since `fromMs`, and for each node the last one before that. */
-function statesSince(states: readonly FilmedState[], fromMs: number): readonly FilmedState[] {
-  const before = new Map<number, FilmedState>();
+function statesSince(states: readonly RecordedState[], fromMs: number): readonly RecordedState[] {
+  const before = new Map<number, RecordedState>();
   for (const state of states) if (state.atMs < fromMs) before.set(state.node, state);
   return [...before.values(), ...states.filter(({ atMs }) => atMs >= fromMs)];
 }

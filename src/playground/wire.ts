@@ -15,7 +15,7 @@ import type { SimProcess } from '../sim/platform/process.ts';
 import type { Scheduler } from '../sim/platform/scheduler.ts';
 
 /** What happens to a message when it arrives. */
-export type Fate =
+export type Delivery =
   | 'delivered'
   | 'dropped'
   /** It arrives after the next message of its sender. */
@@ -24,10 +24,10 @@ export type Fate =
   | number;
 
 /** Is told of every message between nodes, and decides whether it is delivered, dropped or delayed. */
-export interface Postmaster {
-  posted(message: Message): void;
+export interface MessageFilter {
+  messageSent(message: Message): void;
   /** Called in the order in which the messages of one connection were sent. */
-  arriving(from: number, to: number): Fate;
+  arriving(from: number, to: number): Delivery;
   /** A message that was delayed or overtaken has now been delivered. */
   arrived(from: number, to: number): void;
   /** A connection has broken, and its messages in flight are lost. */
@@ -47,7 +47,7 @@ export class PeerWire implements Network {
   private readonly process: SimProcess;
   private readonly scheduler: Scheduler;
   private readonly limits: Limits;
-  private readonly post: Postmaster;
+  private readonly filter: MessageFilter;
 
   constructor(
     inner: Network,
@@ -55,14 +55,14 @@ export class PeerWire implements Network {
     process: SimProcess,
     scheduler: Scheduler,
     limits: Limits,
-    post: Postmaster,
+    filter: MessageFilter,
   ) {
     this.inner = inner;
     this.host = host;
     this.process = process;
     this.scheduler = scheduler;
     this.limits = limits;
-    this.post = post;
+    this.filter = filter;
   }
 
   /** A connection between nodes carries messages in one direction only, from the node that dialed. */
@@ -73,10 +73,10 @@ export class PeerWire implements Network {
     const onWrite = (bytes: Uint8Array) => {
       reader.feed(bytes);
       for (let frame = reader.next(); frame !== null; frame = reader.next()) {
-        if ('from' in frame) this.post.posted(frame);
+        if ('from' in frame) this.filter.messageSent(frame);
       }
     };
-    const onClose = () => this.post.broken(this.host, address.host);
+    const onClose = () => this.filter.broken(this.host, address.host);
     const watched = { ...forwarded(handlers), ...closing(handlers, onClose) };
     return new ObservedStream(this.inner.connect(address, watched, timeoutMs), onWrite);
   }
@@ -89,20 +89,20 @@ export class PeerWire implements Network {
   }
 
   private receiver(handlers: StreamHandlers, from: string): StreamHandlers {
-    const { host, post, process, scheduler } = this;
+    const { host, filter, process, scheduler } = this;
     let isOpen = true;
     const later = (delayMs: number, act: () => void) => {
       scheduler.after(delayMs, () => isOpen && act(), process);
     };
-    const gate = new Gate(post, (bytes) => handlers.onBytes(bytes), later);
+    const gate = new Gate(filter, (bytes) => handlers.onBytes(bytes), later);
     const onBytes = (chunk: Uint8Array) => {
-      const extraMs = post.extraMs(from, host);
+      const extraMs = filter.extraMs(from, host);
       if (extraMs === 0) gate.take(chunk);
       else later(extraMs, gate.take.bind(gate, chunk.slice()));
     };
     const onClose = () => {
       isOpen = false;
-      post.broken(from, host);
+      filter.broken(from, host);
     };
     return { ...forwarded(handlers), onBytes, ...closing(handlers, onClose) };
   }
@@ -176,7 +176,7 @@ type Later = (delayMs: number, act: () => void) => void;
 
 /** Splits an incoming byte stream into frames, so that a single message can be delayed or dropped. */
 class Gate {
-  private readonly post: Postmaster;
+  private readonly filter: MessageFilter;
   private readonly pass: (bytes: Uint8Array) => void;
   private readonly later: Later;
   /** The start of an incomplete frame. These bytes were already passed on to the receiver. */
@@ -184,8 +184,8 @@ class Gate {
   /** Complete frames that are held back until the next frame, or the incomplete one, has passed. */
   private waiting: Uint8Array[] = [];
 
-  constructor(post: Postmaster, pass: (bytes: Uint8Array) => void, later: Later) {
-    this.post = post;
+  constructor(filter: MessageFilter, pass: (bytes: Uint8Array) => void, later: Later) {
+    this.filter = filter;
     this.pass = pass;
     this.later = later;
   }
@@ -199,13 +199,13 @@ class Gate {
     let at = 0;
     for (let end = frameEnd(bytes, at); end > 0; end = frameEnd(bytes, at)) {
       const frame = bytes.subarray(at, end);
-      const fate = this.fateOf(frame);
+      const delivery = this.fateOf(frame);
       // The receiver may already have the beginning of the first frame.
-      if (fate !== 'delivered' && at >= known) {
+      if (delivery !== 'delivered' && at >= known) {
         isWhole = false;
         parts.push(bytes.subarray(passedTo, at));
         passedTo = end;
-        this.putOff(frame, fate);
+        this.putOff(frame, delivery);
       } else if (this.waiting.length > 0) {
         isWhole = false;
         parts.push(bytes.subarray(passedTo, end), ...this.waiting.splice(0));
@@ -223,21 +223,21 @@ class Gate {
     if (rest.length > 0) this.pass(rest);
   }
 
-  private fateOf(frame: Uint8Array): Fate {
+  private fateOf(frame: Uint8Array): Delivery {
     if (frame[8]! < FrameType.PreVote || frame.length < ADDRESSED_BYTES) return 'delivered';
-    return this.post.arriving(readU32(frame, 12), readU32(frame, 16));
+    return this.filter.arriving(readU32(frame, 12), readU32(frame, 16));
   }
 
-  private putOff(frame: Uint8Array, fate: Fate): void {
-    if (fate === 'dropped' || fate === 'delivered') return;
+  private putOff(frame: Uint8Array, delivery: Delivery): void {
+    if (delivery === 'dropped' || delivery === 'delivered') return;
     const copy = frame.slice();
-    const deliver = () => this.post.arrived(readU32(copy, 12), readU32(copy, 16));
-    if (fate === 'overtaken') {
+    const deliver = () => this.filter.arrived(readU32(copy, 12), readU32(copy, 16));
+    if (delivery === 'overtaken') {
       this.waiting.push(copy);
       deliver();
       return;
     }
-    this.later(fate, () => {
+    this.later(delivery, () => {
       deliver();
       if (this.begun.length === 0) this.pass(copy);
       else this.waiting.push(copy);

@@ -3,8 +3,8 @@ import { describe, it } from 'node:test';
 import type { LiveCluster } from '../../src/page/live-cluster.ts';
 import { EventStreamParser } from '../../src/page/server.ts';
 import { adviceFor } from '../../src/page/state/advice.ts';
-import { Happenings } from '../../src/page/state/happenings.ts';
-import { MINUTE_MS, Minute } from '../../src/page/state/minute.ts';
+import { EventDetector } from '../../src/page/state/events.ts';
+import { MINUTE_MS, RecentSamples } from '../../src/page/state/recent-samples.ts';
 import { entriesBehind, leaderOf, roleOf } from '../../src/page/state/roles.ts';
 import { summaryOf } from '../../src/page/state/summary.ts';
 import { Tour } from '../../src/page/state/tour.ts';
@@ -91,9 +91,9 @@ describe('the advice for an operator', () => {
 
 describe('what happened', () => {
   it('is found by comparing states', () => {
-    const happenings = new Happenings();
+    const events = new EventDetector();
     const texts = (cluster: LiveCluster, atMs: number) =>
-      happenings.compare(cluster, atMs).map(({ text }) => text);
+      events.compare(cluster, atMs).map(({ text }) => text);
     assert.deepEqual(texts(calm, 0), ['n2 leads in term 5']);
     assert.deepEqual(texts(calm, 40), []);
     assert.deepEqual(texts(election, 100), ['n2 was stopped', 'n3 asks for votes in term 6']);
@@ -109,17 +109,17 @@ describe('what happened', () => {
 
 describe('a node that starts again', () => {
   it('is not reported as missing before it answers', () => {
-    const happenings = new Happenings();
+    const events = new EventDetector();
     const texts = (['runs', 'stopped', 'unreachable', 'runs', 'unreachable'] as const)
       .map((condition) => clusterOf(leader, node('n1', { condition })))
-      .flatMap((cluster) => happenings.compare(cluster, 0).map(({ text }) => text));
+      .flatMap((cluster) => events.compare(cluster, 0).map(({ text }) => text));
     assert.deepEqual(texts.slice(1), ['n1 was stopped', 'n1 runs again', 'n1 does not answer']);
   });
 });
 
 describe('the last minute', () => {
   it('has a sample for every quarter of a second, and for every leader', () => {
-    const minute = new Minute();
+    const minute = new RecentSamples();
     for (let atMs = 0; atMs <= 2 * MINUTE_MS; atMs += 40) minute.add(calm, atMs);
     assert.ok(minute.samples.length < 250, `${minute.samples.length}`);
     assert.ok(minute.samples[0]!.atMs >= MINUTE_MS - 500);

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { Deed } from '../../src/playground/deeds.ts';
+import type { Action } from '../../src/playground/actions.ts';
 import { Player } from '../../src/playground/player.ts';
 import { type Story, storyOf, storyText } from '../../src/playground/story.ts';
 import { viewOf } from '../../src/playground/view.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
 
-const open = (begins: Story['begins'] = 'free') => new Player({ begins, deeds: [], atMs: null });
+const open = (begins: Story['begins'] = 'free') => new Player({ begins, actions: [], atMs: null });
 
 const LONG = 'long'.repeat(900);
 
@@ -20,7 +20,7 @@ function playUntil(player: Player, done: () => boolean): void {
   }
 }
 
-const answers = ({ stage }: Player) => stage.film.calls.map(({ answer }) => answer);
+const answers = ({ stage }: Player) => stage.recording.calls.map(({ answer }) => answer);
 const leaderOf = ({ stage }: Player) => stage.world.leader?.name ?? null;
 
 describe('the playground', () => {
@@ -31,7 +31,7 @@ describe('the playground', () => {
       const player = open(settings);
       const steps = [0.7, 13, 250.25, 1000];
       for (let i = 0; !player.stage.isPlayed; i++) player.advance(player.atMs + steps[i % 4]!);
-      assert.deepEqual(player.stage.jury.verdicts, []);
+      assert.deepEqual(player.stage.monitor.verdicts, []);
       // It has run on for the rest of the last step, so it goes back to the moment of the end.
       player.goTo(expected.simulatedMs);
       assert.equal(player.stage.hash, expected.hash);
@@ -40,13 +40,13 @@ describe('the playground', () => {
 
   it('shows the same again after going back and forth, and after a link', () => {
     const player = open();
-    const deeds: readonly Deed[] = [
+    const actions: readonly Action[] = [
       ['ask', 'you', 'SET x 1'],
       ['kill', leaderOf(player)!],
       ['ask', 'you', 'INCR x'],
     ];
-    for (const deed of deeds) {
-      assert.ok(player.perform(deed));
+    for (const action of actions) {
+      assert.ok(player.perform(action));
       player.advance(player.atMs + 400);
     }
     playUntil(player, () => !answers(player).includes(null));
@@ -89,7 +89,7 @@ describe('the playground', () => {
     player.perform(['ask', 'you', 'GET x']);
     playUntil(player, () => !answers(player).includes(null));
     assert.deepEqual(answers(player), ['OK', '"new"']);
-    assert.equal(player.story.deeds.length, 2);
+    assert.equal(player.story.actions.length, 2);
   });
 
   it('goes back a minute in less than a second', (t) => {
@@ -112,9 +112,9 @@ describe('the playground', () => {
     for (const name of ['drop', 'delay', 'overtake'] as const) {
       const player = open();
       player.perform(['ask', 'you', 'SET x 1']);
-      const { film } = player.stage;
+      const { recording } = player.stage;
       const entry = () =>
-        film.messages.find(
+        recording.messages.find(
           ({ end, isNews, kind }) => end === null && isNews && kind === 'AppendEntries',
         );
       playUntil(player, () => entry() !== undefined);
@@ -127,14 +127,14 @@ describe('the playground', () => {
       // Raft repeats what was lost, and ignores what comes late.
       const servers = () => player.stage.world.servers.map(({ machine }) => machine!.hash());
       playUntil(player, () => new Set(servers()).size === 1);
-      assert.deepEqual(player.stage.jury.verdicts, []);
+      assert.deepEqual(player.stage.monitor.verdicts, []);
       assert.equal(player.perform([name, `${message.id}`]), false, 'it is no longer on its way');
     }
   });
 
-  it('says what a deed can not do', () => {
+  it('says what an action can not do', () => {
     const player = open();
-    const refused: readonly Deed[] = [
+    const refused: readonly Action[] = [
       ['kill', 'n9'],
       ['kill'],
       ['start', 'n1'],
@@ -145,8 +145,8 @@ describe('the playground', () => {
       ['add', 'n1'],
       ['add', '<b>'],
     ];
-    for (const deed of refused) assert.equal(player.perform(deed), false, deed.join(' '));
-    assert.deepEqual(player.story.deeds, []);
+    for (const action of refused) assert.equal(player.perform(action), false, action.join(' '));
+    assert.deepEqual(player.story.actions, []);
   });
 
   it('refuses writes while disks are full, and accepts them again', () => {

@@ -3,25 +3,25 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import type { Scenario } from '../../src/playground/remote.ts';
 import { RULES, type RuleName } from '../../src/playground/rules.ts';
 import type { Scene } from '../../src/playground/scenes/scene.ts';
 import { SCENES, type SceneName } from '../../src/playground/scenes/scenes.ts';
 import { Session } from '../../src/playground/session.ts';
 import { linkTo } from '../../src/playground/story.ts';
+import type { PlaybackState } from '../../src/playground/worker-messages.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { ROOT } from '../structure/sources.ts';
 
 const names = Object.keys(SCENES) as SceneName[];
 
 /** Plays a scene to its end. */
-function play(story: string, Played: typeof Session = Session): Scenario {
+function play(story: string, Played: typeof Session = Session): PlaybackState {
   const session = new Played(story);
-  for (let steps = 0; !session.scenario.view.isPlayed; steps++) {
-    assert.ok(steps < 1000 && !session.scenario.view.isOver, `${story} has no end`);
-    session.receive({ kind: 'go', atMs: session.scenario.view.atMs + 50 });
+  for (let steps = 0; !session.playback.view.isPlayed; steps++) {
+    assert.ok(steps < 1000 && !session.playback.view.isOver, `${story} has no end`);
+    session.receive({ kind: 'go', atMs: session.playback.view.atMs + 50 });
   }
-  return session.scenario;
+  return session.playback;
 }
 
 describe('each scene', () => {
@@ -30,7 +30,7 @@ describe('each scene', () => {
       const scene: Scene = SCENES[name];
       const { view } = play(`scene=${name}`);
       assert.deepEqual(view.verdicts, []);
-      assert.equal(view.excuse, null);
+      assert.equal(view.checkerError, null);
       const words = view.captions.flatMap(({ text }) => text.split(' ')).length;
       // About a minute for a reader.
       assert.ok(words <= 230, `${words} words`);
@@ -44,12 +44,12 @@ describe('each scene', () => {
   }
 
   it('looks the same in whatever steps the time passes', () => {
-    const whole = new Session('scene=figure-8&at=7000').scenario.view;
+    const whole = new Session('scene=figure-8&at=7000').playback.view;
     const session = new Session('scene=figure-8');
-    while (session.scenario.view.atMs < 7000) {
-      session.receive({ kind: 'go', atMs: Math.min(7000, session.scenario.view.atMs + 3.7) });
+    while (session.playback.view.atMs < 7000) {
+      session.receive({ kind: 'go', atMs: Math.min(7000, session.playback.view.atMs + 3.7) });
     }
-    assert.equal(session.scenario.view.hash, whole.hash);
+    assert.equal(session.playback.view.hash, whole.hash);
   });
 });
 
@@ -99,7 +99,7 @@ describe('without a rule of Raft', () => {
     const { runSeed, Session: Broken } = await brokenCluster(folder, 'sync-before-answer');
     const settings = { ...defaultSettings, seed: 1, seconds: 10 };
     const { failure, hash } = runSeed(settings);
-    const { view } = new Broken(linkTo(settings, failure!.atMs)).scenario;
+    const { view } = new Broken(linkTo(settings, failure!.atMs)).playback;
     const [first] = view.verdicts;
     assert.deepEqual([first!.invariant, first!.text], [failure!.invariant, failure!.text]);
     assert.equal(first!.hash, hash);

@@ -6,9 +6,9 @@ import { defaultSettings } from '../../src/sim/plan.ts';
 const scene: Story = {
   begins: 'failover',
   without: 'pre-vote',
-  deeds: [
-    { atMs: 1200.5, deed: ['ask', 'you', 'SET "a & b=~%" \'ü\' #1'] },
-    { atMs: 1300.001, deed: ['kill', 'n1'] },
+  actions: [
+    { atMs: 1200.5, action: ['ask', 'you', 'SET "a & b=~%" \'ü\' #1'] },
+    { atMs: 1300.001, action: ['kill', 'n1'] },
   ],
   atMs: 1500,
 };
@@ -21,7 +21,7 @@ describe('a link', () => {
 
   it('holds a run of dkvs sim with its options', () => {
     const settings = { ...defaultSettings, seed: 7, nodes: 5, seconds: 20, onlyFaults: [3, 8] };
-    const story: Story = { begins: settings, without: null, deeds: [], atMs: 12_345.678 };
+    const story: Story = { begins: settings, without: null, actions: [], atMs: 12_345.678 };
     assert.equal(storyText(story), 'sim=7&seconds=20&nodes=5&faults=3,8&at=12345.678');
     assert.deepEqual(storyOf(storyText(story)), story);
     const none: Story = { ...story, begins: { ...settings, onlyFaults: [] } };
@@ -33,15 +33,15 @@ describe('a link', () => {
   });
 
   it('that is damaged still shows something', () => {
-    const free: Story = { begins: 'free', without: null, deeds: [], atMs: null };
+    const free: Story = { begins: 'free', without: null, actions: [], atMs: null };
     const damaged = ['', '#', '&&=', 'scene=nothing', 'scene=toString&at=x&without=valueOf'];
     for (const text of [...damaged, 'at=-5', 'at=1e9', 'at=99999999', 'sim=x', 'do=1~explode~n1']) {
       assert.deepEqual(storyOf(text), free, text);
     }
-    const { deeds } = storyOf('do=5~ask~you~%E0%A4%A&do=x~kill~n1&do=7~kill');
-    assert.deepEqual(deeds, [
-      { atMs: 5, deed: ['ask', 'you', '%E0%A4%A'] },
-      { atMs: 7, deed: ['kill'] },
+    const { actions } = storyOf('do=5~ask~you~%E0%A4%A&do=x~kill~n1&do=7~kill');
+    assert.deepEqual(actions, [
+      { atMs: 5, action: ['ask', 'you', '%E0%A4%A'] },
+      { atMs: 7, action: ['kill'] },
     ]);
   });
 });

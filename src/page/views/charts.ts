@@ -1,5 +1,5 @@
 import { formatCount, formatMs } from '../format.ts';
-import { MINUTE_MS, type Sample } from '../state/minute.ts';
+import { MINUTE_MS, type Sample } from '../state/recent-samples.ts';
 import { Canvas } from './canvas.ts';
 import { byId, element, setText } from './dom.ts';
 

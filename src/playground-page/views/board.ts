@@ -1,6 +1,6 @@
 import { Canvas } from '../../page/views/canvas.ts';
-import type { FilmedMessage } from '../../playground/film.ts';
-import type { Scenario } from '../../playground/remote.ts';
+import type { RecordedMessage } from '../../playground/recording.ts';
+import type { PlaybackState } from '../../playground/worker-messages.ts';
 
 /** The assumed travel time between two nodes, until a message between them has arrived. */
 const WAY_MS = 14;
@@ -23,7 +23,7 @@ interface Lane {
  */
 export class Board {
   readonly canvas: Canvas;
-  private scenario: Scenario | null = null;
+  private playback: PlaybackState | null = null;
   private readonly laneOf: (node: string | null) => HTMLElement | null;
 
   /**
@@ -35,15 +35,15 @@ export class Board {
     this.canvas = new Canvas(() => this.draw());
   }
 
-  update(scenario: Scenario): void {
-    this.scenario = scenario;
+  update(playback: PlaybackState): void {
+    this.playback = playback;
     this.draw();
   }
 
   private draw(): void {
-    if (this.scenario === null) return;
+    if (this.playback === null) return;
     const context = this.canvas.cleared();
-    const { view, windowMs } = this.scenario;
+    const { view, windowMs } = this.playback;
     const lanes = this.lanes();
     const first = lanes.values().next().value;
     if (first === undefined) return;
@@ -67,7 +67,7 @@ export class Board {
   private lanes(): ReadonlyMap<number, Lane> {
     const board = this.canvas.element.getBoundingClientRect();
     const lanes = new Map<number, Lane>();
-    const nodes = this.scenario!.view.nodes.map(({ id, name }) => ({ id, name }));
+    const nodes = this.playback!.view.nodes.map(({ id, name }) => ({ id, name }));
     for (const { id, name } of [{ id: CLIENTS, name: null }, ...nodes]) {
       const lane = this.laneOf(name)?.getBoundingClientRect();
       if (lane === undefined) continue;
@@ -79,7 +79,7 @@ export class Board {
 
   /** A leader's line is broad, and that of a node that is down is missing. */
   private drawLives(context: Context, lanes: Lanes, xOf: Scale): void {
-    const { atMs, states } = this.scenario!.view;
+    const { atMs, states } = this.playback!.view;
     for (const [node, { left, right, y }] of lanes) {
       if (node === CLIENTS) continue;
       const own = states.filter((state) => state.node === node);
@@ -104,7 +104,7 @@ export class Board {
   /** Draws each command of a client, from its request to its reply. */
   private drawCalls(context: Context, lane: Lane | undefined, xOf: Scale): void {
     if (lane === undefined) return;
-    const { atMs, calls } = this.scenario!.view;
+    const { atMs, calls } = this.playback!.view;
     const { y } = lane;
     /** Where the last label ends. The next one is left out if it has no room. */
     let free = lane.left;
@@ -128,7 +128,7 @@ export class Board {
   }
 
   private drawDisks(context: Context, lanes: Lanes, xOf: Scale): void {
-    const { atMs, syncs } = this.scenario!.view;
+    const { atMs, syncs } = this.playback!.view;
     context.fillStyle = this.canvas.color('--applied');
     for (const { fromMs, node, toMs } of syncs) {
       const lane = lanes.get(node);
@@ -138,11 +138,11 @@ export class Board {
     }
   }
 
-  private drawMessage(context: Context, lanes: Lanes, xOf: Scale, message: FilmedMessage): void {
+  private drawMessage(context: Context, lanes: Lanes, xOf: Scale, message: RecordedMessage): void {
     const place = this.placeOf(lanes, message);
     if (place === null) return;
     const { from, isThere, toY } = place;
-    const { atMs } = this.scenario!.view;
+    const { atMs } = this.playback!.view;
     const endX = xOf(message.endedAtMs ?? atMs);
     context.strokeStyle = this.canvas.color(message.isNews ? '--applied' : '--line');
     context.lineWidth = message.isNews ? 1.5 : 1;
@@ -162,9 +162,9 @@ export class Board {
 
   /** Labels the messages in flight. */
   private drawLabels(context: Context, lanes: Lanes, xOf: Scale): void {
-    const { atMs, messages } = this.scenario!.view;
+    const { atMs, messages } = this.playback!.view;
     // Labels of messages between the same nodes would overlap, so only the latest is drawn.
-    const latest = new Map<string, FilmedMessage>();
+    const latest = new Map<string, RecordedMessage>();
     for (const message of messages) {
       const isOnItsWay = message.end === null && message.isNews;
       if (isOnItsWay) latest.set(`${message.from} ${message.to}`, message);
@@ -184,19 +184,19 @@ export class Board {
   /** Where a message ends: at its receiver, or as far as it has come. */
   private placeOf(
     lanes: Lanes,
-    message: FilmedMessage,
+    message: RecordedMessage,
   ): { readonly from: Lane; readonly toY: number; readonly isThere: boolean } | null {
     const [from, to] = [lanes.get(message.from), lanes.get(message.to)];
     if (from === undefined || to === undefined) return null;
     if (message.end === 'arrived') return { from, toY: to.y, isThere: true };
-    const { atMs } = this.scenario!.view;
+    const { atMs } = this.playback!.view;
     const part = ((message.endedAtMs ?? atMs) - message.sentAtMs) / this.wayMs(message);
     return { from, toY: from.y + (to.y - from.y) * Math.min(part, 0.85), isThere: false };
   }
 
   /** How long the last message between these two nodes took. */
-  private wayMs({ from, to }: FilmedMessage): number {
-    const before = this.scenario!.view.messages.findLast(
+  private wayMs({ from, to }: RecordedMessage): number {
+    const before = this.playback!.view.messages.findLast(
       (one) => one.from === from && one.to === to && one.end === 'arrived',
     );
     return before === undefined ? WAY_MS : Math.max(0.1, before.endedAtMs! - before.sentAtMs);

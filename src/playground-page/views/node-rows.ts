@@ -2,7 +2,7 @@ import type { LiveCluster } from '../../page/live-cluster.ts';
 import { adviceFor } from '../../page/state/advice.ts';
 import { roleOf } from '../../page/state/roles.ts';
 import { button, byId, element, setText } from '../../page/views/dom.ts';
-import type { Deed, DeedName } from '../../playground/deeds.ts';
+import type { Action, ActionName } from '../../playground/actions.ts';
 import type { NodeView, View } from '../../playground/view.ts';
 import { LogCells } from './log-cells.ts';
 
@@ -25,17 +25,17 @@ const TEXTS = {
   far: 'Move far away',
   near: 'Move back',
   remove: 'Remove from the cluster',
-} as const satisfies Partial<Record<DeedName, string>>;
-type NodeDeed = keyof typeof TEXTS;
+} as const satisfies Partial<Record<ActionName, string>>;
+type NodeAction = keyof typeof TEXTS;
 
-const MAIN: Record<NodeView['condition'], readonly NodeDeed[]> = {
+const MAIN: Record<NodeView['condition'], readonly NodeAction[]> = {
   runs: ['kill', 'freeze', 'cut-off'],
   frozen: ['continue', 'kill'],
   'cut-off': ['connect', 'kill'],
   stopped: ['start'],
 };
 
-export type Do = (deed: Deed) => void;
+export type Do = (action: Action) => void;
 
 /** One row for each node, with its name and role, its line in the diagram, its log, and its buttons. */
 export class NodeRows {
@@ -175,9 +175,9 @@ class NodeRow {
     if (shown === this.shown) return;
     this.shown = shown;
     const hadFocus = this.actions.contains(document.activeElement);
-    this.actions.replaceChildren(...MAIN[condition].map((deed) => this.action(deed)));
+    this.actions.replaceChildren(...MAIN[condition].map((action) => this.action(action)));
     const isUp = condition !== 'stopped';
-    const others: readonly NodeDeed[] = [
+    const others: readonly NodeAction[] = [
       ...(isUp ? (['power', 'tear'] as const) : []),
       isFilled ? 'free' : 'fill',
       'slow',
@@ -186,14 +186,14 @@ class NodeRow {
       'near',
       'remove',
     ];
-    this.more.replaceChildren(...others.map((deed) => this.action(deed)));
+    this.more.replaceChildren(...others.map((action) => this.action(action)));
     // Redrawing removed the focused button. The keyboard continues at the same place.
     if (hadFocus) (this.actions.querySelector('button') ?? this.opener).focus();
   }
 
-  private action(deed: NodeDeed): HTMLButtonElement {
-    const made = button(`action ${deed}`, TEXTS[deed], () => this.act([deed, this.name]));
-    made.ariaLabel = `${TEXTS[deed]}: ${this.name}`;
+  private action(action: NodeAction): HTMLButtonElement {
+    const made = button(`action ${action}`, TEXTS[action], () => this.act([action, this.name]));
+    made.ariaLabel = `${TEXTS[action]}: ${this.name}`;
     return made;
   }
 }

@@ -1,6 +1,6 @@
 import { formatMs } from '../../page/format.ts';
 import { button, byId, element, setText } from '../../page/views/dom.ts';
-import type { FilmedMessage } from '../../playground/film.ts';
+import type { RecordedMessage } from '../../playground/recording.ts';
 import { RULES, type RuleName } from '../../playground/rules.ts';
 import type { Scene } from '../../playground/scenes/scene.ts';
 import { SCENES, type SceneName } from '../../playground/scenes/scenes.ts';
@@ -39,7 +39,7 @@ export class Traffic {
     byId('quiet').hidden = shown.length > 0;
   }
 
-  private itemOf({ id, text }: FilmedMessage, way: string): HTMLLIElement {
+  private itemOf({ id, text }: RecordedMessage, way: string): HTMLLIElement {
     const offer = (name: 'drop' | 'delay' | 'overtake', title: string) => {
       const made = button('action', title, () => {
         this.act([name, `${id}`]);
@@ -130,17 +130,18 @@ export class Verdicts {
     this.goTo = goTo;
   }
 
-  update({ excuse, verdicts }: View): void {
-    const shown = `${this.chosen} ${excuse} ${verdicts.map(({ atMs }) => atMs)}`;
+  update({ checkerError, verdicts }: View): void {
+    const shown = `${this.chosen} ${checkerError} ${verdicts.map(({ atMs }) => atMs)}`;
     if (shown === this.shown) return;
     this.shown = shown;
     const section = byId('verdicts');
-    section.hidden = verdicts.length === 0 && excuse === null;
+    section.hidden = verdicts.length === 0 && checkerError === null;
     // The last violation is usually the worst, and the earlier ones are its causes.
     const main = verdicts.find(({ invariant }) => invariant === this.chosen) ?? verdicts.at(-1);
     const items = [];
     if (main !== undefined) items.push(cardOf(main));
-    if (excuse !== null) items.push(element('p', '', `The judges no longer follow: ${excuse}`));
+    if (checkerError !== null)
+      items.push(element('p', '', `The judges no longer follow: ${checkerError}`));
     if (verdicts.length > 0) {
       const moments = verdicts.map((verdict) => {
         const text = `${formatMs(verdict.atMs)}: ${verdict.title}`;

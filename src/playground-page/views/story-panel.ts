@@ -57,8 +57,8 @@ export class StoryPanel {
     const { act, ask, open } = this.actions;
     const { rule }: Scene = SCENES[scene];
     switch (suggestion.kind) {
-      case 'deed':
-        return button('suggestion', suggestion.text, () => act(suggestion.deed));
+      case 'action':
+        return button('suggestion', suggestion.text, () => act(suggestion.action));
       case 'command':
         return button('suggestion', suggestion.line, () => ask(suggestion.line));
       case 'scene':

@@ -1,10 +1,10 @@
 import type { RaftState } from '../../raft/state.ts';
 import type { SimServer } from '../../sim/server.ts';
-import { type Deed, serverNamed } from '../deeds.ts';
-import type { FilmedCall } from '../film.ts';
-import type { Cue, Stage } from '../stage.ts';
+import { type Action, serverNamed } from '../actions.ts';
+import type { RecordedCall } from '../recording.ts';
+import type { Stage, WaitCondition } from '../stage.ts';
 
-export type Acting<Result = void> = Generator<Cue, Result, void>;
+export type Acting<Result = void> = Generator<WaitCondition, Result, void>;
 
 /**
  * The methods with which a scene drives its cluster: show a caption, wait, send a command, elect a
@@ -21,8 +21,8 @@ export class Director {
     this.stage.captions.push({ atMs: this.stage.atMs, text });
   }
 
-  do(...deed: Deed): void {
-    this.stage.perform(deed);
+  do(...action: Action): void {
+    this.stage.perform(action);
   }
 
   *wait(ms: number): Acting {
@@ -30,13 +30,13 @@ export class Director {
   }
 
   /** A client sends a command, and the scene waits for the answer. */
-  *answer(line: string, client = 'client'): Acting<FilmedCall> {
+  *answer(line: string, client = 'client'): Acting<RecordedCall> {
     const call = this.ask(line, client);
     yield () => call.answer !== null;
     return call;
   }
 
-  ask(line: string, client = 'client'): FilmedCall {
+  ask(line: string, client = 'client'): RecordedCall {
     return this.stage.callers.call(client, line)!;
   }
 

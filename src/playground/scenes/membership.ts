@@ -28,7 +28,7 @@ export const membership: Scene = {
     director.say('Four nodes vote now. A majority is three, so still only one of them may fail.');
   },
   next: [
-    { kind: 'deed', text: 'Remove n4 again', deed: ['remove', 'n4'] },
+    { kind: 'action', text: 'Remove n4 again', action: ['remove', 'n4'] },
     { kind: 'scene', text: 'Next: what distance costs', scene: 'price-of-distance' },
   ],
 };

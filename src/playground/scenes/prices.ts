@@ -38,7 +38,7 @@ export const priceOfDistance: Scene = {
   },
   next: [
     { kind: 'command', line: 'EXPLAIN SET x 2' },
-    { kind: 'deed', text: 'Remove n4', deed: ['remove', 'n4'] },
+    { kind: 'action', text: 'Remove n4', action: ['remove', 'n4'] },
     { kind: 'scene', text: 'Next: what a disk costs', scene: 'price-of-disks' },
   ],
 };

@@ -1,11 +1,11 @@
+import type { Action } from '../actions.ts';
 import type { ClusterSettings } from '../cluster-plan.ts';
-import type { Deed } from '../deeds.ts';
 import type { RuleName } from '../rules.ts';
 import type { Acting, Director } from './director.ts';
 
 /** What a visitor may try next. */
 export type Suggestion =
-  | { readonly kind: 'deed'; readonly text: string; readonly deed: Deed }
+  | { readonly kind: 'action'; readonly text: string; readonly action: Action }
   | { readonly kind: 'command'; readonly line: string }
   /** Plays the scene again without its rule. */
   | { readonly kind: 'break'; readonly text: string }

@@ -30,7 +30,7 @@ const scenes = Object.keys(SCENES) as SceneName[];
 
 /** How many times real time this process simulates the same cluster now. A browser isn't much slower. */
 function speedHere(): number {
-  const player = new Player({ begins: 'free', deeds: [], atMs: null });
+  const player = new Player({ begins: 'free', actions: [], atMs: null });
   player.advance(10_000);
   const startMs = performance.now();
   player.advance(40_000);

@@ -3,12 +3,12 @@ import { idOf } from '../sim/members/fleet.ts';
 import type { SimServer } from '../sim/server.ts';
 import type { World } from '../sim/world.ts';
 import type { Callers } from './callers.ts';
-import type { Film } from './film.ts';
+import type { Recording } from './recording.ts';
 
 /** The parts of a simulation that an action can change. */
-export interface Scenery {
+export interface ActionTarget {
   readonly world: World;
-  readonly film: Film;
+  readonly recording: Recording;
   readonly callers: Callers;
 }
 
@@ -24,7 +24,7 @@ const OPERATOR = 'operator';
  * Everything that a scene or the visitor can do to a cluster, by its name in a link. Each function
  * returns whether the action was possible.
  */
-const DEEDS = {
+const ACTIONS = {
   /** kill -9: the page cache survives, so nothing that was written is lost. */
   kill: on((_, server) => {
     if (!server.isUp) return false;
@@ -69,10 +69,10 @@ const DEEDS = {
     return true;
   }),
   /** Cuts the link between two nodes. */
-  cut: (scenery: Scenery, a: string, b: string) =>
-    ofBoth(scenery, a, b, (from, to) => scenery.world.network.cut(from, to)),
-  join: (scenery: Scenery, a: string, b: string) =>
-    ofBoth(scenery, a, b, (from, to) => scenery.world.network.heal(from, to)),
+  cut: (target: ActionTarget, a: string, b: string) =>
+    ofBoth(target, a, b, (from, to) => target.world.network.cut(from, to)),
+  join: (target: ActionTarget, a: string, b: string) =>
+    ofBoth(target, a, b, (from, to) => target.world.network.heal(from, to)),
   /** The disk has no space left. */
   fill: on((_, { disk }) => {
     disk.capacityBytes = disk.usedBytes;
@@ -83,11 +83,11 @@ const DEEDS = {
     return true;
   }),
   /** Moves a node far away from the others. */
-  far: on(({ film }, { host }) => {
-    film.distances.set(host, FAR_MS);
+  far: on(({ recording }, { host }) => {
+    recording.distances.set(host, FAR_MS);
     return true;
   }),
-  near: on(({ film }, { host }) => film.distances.delete(host)),
+  near: on(({ recording }, { host }) => recording.distances.delete(host)),
   /** The disk takes ten times as long for everything. */
   slow: on((_, server) => {
     const { maxMs, minMs } = server.usualDiskDelay;
@@ -98,12 +98,13 @@ const DEEDS = {
     server.diskDelay = server.usualDiskDelay;
     return true;
   }),
-  drop: (scenery: Scenery, message: string) => decide(scenery, message, 'dropped'),
-  delay: (scenery: Scenery, message: string) => decide(scenery, message, DELAY_MS),
-  overtake: (scenery: Scenery, message: string) => decide(scenery, message, 'overtaken'),
+  drop: (target: ActionTarget, message: string) => decide(target, message, 'dropped'),
+  delay: (target: ActionTarget, message: string) => decide(target, message, DELAY_MS),
+  overtake: (target: ActionTarget, message: string) => decide(target, message, 'overtaken'),
   /** A client sends a command. */
-  ask: ({ callers }: Scenery, client: string, line: string) => callers.call(client, line) !== null,
-  add: ({ callers, world }: Scenery, name: string) => {
+  ask: ({ callers }: ActionTarget, client: string, line: string) =>
+    callers.call(client, line) !== null,
+  add: ({ callers, world }: ActionTarget, name: string) => {
     if (!/^n\d+$/.test(name) || serverNamed(world, name) !== null) return false;
     callers.call(OPERATOR, `MEMBER ADD ${name} ${name}:7001@17001`, (outcome) => {
       if (outcome.kind !== 'reply' || outcome.value.kind !== 'array') return;
@@ -114,11 +115,11 @@ const DEEDS = {
     });
     return true;
   },
-  remove: ({ callers, world }: Scenery, name: string) => {
+  remove: ({ callers, world }: ActionTarget, name: string) => {
     if (serverNamed(world, name) === null) return false;
     return callers.call(OPERATOR, `MEMBER REMOVE ${name}`) !== null;
   },
-} satisfies Record<string, (scenery: Scenery, ...words: string[]) => boolean>;
+} satisfies Record<string, (target: ActionTarget, ...words: string[]) => boolean>;
 
 /** The interval at which `tear` looks for a write in progress. */
 const WRITE_CHECK_MS = 1;
@@ -152,25 +153,25 @@ class HalfSurvives extends Prng {
   }
 }
 
-export type DeedName = keyof typeof DEEDS;
+export type ActionName = keyof typeof ACTIONS;
 /** An action: its name, followed by its arguments, such as `['kill', 'n1']`. */
-export type Deed = readonly [name: DeedName, ...words: string[]];
+export type Action = readonly [name: ActionName, ...words: string[]];
 
-export const isDeedName = (name: string): name is DeedName => Object.hasOwn(DEEDS, name);
+export const isActionName = (name: string): name is ActionName => Object.hasOwn(ACTIONS, name);
 
 /** @returns false if it wasn't possible, for example because the node is down already */
-export function perform(scenery: Scenery, [name, ...words]: Deed): boolean {
-  const act: (scenery: Scenery, ...words: string[]) => boolean = DEEDS[name];
-  return words.length >= act.length - 1 && act(scenery, ...words);
+export function perform(target: ActionTarget, [name, ...words]: Action): boolean {
+  const act: (target: ActionTarget, ...words: string[]) => boolean = ACTIONS[name];
+  return words.length >= act.length - 1 && act(target, ...words);
 }
 
 export const serverNamed = ({ servers }: World, name: string): SimServer | null =>
   servers.findLast((server) => server.name === name) ?? null;
 
-function on(act: (scenery: Scenery, server: SimServer) => boolean) {
-  return (scenery: Scenery, node: string): boolean => {
-    const server = serverNamed(scenery.world, node);
-    return server !== null && act(scenery, server);
+function on(act: (target: ActionTarget, server: SimServer) => boolean) {
+  return (target: ActionTarget, node: string): boolean => {
+    const server = serverNamed(target.world, node);
+    return server !== null && act(target, server);
   };
 }
 
@@ -178,7 +179,7 @@ const othersOf = ({ servers }: World, server: SimServer): readonly SimServer[] =
   servers.filter((other) => other !== server);
 
 function ofBoth(
-  { world }: Scenery,
+  { world }: ActionTarget,
   a: string,
   b: string,
   change: (from: string, to: string) => void,
@@ -190,11 +191,13 @@ function ofBoth(
 }
 
 function decide(
-  { film }: Scenery,
+  { recording }: ActionTarget,
   message: string,
-  fate: 'dropped' | 'overtaken' | number,
+  delivery: 'dropped' | 'overtaken' | number,
 ): boolean {
-  const isOnItsWay = film.messages.some(({ end, id }) => end === null && id === Number(message));
-  if (isOnItsWay) film.fates.set(Number(message), fate);
+  const isOnItsWay = recording.messages.some(
+    ({ end, id }) => end === null && id === Number(message),
+  );
+  if (isOnItsWay) recording.deliveries.set(Number(message), delivery);
   return isOnItsWay;
 }

@@ -2,7 +2,7 @@ import { formatMs } from '../format.ts';
 import type { LiveCluster, LiveCondition, LiveNode } from '../live-cluster.ts';
 import { leaderOf } from './roles.ts';
 
-export interface Happening {
+export interface ClusterEvent {
   readonly at: Date;
   readonly kind: 'election' | 'trouble' | 'recovery';
   readonly text: string;
@@ -20,14 +20,14 @@ const changes: Record<LiveCondition, string> = {
  * Detects events, such as elections and failures, by comparing each state of the cluster with the
  * previous one.
  */
-export class Happenings {
+export class EventDetector {
   private before: LiveCluster | null = null;
   /** The last known leader and its term. */
   private leader: { readonly name: string; readonly term: number | null } | null = null;
   private leaderlessSinceMs: number | null = null;
 
   /** @returns what is new, in order */
-  compare(cluster: LiveCluster, nowMs: number): readonly Happening[] {
+  compare(cluster: LiveCluster, nowMs: number): readonly ClusterEvent[] {
     const at = new Date();
     const found = cluster.nodes.flatMap((node) => {
       const before = this.before?.nodes.find(({ name }) => name === node.name);
@@ -37,7 +37,7 @@ export class Happenings {
     if (election !== null) found.push({ kind: 'election', text: election });
     this.before = cluster;
     // A failure comes before the election that it causes.
-    const isElection = ({ kind }: Omit<Happening, 'at'>) => Number(kind === 'election');
+    const isElection = ({ kind }: Omit<ClusterEvent, 'at'>) => Number(kind === 'election');
     return found.sort((a, b) => isElection(a) - isElection(b)).map((one) => ({ at, ...one }));
   }
 
@@ -59,9 +59,9 @@ export class Happenings {
   }
 }
 
-function changesOf(before: LiveNode, node: LiveNode): readonly Omit<Happening, 'at'>[] {
-  const found: Omit<Happening, 'at'>[] = [];
-  const add = (kind: Happening['kind'], words: string) =>
+function changesOf(before: LiveNode, node: LiveNode): readonly Omit<ClusterEvent, 'at'>[] {
+  const found: Omit<ClusterEvent, 'at'>[] = [];
+  const add = (kind: ClusterEvent['kind'], words: string) =>
     found.push({ kind, text: `${node.name} ${words}` });
   // A node that was stopped doesn't answer while it starts.
   const isStarting = before.condition !== 'runs' && node.condition === 'unreachable';

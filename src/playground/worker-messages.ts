@@ -1,4 +1,4 @@
-import type { Deed } from './deeds.ts';
+import type { Action } from './actions.ts';
 import type { RuleName } from './rules.ts';
 import type { SceneName } from './scenes/scenes.ts';
 import type { View } from './view.ts';
@@ -22,10 +22,10 @@ export type Request =
   | { readonly kind: 'speed'; readonly speed: Speed }
   | { readonly kind: 'step'; readonly direction: 'forward' | 'back' }
   | { readonly kind: 'go'; readonly atMs: number }
-  | { readonly kind: 'do'; readonly deed: Deed };
+  | { readonly kind: 'do'; readonly action: Action };
 
 /** What the worker tells the page. */
-export interface Scenario {
+export interface PlaybackState {
   readonly view: View;
   /** How much simulated time the diagram shows. */
   readonly windowMs: number;

@@ -1,13 +1,13 @@
 import { formatTime } from '../format.ts';
-import type { Happening } from '../state/happenings.ts';
+import type { ClusterEvent } from '../state/events.ts';
 import { byId, element } from './dom.ts';
 
 const SHOWN_MAX = 40;
 
 /** Adds events to the top of the page's list. */
-export function showHappenings(happenings: readonly Happening[]): void {
-  const list = byId('happenings');
-  for (const { at, kind, text } of happenings) {
+export function showEvents(events: readonly ClusterEvent[]): void {
+  const list = byId('events');
+  for (const { at, kind, text } of events) {
     const time = element('time', '', formatTime(at));
     list.prepend(element('li', kind, time, element('span', '', text)));
   }

@@ -27,18 +27,18 @@ const events = Object.getOwnPropertyNames(Observer.prototype).filter(
  * Runs the simulator's invariant checkers, and collects their violations instead of ending the run. A
  * checker that has reported one is switched off, because its own state may be wrong from then on.
  */
-export class Jury {
+export class InvariantMonitor {
   readonly verdicts: Verdict[] = [];
   /**
    * The error with which a checker itself has failed; null if none has. It isn't the cluster's fault.
    */
-  excuse: string | null = null;
+  checkerError: string | null = null;
   readonly members: readonly Observer[];
   private readonly moment: () => Pick<Verdict, 'atMs' | 'hash'>;
 
   constructor(judges: readonly Observer[], moment: () => Pick<Verdict, 'atMs' | 'hash'>) {
     this.moment = moment;
-    this.members = judges.map((judge) => this.patient(judge));
+    this.members = judges.map((judge) => this.guarded(judge));
   }
 
   /** Records what has ended the simulation: a violation that it found itself, or a crash. */
@@ -46,19 +46,19 @@ export class Jury {
     const { message, name } = thrown instanceof Error ? thrown : new Error(String(thrown));
     const isViolation = thrown instanceof Violation;
     const [invariant, text] = isViolation ? [thrown.invariant, thrown.text] : [name, message];
-    this.speak(invariant, text, NO_PLACE);
+    this.record(invariant, text, NO_PLACE);
   }
 
-  private speak(invariant: string, text: string, place: Place): void {
+  private record(invariant: string, text: string, place: Place): void {
     if (this.verdicts.length >= VERDICTS_MAX) return;
     if (this.verdicts.some((one) => one.invariant === invariant)) return;
     this.verdicts.push({ invariant, text, ...this.moment(), ...place });
   }
 
   /** Wraps a checker so that it doesn't throw. Events that the checker ignores still cost nothing. */
-  private patient(judge: Observer): Observer {
+  private guarded(judge: Observer): Observer {
     let isSilent = false;
-    const patient = new (class extends Observer {})();
+    const guarded = new (class extends Observer {})();
     for (const event of events) {
       if (judge[event] === Observer.prototype[event]) continue;
       const ask = (judge[event] as (...news: unknown[]) => void).bind(judge);
@@ -69,15 +69,15 @@ export class Jury {
         } catch (thrown) {
           isSilent = true;
           if (thrown instanceof Violation) {
-            this.speak(thrown.invariant, thrown.text, placeOf(event, news));
+            this.record(thrown.invariant, thrown.text, placeOf(event, news));
           } else {
-            this.excuse ??= thrown instanceof Error ? thrown.message : String(thrown);
+            this.checkerError ??= thrown instanceof Error ? thrown.message : String(thrown);
           }
         }
       };
-      Object.defineProperty(patient, event, { value: told });
+      Object.defineProperty(guarded, event, { value: told });
     }
-    return patient;
+    return guarded;
   }
 }
 

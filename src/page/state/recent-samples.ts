@@ -15,7 +15,7 @@ export interface Sample {
 }
 
 /** The leader's figures over the last minute, for the charts. */
-export class Minute {
+export class RecentSamples {
   readonly samples: Sample[] = [];
 
   add(cluster: LiveCluster, atMs: number): void {

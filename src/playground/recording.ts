@@ -13,10 +13,10 @@ import {
 } from '../sim/observer.ts';
 import { answerText } from './answer-text.ts';
 import { entryText } from './entry-text.ts';
-import type { Fate, Postmaster } from './wire.ts';
+import type { Delivery, MessageFilter } from './wire.ts';
 
 /** A message between two nodes. */
-export interface FilmedMessage {
+export interface RecordedMessage {
   readonly id: number;
   /** The ids of the sender and the receiver. */
   readonly from: number;
@@ -32,7 +32,7 @@ export interface FilmedMessage {
 }
 
 /** A command of a client. */
-export interface FilmedCall {
+export interface RecordedCall {
   readonly id: number;
   readonly client: string;
   readonly line: string;
@@ -43,14 +43,14 @@ export interface FilmedCall {
 }
 
 /** From this moment on, a node is in this state. */
-export interface FilmedState {
+export interface RecordedState {
   readonly atMs: number;
   readonly node: number;
   readonly state: Role | 'down';
 }
 
 /** A period in which a node's disk was writing. */
-export interface FilmedSync {
+export interface RecordedSync {
   readonly node: number;
   readonly fromMs: number;
   toMs: number | null;
@@ -66,32 +66,32 @@ const KEPT_MAX = 600;
  * Records the messages, client calls, roles and disk syncs of a simulation, for the page's timeline. It
  * is also the filter for messages in flight, so the visitor can drop or delay one.
  */
-export class Film extends Observer implements Postmaster {
-  messages: FilmedMessage[] = [];
-  calls: FilmedCall[] = [];
-  states: FilmedState[] = [];
-  syncs: FilmedSync[] = [];
+export class Recording extends Observer implements MessageFilter {
+  messages: RecordedMessage[] = [];
+  calls: RecordedCall[] = [];
+  states: RecordedState[] = [];
+  syncs: RecordedSync[] = [];
   /** What each entry does, by `placeInLogs`. A node keeps only the newest ones in memory. */
   readonly texts = new Map<string, string>();
   /** What the visitor has decided for messages in flight, by their ids. */
-  readonly fates = new Map<number, Fate>();
+  readonly deliveries = new Map<number, Delivery>();
   /** By host: how far it is from all others, in ms. */
   readonly distances = new Map<string, number>();
   /** The messages that the visitor has delayed, and that are not delivered yet. */
-  private readonly late: FilmedMessage[] = [];
-  private readonly onTheirWay = new Map<string, FilmedMessage[]>();
+  private readonly late: RecordedMessage[] = [];
+  private readonly inFlight = new Map<string, RecordedMessage[]>();
   /** By sender and receiver: the last entry that the sender has acknowledged. */
   private readonly acknowledged = new Map<string, number>();
-  private readonly filmsWorkload: boolean;
-  private readonly operations = new Map<SimOperation, FilmedCall>();
-  private readonly busyDisks = new Map<number, FilmedSync>();
+  private readonly recordsWorkload: boolean;
+  private readonly operations = new Map<SimOperation, RecordedCall>();
+  private readonly busyDisks = new Map<number, RecordedSync>();
   private world: SimWorldView | null = null;
   private lastId = 0;
 
-  /** @param filmsWorkload whether the simulation has clients of its own, as a run of `dkvs sim` does */
-  constructor(filmsWorkload: boolean) {
+  /** @param recordsWorkload whether the simulation has clients of its own, as a run of `dkvs sim` does */
+  constructor(recordsWorkload: boolean) {
     super();
-    this.filmsWorkload = filmsWorkload;
+    this.recordsWorkload = recordsWorkload;
   }
 
   override began(world: SimWorldView): void {
@@ -131,7 +131,7 @@ export class Film extends Observer implements Postmaster {
 
   /** Records the clients of a run of `dkvs sim`. The clients of a scene use `call` instead. */
   override invoked(operation: SimOperation): void {
-    if (!this.filmsWorkload) return;
+    if (!this.recordsWorkload) return;
     const { args, client } = operation;
     this.operations.set(operation, this.call(`c${client}`, args.join(' ')));
   }
@@ -143,14 +143,14 @@ export class Film extends Observer implements Postmaster {
     this.answer(call, outcome, answerText(outcome, false));
   }
 
-  answer(call: FilmedCall, { kind }: Outcome, text: string): void {
+  answer(call: RecordedCall, { kind }: Outcome, text: string): void {
     call.answeredAtMs = this.nowMs;
     call.outcome = kind;
     call.answer = text;
   }
 
-  call(client: string, line: string): FilmedCall {
-    const call: FilmedCall = {
+  call(client: string, line: string): RecordedCall {
+    const call: RecordedCall = {
       id: ++this.lastId,
       client,
       line,
@@ -163,11 +163,11 @@ export class Film extends Observer implements Postmaster {
     return call;
   }
 
-  // The methods of Postmaster.
+  // The methods of MessageFilter.
 
-  posted(message: Message): void {
+  messageSent(message: Message): void {
     const { from, kind, to } = message;
-    const filmed: FilmedMessage = {
+    const recorded: RecordedMessage = {
       id: ++this.lastId,
       from,
       to,
@@ -178,22 +178,22 @@ export class Film extends Observer implements Postmaster {
       endedAtMs: null,
       end: null,
     };
-    this.messages = kept(this.messages, filmed);
+    this.messages = kept(this.messages, recorded);
     const way = `${from} ${to}`;
-    const queue = this.onTheirWay.get(way);
-    if (queue === undefined) this.onTheirWay.set(way, [filmed]);
-    else queue.push(filmed);
+    const queue = this.inFlight.get(way);
+    if (queue === undefined) this.inFlight.set(way, [recorded]);
+    else queue.push(recorded);
   }
 
-  arriving(from: number, to: number): Fate {
-    const message = this.onTheirWay.get(`${from} ${to}`)?.shift();
+  arriving(from: number, to: number): Delivery {
+    const message = this.inFlight.get(`${from} ${to}`)?.shift();
     if (message === undefined) return 'delivered';
-    const fate = this.fates.get(message.id) ?? 'delivered';
-    this.fates.delete(message.id);
-    if (fate === 'delivered') this.end(message, 'arrived');
-    else if (fate === 'dropped') this.end(message, 'lost');
+    const delivery = this.deliveries.get(message.id) ?? 'delivered';
+    this.deliveries.delete(message.id);
+    if (delivery === 'delivered') this.end(message, 'arrived');
+    else if (delivery === 'dropped') this.end(message, 'lost');
     else this.late.push(message);
-    return fate;
+    return delivery;
   }
 
   arrived(from: number, to: number): void {
@@ -204,8 +204,8 @@ export class Film extends Observer implements Postmaster {
   broken(fromHost: string, toHost: string): void {
     const idOf = (host: string) => this.world?.nodes.find((node) => node.host === host)?.id;
     const way = `${idOf(fromHost)} ${idOf(toHost)}`;
-    for (const message of this.onTheirWay.get(way) ?? []) this.end(message, 'lost');
-    this.onTheirWay.delete(way);
+    for (const message of this.inFlight.get(way) ?? []) this.end(message, 'lost');
+    this.inFlight.delete(way);
   }
 
   extraMs(fromHost: string, toHost: string): number {
@@ -227,12 +227,12 @@ export class Film extends Observer implements Postmaster {
     return this.world?.nowMs ?? 0;
   }
 
-  private end(message: FilmedMessage, end: 'arrived' | 'lost'): void {
+  private end(message: RecordedMessage, end: 'arrived' | 'lost'): void {
     message.endedAtMs = this.nowMs;
     message.end = end;
   }
 
-  private state({ id: node }: SimNode, state: FilmedState['state']): void {
+  private state({ id: node }: SimNode, state: RecordedState['state']): void {
     this.states = kept(this.states, { atMs: this.nowMs, node, state });
   }
 
@@ -241,7 +241,7 @@ export class Film extends Observer implements Postmaster {
     if (current !== undefined) current.toMs = this.nowMs;
     this.busyDisks.delete(node);
     if (!isBusy) return;
-    const sync: FilmedSync = { node, fromMs: this.nowMs, toMs: null };
+    const sync: RecordedSync = { node, fromMs: this.nowMs, toMs: null };
     this.busyDisks.set(node, sync);
     this.syncs = kept(this.syncs, sync);
   }
