@@ -54,7 +54,7 @@ const PENDING_MAX = 65_536;
  * in the order of their calls (calls/key-order.ts).
  */
 export class Client {
-  /** For other connections to the same cluster. */
+  /** The network, clock and login, for further connections to the same cluster. */
   readonly transport: Transport;
   /** Called once if `exactlyOnce` is on, and writes have to go without a session. */
   warn: (message: string) => void = () => {};
@@ -71,7 +71,7 @@ export class Client {
   readonly detailedErrors: boolean;
   private readonly calls: Calls;
   private readonly order: KeyOrder;
-  /** Of the calls with the client's own deadline. */
+  /** The options of each kind of call that has the default deadline. */
   private readonly usual: Readonly<Record<CommandKind, CallOptions>>;
   private readonly waitingCalls: WaitingCalls;
   private readonly signals = new AbortWatch();
@@ -264,7 +264,7 @@ export class Client {
     });
   }
 
-  /** For `Answer`. */
+  /** Called by each `Answer` when its command has ended. */
   answered({ args, call, signal }: Answer): void {
     this.transport.callsChanged?.(-1);
     this.pendingBytes -= sizeOf(args);
@@ -330,13 +330,13 @@ export class Client {
   }
 }
 
-/** What a pending command needs besides its arguments. */
+/** The memory that a pending command uses besides its arguments. */
 const PENDING_BYTES = 1024;
 
 const sizeOf = (args: readonly Argument[]): number =>
   args.reduce((sum, { length }) => sum + length, PENDING_BYTES);
 
-/** The program may change its bytes before they are sent. */
+/** Copies the byte arguments, because the program may change them before they are sent. */
 function kept(args: readonly Argument[]): readonly Argument[] {
   return args.every((arg) => typeof arg === 'string') ? args : args.map(copied);
 }

@@ -28,11 +28,11 @@ export function errorCode(text: string): string {
   return end < 0 ? text : text.slice(0, end);
 }
 
-/** The end of errors that promise it. */
+/** The end of the text of each error that promises that the command had no effect. */
 export const NOTHING_APPLIED = '; nothing was applied';
 const MAY_BE_APPLIED = '; it may or may not be applied, now or later';
 
-/** What an error says, for a sentence that says the meaning of its code in other words. */
+/** The text of an error without its code and its promise, for use in another sentence. */
 export function reasonIn(text: string): string {
   const reason = text.replace(/^[A-Z]+ /, '');
   const end = [NOTHING_APPLIED, MAY_BE_APPLIED].find((promise) => reason.endsWith(promise)) ?? '';
@@ -162,7 +162,7 @@ export const tooOldRevision = (begin: number): ErrorReply =>
     `TOOOLD changes before revision ${begin} are no longer kept: ` +
       `read the keys again and continue FROM ${begin}`,
   );
-/** The revision in it. */
+/** The revision from which a TOOOLD error says to continue. */
 export const revisionToContinueFrom = (tooOld: string): number =>
   Number(/ FROM (\d+)$/.exec(tooOld)?.[1]);
 export const notARevision: ErrorReply = error(
@@ -225,7 +225,7 @@ export const needsFeatureLevel = (
 export const isTooNew = (text: string, name: string): boolean =>
   isUnknownCommand(text, name) || text.startsWith(`ERR ${name} needs feature level`);
 
-/** The same for any command or option. */
+/** Whether an error says that a command or option is too new for the node or the cluster. */
 export const needsNewerNodes = (text: string): boolean =>
   isUnknownCommand(text) || /^ERR \S+ needs feature level/.test(text);
 

@@ -14,38 +14,38 @@ export interface Explanation {
   readonly arrivedMs: number;
   /** The name of the node that led the cluster and answered. */
   readonly leader: string;
-  /** Of the command's entry in the log. */
+  /** The index of the command's log entry. */
   readonly index: number;
   /** From the arrival at the leader until the reply was written to the client's connection. */
   readonly totalUs: number;
   /** The size of the entry in the log. */
   readonly bytes: number;
-  /** Between the leader and the followers until the reply: those with this entry, and their answers. */
+  /**
+   * The number of messages between the leader and its followers that carried or acknowledged this
+   * entry before the reply.
+   */
   readonly messages: number;
-  /** Those that finished before the reply, as far as the leader knows. */
+  /** The number of fsyncs of this entry that finished before the reply, as far as the leader knows. */
   readonly fsyncs: number;
   /** The members that weren't known to have it on disk when the reply was written. */
   readonly unconfirmed: readonly string[];
   /** The number of entries that the leader wrote together with this one, including it. They shared the
    *  messages and fsyncs. */
   readonly batch: number;
-  /** First those that count, in their order. Then the others, by node. */
+  /** The steps that the client waited for, in their order, and then the others, by node. */
   readonly steps: readonly ExplainedStep[];
 }
 
 export interface ExplainedReply extends Explanation {
-  /**
-   * What the leader needed to write this explanation. Other commands don't, so `totalUs` is without
-   * it.
-   */
+  /** The time that the leader needed to write this explanation. `totalUs` doesn't include it. */
   readonly explainUs: number;
 }
 
 export interface ExplainedStep {
   readonly name: StepName;
-  /** The name of the node that took the time. Of a network: the one to which it led. */
+  /** The node that spent the time. For a step on the network: the receiver. */
   readonly node: string;
-  /** Since the arrival of the command. Always 0 <= fromUs <= toUs <= totalUs. */
+  /** The start of the step, since the arrival of the command. Always 0 <= fromUs <= toUs <= totalUs. */
   readonly fromUs: number;
   readonly toUs: number;
   /**

@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.ts';
 
-/** The cluster accepts a new id for 60 s, … */
+/** How long a sender relies on a new id. The cluster accepts it for 60 s. */
 export const NEW_ID_MS = 30_000;
-/** … and forgets a session that was not used for 10 minutes. */
+/** How long a sender relies on an idle session. The cluster forgets it after 10 minutes. */
 const IDLE_MS = 5 * 60_000;
 
 /** One session in the cluster (kv/sessions/sessions.ts). It numbers the writes of a sender. */

@@ -4,13 +4,13 @@ import { errorCode } from './errors.ts';
 import type { RespValue } from './resp/reply-reader.ts';
 
 /*
- * An error reply is a verdict or a result. A verdict says what became of a command: it was not applied,
- * its outcome is unknown, or another node leads. A result is the command's own error. Its text proves
- * nothing, because a script can return `TRYAGAIN …` after it has written.
+ * An error reply is a verdict or a result. A verdict says what became of a command: it was not
+ * applied, its outcome is unknown, or another node leads. A result is the command's own error. Its
+ * text proves nothing, because a script can return `TRYAGAIN …` after it has written.
  *
- * So the state machine marks each error of a command that ran (`isResult`), and only an error without that
- * mark can be a verdict. A client that has sent `CLIENT CAPA results` gets the mark as an attribute before
- * the error. Older nodes mark nothing: then the first word decides alone.
+ * So the state machine marks each error of a command that ran (`isResult`), and only an error
+ * without that mark can be a verdict. A client that has sent `CLIENT CAPA results` gets the mark as
+ * an attribute before the error. Older nodes mark nothing: then the first word decides alone.
  */
 
 /** The RESP attribute `result: true`. */

@@ -19,7 +19,11 @@ import { Router } from './requests/router.ts';
 import type { ServiceContext } from './service-context.ts';
 import { Traces } from './timing/traces.ts';
 
-/** Serves the clients of one replica. */
+/**
+ * Serves the clients of one node. The replica calls it in each turn and for each event of the log
+ * (replica/service.ts). It passes those calls on to the connections (`Clients`), to the `Router` of
+ * requests, and to the `Proposals` that wait for their entries.
+ */
 export class ClientService implements Service {
   private readonly context: ServiceContext;
   private readonly proposals: Proposals;
@@ -129,8 +133,11 @@ export class ClientService implements Service {
     if (traces.isActive) traces.heard(nowMs, message, this.log.raft.commitIndex);
   }
 
-  /** From some such index on, this node delivers messages. Subscriptions that didn't wait for it may have
-   *  missed some. */
+  /**
+   * Tells pub/sub of a commit index, which decides from which entry on it delivers messages.
+   * Subscribers that were accepted before that was known may have missed some, and are
+   * disconnected.
+   */
   committed(term: Term, index: Index): void {
     const { subscriptions, turns } = this.context;
     const { start } = subscriptions;
@@ -184,7 +191,7 @@ export class ClientService implements Service {
     subscriptions.disconnectAll();
   }
 
-  // The end.
+  // Shutdown.
 
   get unanswered(): number {
     return this.router.unanswered;

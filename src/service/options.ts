@@ -14,14 +14,21 @@ export type FollowerMode = 'redirect' | 'proxy';
 
 /** How long a request waits at most, in ms. */
 export interface RequestTiming {
-  /** From its arrival until a leader is known and its log has room. Then the reply is CLUSTERDOWN
-   *  or TRYAGAIN, since nothing was appended. It may come earlier, if no leader can be expected. */
+  /**
+   * The longest wait of a request for a leader and for room in its log. Then the reply is
+   * CLUSTERDOWN or TRYAGAIN, since nothing was appended. It comes earlier if no leader can be
+   * expected.
+   */
   readonly electionWaitMs: number;
-  /** From its arrival until its entry is applied. Then the reply is UNKNOWN. Must be greater than
-   *  `electionWaitMs`. */
+  /**
+   * The longest time from the arrival of a request until its entry is applied. Then the reply is
+   * UNKNOWN. Must be greater than `electionWaitMs`.
+   */
   readonly outcomeWaitMs: number;
-  /** How long a deposed leader waits for the next one, which decides whether its entry is committed:
-   *  to hear of it, unless an election can succeed, and then for each of its entries. */
+  /**
+   * How long a deposed leader waits for news of its successor, whose log decides about its pending
+   * entries. The wait goes on while an election can succeed, and restarts with each applied entry.
+   */
   readonly deposedWaitMs: number;
 }
 
@@ -31,11 +38,11 @@ export const defaultRequestTiming: RequestTiming = {
   deposedWaitMs: 400,
 };
 
-/** Observes a node, reads without a log entry included. */
+/** A `Probe` that also observes reads without a log entry. */
 export interface NodeProbe extends Probe {
   /** A read waits until this node's state is recent enough to answer it. */
   readBegan(read: Request): void;
-  /** It was answered from the state as it is now. */
+  /** Such a read was answered from the current state. */
   readAnswered(read: Request, reply: Reply): void;
 }
 
@@ -45,7 +52,7 @@ export interface NodeOptions extends ReplicaOptions {
   /** Creates the user `admin` if the cluster is new (access/first-administrator.ts); null or absent: no
    *  user is created. */
   readonly adminPassword?: Uint8Array | null;
-  /** Another name for that user; a byte string. */
+  /** The name of the administrator, as a byte string. Default: admin. */
   readonly adminUser?: string;
   /** Warns if clients need no login (access/open-cluster-notice.ts). Default: false. */
   readonly expectsUsers?: boolean;
@@ -54,6 +61,6 @@ export interface NodeOptions extends ReplicaOptions {
   readonly follower?: FollowerMode;
   /** How the reads of clients are answered that don't ask for a level. Default: log. */
   readonly reads?: ReadLevel;
-  /** Null costs nothing. */
+  /** The simulator's observer; null on a real node. */
   readonly probe: NodeProbe | null;
 }

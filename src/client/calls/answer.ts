@@ -25,7 +25,7 @@ export interface PendingCall {
   giveUp(reason: string): void;
 }
 
-/** The client, as far as it concerns its answers. */
+/** The part of the client that its answers use. */
 export interface AnswerHost {
   readonly transport: Transport;
   /** Whether errors name the command, its key and the node in their message. */
@@ -34,14 +34,14 @@ export interface AnswerHost {
   answered(answer: Answer): void;
 }
 
-/** The answer to a command of the program, from the moment on at which the program waits for it. */
+/** Waits for the outcome of one command, and turns it into the program's result or error. */
 export class Answer implements Recipient {
   readonly args: readonly Argument[];
   readonly signal: CancelSignal | undefined;
   /** Null until the call has handedOver, and if it never will. */
   call: PendingCall | null = null;
   private readonly host: AnswerHost;
-  /** Null: there is no listener. */
+  /** When the call was made; null if no listener wants its duration. */
   private readonly startMs: number | null;
   private outcome: Outcome | null = null;
   private readonly resolve: (answer: Answer) => void;
@@ -97,10 +97,10 @@ export class Answer implements Recipient {
 
 type Place = Required<Pick<DkvsError, 'command'>> & Pick<DkvsError, 'key' | 'node'>;
 
-/** A key may be a whole document. */
+/** Error messages cut longer keys, because a key may be a whole document. */
 const KEY_SHOWN_MAX = 200;
 
-/** For the fields of an error. */
+/** The command, its first key and the node, as the fields of an error. */
 export function placeOf(args: readonly Argument[], node: Address | null): Place {
   const command = String(args[0]).toUpperCase();
   const key = firstKey(command.toLowerCase(), args);

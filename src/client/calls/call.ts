@@ -18,11 +18,15 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
 export interface CallOptions {
   /** The command changes nothing, so it may be sent again if its reply is lost. */
   readonly isRead: boolean;
-  /** The leader, wherever it is; any node; or only this node, and only once. A `Read` may go to any node
-   *  instead of to the leader. */
+  /**
+   * Where the command goes: to the leader, to any node, or only to this address and only once. A
+   * `Read` may go to any node instead of to the leader.
+   */
   readonly route: 'leader' | 'any' | Address;
-  /** The time limit begins when the command is sent, if it had to wait behind others that were answered.
-   *  Undefined: it always counts. */
+  /**
+   * If the command had to wait behind others that were answered, it gets this much time from when
+   * it is sent. Undefined: the wait counts against its deadline.
+   */
   readonly patienceMs?: number | undefined;
   /** After this time without a reply, a read also goes to another node. After half of it without an open
    *  connection, any command also waits for the others. */
@@ -36,11 +40,11 @@ const BACKOFF_MAX_MS = 250;
 export const sentenceOf = (why: string, isRead: boolean): string =>
   isRead ? `${why}.` : `${why}. Nothing was written.`;
 
-/** What another has sent for a call. */
+/** The attempt that a `DirectCall` has made before it handed its command over. */
 export interface HandedOverAttempt {
   readonly attempt: Attempt;
   readonly connection: Connection;
-  /** Null: there is none yet. */
+  /** How the attempt has ended; null if it is still pending. */
   readonly outcome: AttemptOutcome | null;
 }
 
@@ -68,14 +72,20 @@ export class Call {
   private readonly live: Map<Attempt, Connection> = new Map();
   /** The latest attempt. If it fails, the call tries the next node. Null during a pause. */
   private current: Attempt | null = null;
-  /** A connection takes long to open, so the command also waits for all others. */
+  /**
+   * True once a connection has been slow to open. The command then waits for all nodes' connections
+   * at once.
+   */
   private isHurried = false;
   /** The attempt that only asks a node whether it knows a leader. It can't apply anything. */
   private inquiry: Attempt | null = null;
   /** When `current` began. */
   private askedAtMs = 0;
   private readonly leaderless: LeaderlessNodes;
-  /** A copy of this write was sent, and nothing is known of it. Only a `Write` goes on then. */
+  /**
+   * A copy of this write was sent, and its outcome is unknown. Only a write with a session is
+   * retried then.
+   */
   private isDoubtful = false;
   private rounds = 0;
   private reason = 'no node answered in time';
@@ -117,7 +127,7 @@ export class Call {
     const { attempt, connection, outcome } = handedOver;
     const { address } = connection;
     if (outcome === null && !attempt.isSent) {
-      // It still waits there, so another node may get the command.
+      // The attempt was never sent, so another node may get the command.
       connection.withdraw(attempt);
       this.nodes.avoidForReads(address);
       this.askNext();
@@ -139,7 +149,10 @@ export class Call {
     this.armAttemptTimer(attempt, address, connection.silentMs());
   }
 
-  /** A node that found no leader is a better explanation than one that didn't reply. */
+  /**
+   * Ends the call at its deadline. A node that found no leader is a better explanation than a
+   * silent one.
+   */
   private outOfTime(): void {
     const { current } = this;
     const asked = current === null || current === this.inquiry ? undefined : this.live.get(current);
@@ -148,7 +161,10 @@ export class Call {
     else this.fail(`${formatAddress(asked.address)} got the command, but didn't answer in time`);
   }
 
-  /** No node has replied with a result. */
+  /**
+   * Ends the call without a result: as unknown if a write may have been applied, otherwise as
+   * unavailable.
+   */
   private fail(reason: string): void {
     if (this.mayBeApplied) this.finish({ kind: 'unknown', reason });
     else this.finish({ kind: 'unavailable', reason, ...this.explanation() });
@@ -277,7 +293,7 @@ export class Call {
   }
 
   /**
-   * The command waits for several connections, and this one has opened.
+   * Called when one of the connections that the command waits for has opened.
    * @returns false if another node has got the command, or a reply would come too late
    */
   private claim(attempt: Attempt, connection: Connection, address: Address): boolean {
@@ -424,7 +440,7 @@ export class Call {
     else this.askNext();
   }
 
-  /** An earlier copy of a write may have been applied all the same. */
+  /** Ends the call after a refused login. An earlier copy of a write may still have been applied. */
   private loginRefused(text: string): void {
     if (this.mayBeApplied) this.finish({ kind: 'unknown', reason: text });
     else this.finish({ kind: 'refused', text });
@@ -489,7 +505,7 @@ export class Call {
     }
     switch (move) {
       case 'redirect':
-        // It can't answer reads of this level, as during an upgrade.
+        // The node can't answer reads of this level, as during an upgrade.
         if (this.isForAnyNode) this.nodes.avoidForReads(address);
         this.follow(parseAddress(leaderIn(text)));
         break;

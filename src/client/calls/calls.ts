@@ -11,25 +11,31 @@ import { Call, type CallOptions, type HandedOverAttempt, sentenceOf } from './ca
 import { DirectCall } from './direct-call.ts';
 import type { LeaderlessNodes } from './leaderless-nodes.ts';
 
-/** Of a burst on a new client, so many calls look for the right node. The others wait until one has
- *  found it. */
+/**
+ * In a burst on a new client, only this many calls look for the right node. The others wait until
+ * one of them has found it.
+ */
 const SCOUTS = 100;
-/** Between two looks at the pending calls. */
+/** The shortest time between two checks of the direct calls. */
 const LOOK_MS_MIN = 1;
 
-/** The pending commands of a client. */
+/**
+ * The pending commands of a client. A command starts as a `DirectCall`, which is cheap, if the
+ * right node is known and answers. Otherwise, or when that attempt fails, a `Call` searches the
+ * cluster. One timer watches all direct calls for silent nodes and deadlines.
+ */
 export class Calls {
   private readonly transport: Transport;
   private readonly nodes: Nodes;
   private readonly attemptMs: number;
   private readonly searching: Set<Call> = new Set();
-  /** In any order. A set would take longer to add them and to remove them. */
+  /** The direct calls, in any order. Adding and removing them would take longer in a set. */
   private readonly direct: DirectCall[] = [];
   /** Whether a node has replied with a result. */
   private isConnected = false;
-  /** Looks after all direct calls. Null: there is none. */
+  /** The timer that watches the direct calls; null while there are none. */
   private timer: Timer | null = null;
-  /** When it fires. */
+  /** When that timer fires. */
   private lookAtMs = 0;
 
   constructor(transport: Transport, nodes: Nodes, attemptMs: number) {
@@ -144,7 +150,10 @@ export class Calls {
     return call;
   }
 
-  /** One of the first calls has ended: those that wait know where to go, or must look for themselves. */
+  /**
+   * Called when one of the first calls has ended. Those that wait now know their node, or have to
+   * search.
+   */
   private scouted({ kind }: Outcome): void {
     this.isConnected = kind === 'reply';
     for (const call of this.listed()) {
@@ -160,12 +169,12 @@ export class Calls {
     for (const call of [...this.direct]) if (call.place >= 0) yield call;
   }
 
-  /** Whether a direct call can do it. The deadline must not pass before the next look. */
+  /** Whether a command can start as a direct call. Its deadline must not pass before the next check. */
   private isForLeader({ route }: CallOptions, deadlineAtMs: number): boolean {
     return route === 'leader' && deadlineAtMs > this.transport.clock.now() + this.attemptMs;
   }
 
-  /** Null if no node is known to be the right one. */
+  /** The connection on which a request can be sent at once; null if the right node isn't known. */
   connectionFor(request: ClientRequest): Connection | null {
     if (request instanceof Write && request.needsSession) return null;
     const isForAnyNode = request instanceof Read && request.isForAnyNode;

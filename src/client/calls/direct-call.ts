@@ -10,13 +10,13 @@ import { Read } from '../requests/read.ts';
 import type { Call, CallOptions } from './call.ts';
 import type { Calls } from './calls.ts';
 
-/** Less time than this in the queue of the client counts. */
+/** A shorter wait in the client's queue counts against the deadline. */
 const WAIT_MS = 100;
 
 /**
- * A command for which one node should be enough: it is the right one, and answers others. If it replies
- * with a result, that's all. Otherwise a `Call` takes over. Almost every command ends here, so this class
- * decides what a command costs a program.
+ * The fast path: a command that is sent to a node which is known to be the right one. If that node
+ * replies with a result, the command is done. Otherwise a `Call` takes over. Almost every command
+ * ends here, so this class decides how much CPU time a command costs the program.
  */
 export class DirectCall extends Attempt {
   readonly options: CallOptions;
@@ -53,7 +53,10 @@ export class DirectCall extends Attempt {
     return this.place >= 0 ? this.connection : null;
   }
 
-  /** Whether the client may keep it, because earlier ones of its burst are answered. */
+  /**
+   * Whether the command is unsent and may outlast its deadline while earlier ones of its burst are
+   * answered.
+   */
   get mayWait(): boolean {
     return this.options.patienceMs !== undefined && !this.isSent;
   }
@@ -110,7 +113,7 @@ export class DirectCall extends Attempt {
   }
 }
 
-/** One function for all, instead of one for each. */
+/** A plain function that all calls share, which saves a closure for each. */
 function claim(this: Attempt): boolean {
   return (this as DirectCall).leave();
 }

@@ -33,15 +33,18 @@ class KeyQueue {
   readonly key: string;
   first: Link | null = null;
   last: Link | null = null;
-  /** How many of them have handedOver, and don't wait here. */
+  /** How many of these commands have been started, and don't wait here. */
   running = 0;
-  /** Nothing may be sent until none is running, and then only the first. */
+  /** A command has to be retried. Nothing is sent until none is running, and then only the first. */
   isInterrupted = false;
   /** The number of the latest write that is known to be applied. */
   applied = 0;
   /** When the cluster last answered a command that others were waiting for. */
   answeredAtMs = Number.NEGATIVE_INFINITY;
-  /** What the commands since then have found out. The next one may have too little time for that. */
+  /**
+   * The nodes that have had no leader since then. The next command may lack the time to find that
+   * out again.
+   */
   leaderless: LeaderlessNodes | null = null;
 
   constructor(key: string) {
@@ -66,7 +69,7 @@ export class OrderedCall implements Recipient, Turn {
   deadlineAtMs: number;
   readonly recipient: Recipient;
   links: readonly Link[] = [];
-  /** Null while it waits here. */
+  /** The call that carries the command to the cluster; null while it waits here. */
   running: Call | DirectCall | null = null;
   /** It was sent before its predecessor had ended. */
   hasFollowed = false;
@@ -153,7 +156,10 @@ export class KeyOrder {
   private readonly calls: Calls;
   private readonly queues = new Map<string, KeyQueue>();
   private readonly waiting = new Set<OrderedCall>();
-  /** Those that may have nothing to wait for any more. A list keeps a long queue off the stack. */
+  /**
+   * The commands that may be free to start. Working through a list avoids recursion along a long
+   * queue.
+   */
   private readonly candidates: OrderedCall[] = [];
   private isAdvancing = false;
   /** Null until the client is closed. */
@@ -198,7 +204,7 @@ export class KeyOrder {
     for (const call of this.waiting) call.giveUp(reason);
   }
 
-  /** The running call has ended. */
+  /** Called when the running call of a command has ended. */
   ended(call: OrderedCall, outcome: Outcome): void {
     for (const { queue } of call.links) {
       assert(queue.running > 0, () => 'a command has ended that was not running');

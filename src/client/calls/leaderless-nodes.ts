@@ -15,7 +15,7 @@ export class LeaderlessNodes {
     this.replies.set(formatAddress(node), { reply, ms });
   }
 
-  /** This node leads, as another one says. */
+  /** Forgets a node, because another one has named it as the leader. */
   delete(node: Address): void {
     this.replies.delete(formatAddress(node));
   }
@@ -25,7 +25,7 @@ export class LeaderlessNodes {
     return first?.reply ?? null;
   }
 
-  /** The one with the most details, such as a corrupt log or a full disk. */
+  /** The reply with the most details, such as a corrupt log or a full disk. */
   get longestReply(): NodeError | null {
     const replies = [...this.replies.values()].map(({ reply }) => reply);
     replies.sort((a, b) => b.text.length - a.text.length);

@@ -7,21 +7,23 @@ import type { Call, CallOptions } from './call.ts';
 import { Calls } from './calls.ts';
 import type { DirectCall } from './direct-call.ts';
 
-/** Connections for one command at a time. */
+/** A set of connections that serves one blocking command at a time. */
 interface Line {
   readonly nodes: Nodes;
   readonly calls: Calls;
 }
 
-/** Commands such as BLPOP, which wait at their node. It answers nothing else on the same connection, so
- *  each has its own. */
+/**
+ * Runs blocking commands, such as BLPOP. A node answers nothing else on a connection while such a
+ * command waits, so each gets connections of its own, which are reused afterwards.
+ */
 export class WaitingCalls {
   private readonly transport: Transport;
   private readonly attemptMs: number;
   private readonly addresses: () => readonly Address[];
   private readonly idle: Line[] = [];
   private readonly busy: Set<Line> = new Set();
-  /** Null until the client is closed. */
+  /** Why the client was closed; null while it is open. */
   private closeReason: string | null = null;
 
   constructor(transport: Transport, attemptMs: number, addresses: () => readonly Address[]) {

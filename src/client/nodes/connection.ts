@@ -27,9 +27,12 @@ import { isPassingRefusal, loginRequest } from './login.ts';
  */
 const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
 
-/** The reply shows that the process is alive. It may be an error, because the user isn't known yet. */
+/** Sent before the login. Any reply, even an error, shows that the node is alive. */
 const PING = encodeRequest(['PING']);
-/** What was sent may have been applied. So most of a burst waits until the node can read it. */
+/**
+ * Beyond this many unsent bytes, commands wait in the client. There, a lost connection leaves no
+ * doubt about them.
+ */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /**
  * The session keeps the replies to all writes in flight, and refuses writes when it is full. So no more
@@ -39,7 +42,7 @@ const INFLIGHT_REPLY_BYTES = defaultLimits.sessions.sessionBytesMax / 2;
 /** What a short reply counts there, at most. */
 const SHORT_REPLY_BYTES = 128;
 const REPLIES_REMEMBERED = 16;
-/** For so long, a node that is alive may check a password. Other logins can come first. */
+/** How long a live node may take to check a password. Other logins can come first. */
 const LOGIN_MS = 1000;
 
 /** The commands that set up a connection, after the login. */
@@ -58,8 +61,10 @@ export type AttemptOutcome =
   /** The connection was lost after the command was sent: the node may have appended it. */
   | { readonly kind: 'lost'; readonly reason: string };
 
-/** What to send: the bytes, or what finds the words when it is sent. So a write gets its place in the
- *  session after the node has answered the greeting. */
+/**
+ * What an attempt sends: encoded bytes, or a request whose words are chosen when it is sent. So a
+ * write gets its sequence number only after the node has answered the greeting.
+ */
 export type ClientRequest = Uint8Array | Write | Read | BlockingRequest;
 
 const always = (): boolean => true;
@@ -153,7 +158,7 @@ export class Connection extends CommandConnection<Attempt> {
     return this.submit(new Attempt(request, done, claim));
   }
 
-  /** The same for an attempt that exists. */
+  /** Like `send`, for an attempt that the caller has made. */
   submit(attempt: Attempt): Attempt {
     this.wanted++;
     if (this.isClosed) this.endLater([attempt]);
@@ -216,7 +221,10 @@ export class Connection extends CommandConnection<Attempt> {
     return true;
   }
 
-  /** The settings that were sent with the first login may have been refused, too. */
+  /**
+   * Tries the other login. The settings are sent again, because they may have been refused with the
+   * first.
+   */
   private logInAgain(login: Login): void {
     const settings = settingsOf(this.sessions !== null);
     this.login = login;
@@ -269,7 +277,7 @@ export class Connection extends CommandConnection<Attempt> {
     if (unsent.length > 0) this.endLater(unsent);
   }
 
-  /** The caller may still be inside `send`. */
+  /** Reports the attempts as unsent in a later turn, because the caller may still be inside `send`. */
   private endLater(unsent: readonly Attempt[]): void {
     this.clock.soon(() => {
       const reason = this.closeReason;

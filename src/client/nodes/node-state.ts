@@ -6,7 +6,7 @@ import type { Transport } from '../transport.ts';
 import { NodeStatus } from './node-status.ts';
 
 const STATUS = encodeRequest(['STATUS']);
-/** STATUS is for administrators. This is for all users, as in Redis. */
+/** Every user may send CLUSTER NODES, as in Redis. STATUS is only for administrators. */
 const CLUSTER_NODES = encodeRequest(['CLUSTER', 'NODES']);
 
 /** What a node knows about the cluster. */
@@ -19,7 +19,7 @@ export interface NodeState {
 /** Asks a node for its state. It replies at once, even while other commands wait. */
 export const stateRequest = ({ login }: Transport): Uint8Array => (login ? CLUSTER_NODES : STATUS);
 
-/** The state in a reply to `stateRequest`. Of any other reply, nothing is known. */
+/** Parses the reply to `stateRequest`. Any other reply gives a state in which nothing is known. */
 export function stateIn(reply: RespValue): NodeState {
   if (reply.kind !== 'bulk') return UNKNOWN;
   const isJson = reply.bytes[0] === 0x7b;

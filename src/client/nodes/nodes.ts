@@ -20,7 +20,7 @@ const SLOW_MS = 100;
 /** … and neither does one that has failed, for this time. */
 const AVOID_MS = 1000;
 
-/** For so long, new reads go to the same nodes. */
+/** How long the list of nodes that can answer reads is reused. */
 const READERS_VALID_MS = 20;
 const NO_NAMES: ReadonlySet<string> = new Set();
 
@@ -126,14 +126,17 @@ export class Nodes {
     return this.leader === formatAddress(address);
   }
 
-  /** This node hasn't answered a command, or could not carry it out. */
+  /**
+   * Sends reads elsewhere for a while, because this node hasn't answered a command or couldn't run
+   * it.
+   */
   avoidForReads(address: Address): void {
     const node = this.byName.get(formatAddress(address));
     if (node !== undefined) node.avoidedUntilMs = this.transport.clock.now() + AVOID_MS;
     this.readersUntilMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The node has just replied, so it can say who the members are. */
+  /** Asks a node that has just replied for the members, unless the list is recent. */
   refreshMembers(address: Address): void {
     const nowMs = this.transport.clock.now();
     if (nowMs - this.membersAskedMs < MEMBERS_VALID_MS) return;
@@ -154,11 +157,11 @@ export class Nodes {
     this.leader = name;
     if (name !== this.reportedLeader) this.transport.reports?.leader.publish({ node: name });
     this.reportedLeader = name;
-    // The old one may have been replaced.
+    // The old leader may have been replaced by a new member, so the list is refreshed.
     this.membersAskedMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** This node no longer leads, or can't be reached. */
+  /** Stops treating a node as the leader, because it has stepped down or can't be reached. */
   doubtLeader(address: Address): void {
     if (this.isLeader(address)) this.leader = null;
     this.avoidForReads(address);

@@ -9,7 +9,7 @@ const withTimeoutFirst = words(COUNTED);
 
 const textOf = (arg: Argument): string => (typeof arg === 'string' ? arg : byteString(arg));
 
-/** A hundred years: without end. */
+/** The wait of a command without a timeout: a hundred years. */
 const FOREVER_MS = 100 * 365 * 86_400_000;
 
 /** The timeout of a command that waits at its node. */

@@ -6,8 +6,10 @@ import { UsageError } from '../errors.ts';
 import type { Argument } from './argument.ts';
 import { connectionBoundRefusal } from './known-commands.ts';
 
-/** These would set up or end a connection. The client has one for each node, shares it among all
- *  commands, and replaces it when necessary. */
+/**
+ * The commands that would set up or end a connection. The client has one for each node, shares it
+ * among all commands, and replaces it when necessary.
+ */
 const CONNECTION: ReadonlySet<string> = new Set(['hello', 'quit', 'reset']);
 /** The subcommands of CLIENT that don't change the connection. */
 const CLIENT_LOOKS: ReadonlySet<string> = new Set([

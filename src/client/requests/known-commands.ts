@@ -3,8 +3,8 @@ import type { Argument } from './argument.ts';
 import * as lists from './command-lists.ts';
 
 /*
- * What the client must know of commands. The whole table belongs to the nodes, and would be most of
- * the library.
+ * What the client must know about commands. It doesn't import the nodes' table of commands, which
+ * would be most of the library's size.
  */
 const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
@@ -24,7 +24,7 @@ const WITH_NAMES = words('watch subscribe psubscribe ssubscribe');
 /** … or any number. */
 const WITH_ANY = words('unsubscribe punsubscribe sunsubscribe');
 
-/** Any other command goes to the leader, once. */
+/** How a command is routed and retried. `other` commands go to the leader, once. */
 export type CommandKind = 'read' | 'write' | 'anywhere' | 'other';
 
 /** @param name in lower case */

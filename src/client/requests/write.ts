@@ -44,12 +44,12 @@ export function sessionRefusal(reply: RespValue, isRetry: boolean): SessionRefus
 export class Sessions {
   private readonly clock: Clock;
   private current: Session | null = null;
-  /** Until then, writes go without a session. */
+  /** The cluster has refused sessions. Until this time, writes go without one. */
   private unsupportedUntilMs = Number.NEGATIVE_INFINITY;
   private askAgainMs = ASK_AGAIN_MIN_MS;
-  /** Why they do; empty: no write will succeed anyway. */
+  /** The error with which the cluster has refused sessions; empty if no write can succeed anyway. */
   private refusal = '';
-  /** Null once it was called. */
+  /** Tells the program of that, once; null afterwards. */
   private warn: ((message: string) => void) | null;
 
   /** @param warn called when the first write has to go without a session */
@@ -82,7 +82,7 @@ export class Sessions {
     return true;
   }
 
-  /** For a write that is about to be sent; null: the cluster has no sessions. */
+  /** The session for a write that is about to be sent; null if the cluster has none. */
   use(): Session | null {
     const nowMs = this.clock.now();
     const session = this.usable(nowMs);
@@ -114,8 +114,8 @@ export class Sessions {
 }
 
 /**
- * A write of the client. When it is first sent, it gets its place in the session, and from then on it
- * is always the same request: so it can be sent again, and takes effect once.
+ * A write with a session. When it is first sent, it gets its sequence number. Every retry has the
+ * same one, so the write takes effect once.
  */
 export class Write {
   readonly sessions: Sessions;
@@ -143,7 +143,7 @@ export class Write {
     return !this.isPlaced && this.sessions.isMissing;
   }
 
-  /** What to send. */
+  /** The words to send, wrapped in ONCE if there is a session. */
   words(): readonly Argument[] {
     if (!this.isPlaced) this.place();
     const { acknowledged, args, sequence, session } = this;
@@ -177,7 +177,10 @@ export class Write {
     this.renew();
   }
 
-  /** It has ended, and no copy was applied: the next `words` takes another place in the session. */
+  /**
+   * Resets a write that has ended without being applied. The next `words` takes a new sequence
+   * number.
+   */
   renew(): void {
     this.session = null;
     this.isPlaced = false;

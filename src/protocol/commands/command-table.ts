@@ -71,7 +71,7 @@ interface IndexEntry {
   planned: PlannedCommand | null;
 }
 
-/** By `wordHash`; words with the same hash share a list. */
+/** The commands by the `wordHash` of their names. Names with the same hash share a list. */
 type WordIndex = Map<number, IndexEntry[]>;
 
 const index: WordIndex = new Map();

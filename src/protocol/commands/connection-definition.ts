@@ -41,7 +41,6 @@ export const helpAbout = <const C extends string>(container: C) => ({
   syntax: `${container.toUpperCase()} HELP`,
 });
 
-/** The most arguments of commands that do work for each: Redis has no limit, and a request can have a
- *  million. */
+/** The most arguments of commands that do work for each argument. Redis has no such limit. */
 export const WORDS_MAX = 128;
 export const LIST_MAX = 8192;

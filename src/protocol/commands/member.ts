@@ -2,7 +2,7 @@ import { defineConnectionCommands, helpAbout } from './connection-definition.ts'
 
 const member = { flags: ['admin'], group: 'cluster' } as const;
 
-/** Who belongs to the cluster. Used by `dkvs member` and by nodes that join. */
+/** The commands that list and change the members. `dkvs member` and joining nodes send them. */
 export const memberCommands = defineConnectionCommands([
   {
     ...member,

@@ -1,6 +1,9 @@
 import { defineConnectionCommands, helpAbout } from './connection-definition.ts';
 
-/** Redis's libraries of functions, of which there are none. So tools that empty a server work. */
+/**
+ * DKVS has no libraries of functions. FUNCTION FLUSH and LIST exist so that tools which empty a
+ * server work.
+ */
 const noFunctions = {
   flags: ['noscript'],
   group: 'scripting',

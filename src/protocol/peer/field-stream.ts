@@ -9,9 +9,9 @@ const BAD_FIELDS = 'bad fields';
  * it reads and ignores the argument.
  */
 export class FieldStream {
-  /** Has what was written. */
+  /** The bytes that were written. */
   readonly out = new ByteWriter();
-  /** Null: fields are written. */
+  /** The frame that is being read; null while fields are written. */
   private from: ByteReader | null = null;
   private added: ByteReader | null = null;
   private receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
@@ -56,7 +56,7 @@ export class FieldStream {
     return this.sentEnd ?? this.out.length;
   }
 
-  /** How many bytes of them the first release doesn't know. */
+  /** How many of the written bytes belong to fields that the first release doesn't know. */
   get addedBytes(): number {
     return this.writtenEnd - (this.firstEnd ?? this.writtenEnd);
   }
@@ -111,7 +111,7 @@ export class FieldStream {
     return this.from !== null && this.from.remaining === 0;
   }
 
-  /** What was read is invalid. */
+  /** Marks the frame that is being read as invalid. */
   reject(reason = BAD_FIELDS): void {
     if (this.from === null || !this.from.ok) return;
     this.from.ok = false;

@@ -79,7 +79,7 @@ export interface Introduction {
   readonly admitted: boolean;
   /** 16 bytes; zeros while the cluster has no id. */
   readonly clusterId: Uint8Array;
-  /** 16 bytes. */
+  /** The id of the sender's data directory: 16 bytes. */
   readonly directoryId: Uint8Array;
   /** The ids of the directory's last starts, the current one first (base/start-history.ts). The
    *  incarnation determines its length. */
@@ -120,7 +120,7 @@ export interface Refuse {
   readonly kind: 'Refuse';
   /** The refusing node. A refusal can stop the dialer, so the dialer checks the sender. */
   readonly introduction: Introduction;
-  /** Stable, in capitals. */
+  /** The reason for programs, in capitals. It never changes. */
   readonly code: string;
   /** A sentence that says what to do. ASCII. */
   readonly text: string;
@@ -138,7 +138,7 @@ export interface Pong {
  *  secret. */
 export interface Challenge {
   readonly kind: 'Challenge';
-  /** 32 bytes. */
+  /** 32 random bytes. */
   readonly nonce: Uint8Array;
 }
 
@@ -168,7 +168,7 @@ export interface Unproven {
 /** Invalid bytes arrived, and the reader has stopped. */
 export interface Defect {
   readonly kind: 'Defect';
-  /** For the log. */
+  /** What was invalid, for the node's log. */
   readonly reason: string;
 }
 

@@ -62,7 +62,7 @@ const fieldsOf: { readonly [F in FixedFrame as F['kind']]: (fields: FieldStream,
         leaderCommit: fields.u64(message.leaderCommit),
         entries: message.entries,
       };
-      // Unused.
+      // This field is unused, but it is part of the released format.
       fields.since(2).u64(0);
       return read;
     },
@@ -150,7 +150,7 @@ function readIndex<M extends ReadIndex | ReadIndexResponse>(fields: FieldStream,
   });
 }
 
-/** The number is higher by 1, because 0 means that it is unknown. */
+/** A size on disk. It is sent as its value plus 1, because 0 means unknown. */
 function diskBytes(fields: FieldStream, bytes: number): number {
   const isKnown = bytes < Number.MAX_SAFE_INTEGER;
   const read = fields.u64(isKnown ? Math.floor(bytes) + 1 : 0);

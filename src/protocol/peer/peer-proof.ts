@@ -7,7 +7,7 @@ export const PROOF_BYTES: number = SHA256_BYTES;
 
 /** How a node proves to its peers that it is a member, and checks their proofs. */
 export interface PeerAuth {
-  /** The same on every node. It is never sent. */
+  /** The secret that all members share. It is never sent. */
   readonly secret: Uint8Array;
   /** The secret before a change, which some nodes may still have; null or absent: there is none. */
   readonly oldSecret?: Uint8Array | null;
@@ -36,7 +36,10 @@ export class PeerProof {
   /** This side's nonce. */
   readonly nonce: Uint8Array;
   private secret: Uint8Array;
-  /** Null: there is no choice, or the dialer has made it. */
+  /**
+   * The secret that the dialer may have used instead; null if there is only one, or the choice is
+   * known.
+   */
   private otherSecret: Uint8Array | null = null;
   private readonly self: number;
   private readonly other: number;

@@ -34,7 +34,7 @@ export interface ReplySource<Value> {
   next(): Value | 'more' | ProtocolError;
 }
 
-/** About so much is written at once. */
+/** One write to the socket has about this many bytes. */
 const BATCH_BYTES = 64 * 1024;
 
 /** Why a connection ended, or never opened. */
@@ -90,9 +90,12 @@ export abstract class CommandConnection<
   private greetingsLeft = 0;
   private readonly replies: ReplySource<Value>;
   private state: 'connecting' | 'greeting' | 'open' | 'closed' = 'connecting';
-  /** Above it, commands wait here instead of in the network. Default: the sender limits them. */
+  /**
+   * While the socket buffers this many bytes, commands wait here. By default, the sender limits
+   * them.
+   */
   protected readonly bufferedBytesMax: number = Number.POSITIVE_INFINITY;
-  /** The same for the number of unanswered commands. */
+  /** While this many commands are unanswered, further ones wait here. */
   protected inflightMax: number = Number.POSITIVE_INFINITY;
   /** That number was reached, so replies have to make room. */
   private isFull = false;
@@ -290,7 +293,7 @@ export abstract class CommandConnection<
     this.flush();
   }
 
-  /** The rest follows when the network has taken what was written. */
+  /** Sends the waiting commands, as far as the limits allow. The rest follows when there is room. */
   private flush(): void {
     while (this.state === 'open' && this.unsent.length > 0) {
       this.isFull = this.inflight.length >= this.inflightMax;

@@ -93,7 +93,7 @@ export class RespReader {
   private readonly input = new InputBuffer();
   /** Outermost first. */
   private readonly frames: Frame[] = [];
-  /** Of the next element, if that is an error. */
+  /** The attributes of the next element, which count if it is an error. */
   private attributes: ErrorAttributes | null = null;
   private failed: ProtocolError | null = null;
 

@@ -33,9 +33,9 @@ const OFFSETS_KEPT_MAX = 256;
  * `OversizedRequest`.
  */
 export interface RequestLimits {
-  /** Of a command, without what is added to forward it (words-around.ts). */
+  /** The most arguments of a command, without the words that wrap it (wrapper-words.ts). */
   readonly argumentsMax: number;
-  /** The words of watched keys, which are added to a transaction. */
+  /** The most words that watched keys add to a transaction. */
   readonly guardWordsMax: number;
   /**
    * Maximum size of an argument. It is above the limits for keys and values, which have their own

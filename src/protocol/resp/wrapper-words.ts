@@ -3,8 +3,10 @@ import type { Limits } from '../../base/limits.ts';
 /** The longest first word that is looked for, as a bulk string. */
 const START_BYTES = '$11\r\nTRANSACTION\r\n'.length;
 
-/** What may come before a command, from the outside: AS user · ONCE session sequence ACK sequence ·
- *  TRANSACTION. With each first word, as many words as follow from there. */
+/**
+ * The words that may wrap a command, from the outside: `AS user`, `ONCE session sequence ACK
+ * sequence`, `TRANSACTION`. Each first word maps to the most wrapper words from there on.
+ */
 const AROUND: ReadonlyMap<string, number> = new Map([
   ['$2\r\nAS\r\n', 8],
   ['$4\r\nONCE\r\n', 6],

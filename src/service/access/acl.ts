@@ -10,7 +10,7 @@ import { isFree } from './identity.ts';
 
 export const whoAmI: ConnectionHandler = ({ identity }) => bulk(identity.name);
 
-/** Users are part of the state, which is always on disk. */
+/** ACL SAVE has nothing to do: users are replicated state, which is always on disk. */
 export const save: ConnectionHandler = () => OK;
 
 const BITS_DEFAULT = 256;
@@ -20,7 +20,7 @@ const badBits = error(
     BITS_MAX,
 );
 
-/** ACL GENPASS [bits]: four bits for each character. */
+/** ACL GENPASS [bits]: a random password in hexadecimal digits. */
 export const generatePassword: ConnectionHandler<'passwords'> = (
   _connection,
   { passwords },

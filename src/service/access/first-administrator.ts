@@ -13,18 +13,19 @@ import type { Turns } from '../../replica/turns.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { NodeOptions } from '../options.ts';
 
-/** What appends the entry. */
+/** The part of the leader's log that appends the administrator's entry. */
 interface Leader {
   readonly raft: Raft;
   propose(record: Uint8Array): unknown;
 }
 
 /**
- * Creates the administrator of a new cluster, and turns `default` off, in one entry. A cluster is new
- * while its log has no command. Until then, nodes with an administrator's password treat every client as
- * not logged in. So no command of a stranger comes before this entry.
+ * Creates the administrator of a new cluster and turns the user `default` off, in one log entry.
  *
- * A leader decides after it has applied everything before its term, so the next leader repeats nothing.
+ * A cluster is new while its log has no command. Until then, a node that was given an
+ * administrator's password treats every client as not logged in, so no anonymous command can come
+ * before this entry. A leader decides only after it has applied all entries of earlier terms, so
+ * its successor never creates the user again.
  */
 export class FirstAdministrator {
   private readonly options: NodeOptions;
@@ -32,7 +33,7 @@ export class FirstAdministrator {
   private readonly turns: Turns;
   /** The SHA-256 of the password; null: this node creates no user. */
   private readonly secret: Uint8Array | null;
-  /** The cluster isn't new, or this node has no password. */
+  /** There is nothing left to do: the cluster isn't new, or this node has no password. */
   private isOver: boolean;
   /** A command in the log that this node hasn't applied since its start; index 0: there is none. */
   private readonly recovered: { readonly index: Index; readonly term: Term };
@@ -65,7 +66,10 @@ export class FirstAdministrator {
     return !this.isOver && !this.hasRecoveredCommand;
   }
 
-  /** Another leader may have replaced the entry. */
+  /**
+   * Whether the command that was found in the log at the start is still there. Another leader may
+   * have replaced its entry.
+   */
   private get hasRecoveredCommand(): boolean {
     const { raft, recovered } = this;
     if (recovered.index === 0) return false;
@@ -73,7 +77,7 @@ export class FirstAdministrator {
     return recovered.index <= raft.lastIndex && raft.termAt(recovered.index) === recovered.term;
   }
 
-  /** This node has applied a command, or restored a snapshot. */
+  /** Called when this node has applied a command or restored a snapshot, so the cluster isn't new. */
   hasCommands(): void {
     if (this.isOver) return;
     const wasAwaited = this.isAwaited;
@@ -108,7 +112,7 @@ export class FirstAdministrator {
   }
 }
 
-/** The record of the entry. */
+/** The log record that creates the administrator and turns `default` off. */
 function firstUsers(administrator: string, hash: string): Uint8Array {
   const user = (name: string, ...rules: readonly string[]) =>
     encodeOperation({ kind: 'acl|setuser', name: bytesOf(name), rules: rules.map(bytesOf) });

@@ -15,7 +15,7 @@ const notAHash =
   'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters';
 const noSuchPassword = 'The password you are trying to remove from the user does not exist';
 
-/** The rules of an ACL SETUSER in a request. */
+/** Where the rules of an ACL SETUSER are among the arguments of a request. */
 interface Place {
   readonly from: number;
   readonly to: number;
@@ -95,7 +95,10 @@ function placesIn(args: readonly Uint8Array[], from: number, to: number): readon
   return places;
 }
 
-/** @param stored the hashes of the user. New ones get the same salt, so equal passwords stay equal. */
+/**
+ * Hashes the passwords in the rules of one user.
+ * @param stored the user's hashes. New ones get the same salt, so equal passwords stay equal.
+ */
 function hashRules(
   passwords: Passwords,
   stored: readonly string[],

@@ -8,7 +8,7 @@ import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { type ErrorReply, notLoggedIn } from '../../protocol/errors.ts';
 import type { FirstAdministrator } from './first-administrator.ts';
 
-/** As in Redis, these need neither a login nor a right. */
+/** As in Redis, these commands need neither a login nor a permission. */
 const FREE: ReadonlySet<string> = new Set([
   ...['auth', 'hello', 'quit', 'reset'],
   ...['forward', 'as'], // only for members, which prove that they are
@@ -16,7 +16,10 @@ const FREE: ReadonlySet<string> = new Set([
 
 export const isFree = ({ name }: CommandSpec): boolean => FREE.has(name);
 
-/** Whose commands a connection sends. A change of the user applies to the next command. */
+/**
+ * The user whose commands a connection sends, and the check of that user's permissions. A change of
+ * the user applies from the connection's next command on.
+ */
 export class Identity {
   /** The connection is that of a follower, which forwards the commands of its users. */
   isMember = false;
@@ -24,9 +27,9 @@ export class Identity {
   challenge: Uint8Array | null = null;
   private readonly machine: StateMachine;
   private readonly firstAdministrator: FirstAdministrator;
-  /** As it was at the login; null: there was none, so the user is `default`. */
+  /** The account as it was at the login; null: there was no login, so the user is `default`. */
   private login: Account | null = null;
-  /** The user at `seen`; null: the client has to log in. */
+  /** The account as it was when `Users.changes` was `seen`; null: the client has to log in. */
   private current: Account | null = null;
   private seen = -1;
 
@@ -40,7 +43,7 @@ export class Identity {
     this.seen = -1;
   }
 
-  /** Null: the client has to log in. */
+  /** The user's current account; null if the client has to log in. */
   get account(): Account | null {
     if (this.firstAdministrator.isAwaited) return null;
     const { users } = this.machine;
@@ -75,13 +78,13 @@ export class Identity {
     return this.account?.rights ?? null;
   }
 
-  /** What the entry of a command says about its user; null: `default`, as a cluster begins. */
+  /** The user that a command's log entry names; null: `default` with its initial permissions. */
   get forEntry(): CommandUser | null {
     const { account } = this;
     return account === null || account.version === 0 ? null : account;
   }
 
-  /** Null: the user may run the command. */
+  /** The error for a command that the user may not run; null if it is allowed. */
   refusalTo(info: CommandSpec, args: readonly Uint8Array[]): ErrorReply | null {
     const { account } = this;
     if (account?.rights.areFull === true || FREE.has(info.name)) return null;

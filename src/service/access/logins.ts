@@ -36,17 +36,17 @@ interface Login {
   usersChanges: number;
 }
 
-/** The clients of one host. */
+/** The pending logins from one host. */
 interface Host {
   readonly logins: Login[];
-  /** No password of this host is checked before. */
+  /** No password from this host is checked before this time. */
   readyAtMs: number;
 }
 
 /**
- * Checks passwords, one at a time because that is slow, and one host after the other. So a client that
- * tries many passwords delays only others of its own host. A password that was right before is checked
- * at once.
+ * Checks the passwords of logins. Hashing is slow, so one password is checked at a time, and the
+ * hosts take turns. A client that tries many passwords therefore delays only clients on its own
+ * host. A password that was right before is accepted at once.
  */
 export class Logins {
   private readonly machine: StateMachine;
@@ -55,10 +55,13 @@ export class Logins {
   private readonly firstAdministrator: FirstAdministrator;
   /** Called when a login has its result. */
   private readonly wake: () => void;
-  /** By address. The first one is next. */
+  /** The hosts with pending logins, by address. The first one has the next turn. */
   private readonly hosts = new Map<string, Host>();
   private isBusy = false;
-  /** Right passwords: the slow hash and a fast one. They never leave the memory. */
+  /**
+   * Passwords that were right, each as its stored hash with a fast one. They are never written
+   * anywhere.
+   */
   private readonly known = new Set<string>();
 
   constructor(context: ServiceContext, wake: () => void) {
@@ -102,7 +105,7 @@ export class Logins {
     return result === null ? refusedMs + USERS_MS : this.readyAtMs(host);
   }
 
-  /** Null: the client has to wait. */
+  /** The reply to a login; null while the client has to wait. */
   private answer(login: Login, nowMs: number, onRight: (account: Account) => Reply): Reply | null {
     login.nowMs = nowMs;
     if (this.isEarly) {
@@ -121,8 +124,11 @@ export class Logins {
     this.hosts.set(login.host, entry);
   }
 
-  /** The password is wrong by the users that this node knows. If it learns of a change, it looks again.
-   *  @returns null: the client has to wait */
+  /**
+   * Refuses a password that matches no user that this node knows. If the users change meanwhile,
+   * the password is checked again.
+   * @returns null while the client has to wait
+   */
   private refuse(login: Login, nowMs: number): Reply | null {
     if (!this.view.hasAppliedUntil(login.arrivedMs)) {
       return nowMs < login.refusedMs + USERS_MS ? null : usersUnknown;
@@ -138,7 +144,7 @@ export class Logins {
     return this.firstAdministrator.isAwaited;
   }
 
-  /** Begins with the next password, if it is time. */
+  /** Starts to check the next password, if its host has waited long enough. */
   private run(nowMs: number): void {
     if (this.isBusy || this.isEarly) return;
     for (const [address, host] of this.hosts) {
@@ -186,7 +192,7 @@ export class Logins {
     if (at >= 0) logins.splice(at, 1);
   }
 
-  /** For an unknown user, this takes as long. */
+  /** Hashes the password. That takes as long for an unknown user, so timing reveals no names. */
   private check(login: Login, done: (account: Account | null) => void): void {
     const { name, secret } = login;
     login.usersChanges = this.machine.users.changes;

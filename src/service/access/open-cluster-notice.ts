@@ -2,7 +2,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ServiceContext } from '../service-context.ts';
 
-/** A node that has just started, or joined, may not know the users yet. */
+/** The pause between two checks. A node that has just started or joined may not know the users yet. */
 const PAUSE_MS = 5000;
 
 const message =
@@ -20,7 +20,7 @@ export class OpenClusterNotice {
     this.context = context;
   }
 
-  /** This node may vote now. */
+  /** Starts the checks. Called when this node has taken its place in the cluster. */
   start(): void {
     if (this.context.options.expectsUsers === true) this.checkLater();
   }

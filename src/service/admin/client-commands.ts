@@ -25,7 +25,7 @@ import { nameError } from './setup-commands.ts';
 
 // CLIENT …: the connected clients, and what they say about themselves.
 
-/** The lines of CLIENT LIST in one turn. Each takes some microseconds. */
+/** CLIENT LIST looks at this many clients in one turn. Each takes some microseconds. */
 const CLIENTS_PER_TURN = 500;
 
 /** As in Valkey, unknown capabilities are ignored. */
@@ -81,7 +81,7 @@ function onOrOff(word: Uint8Array, set: (on: boolean) => void): Reply {
   return OK;
 }
 
-/** The replies to SKIP and OFF are not written either. */
+/** CLIENT REPLY ON | OFF | SKIP. As in Redis, SKIP and OFF get no reply themselves. */
 export const reply: ConnectionHandler<never, ConnectedClient> = ({ output }, _services, args) => {
   const mode = args[2]!;
   if (isWord(mode, 'on')) output.repliesToSkip = 0;
@@ -131,8 +131,10 @@ export const list: ConnectionHandler<'address' | 'connections'> = (_connection, 
   });
 };
 
-/** The fields of Redis, in its order. Clients parse them as numbers, so those that DKVS doesn't
- *  measure are 0 and not left out. */
+/**
+ * One line of CLIENT LIST, with Redis's fields in its order. Clients parse them as numbers, so
+ * fields that DKVS doesn't measure are 0, not left out.
+ */
 function clientLine(client: ListedClient, services: Services<'address'>): string {
   const { profile, subscribed, transaction } = client;
   const queued = transaction.isQueueing ? transaction.queue.length : -1;
@@ -179,8 +181,10 @@ export const unblock: ConnectionHandler<'connections'> = (_connection, services,
   return integer(0);
 };
 
-/** The old form, with only an address, replies OK; the new one, the number of closed
- *  connections. */
+/**
+ * CLIENT KILL. The old form, with only an address, replies OK. The new form replies with the number
+ * of closed connections.
+ */
 export const kill: ConnectionHandler<'address' | 'connections', ListedClient> = (
   connection,
   services,

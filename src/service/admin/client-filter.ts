@@ -16,7 +16,7 @@ import type { ListedClient, Services } from '../clients/client.ts';
 
 /** Selects clients for CLIENT LIST and CLIENT KILL. All conditions must hold. */
 export interface ClientFilter {
-  /** Null: any. */
+  /** The ids of the selected clients; null selects any. */
   ids: ReadonlySet<number> | null;
   /** A client with subscriptions is of the type `pubsub`. No client is of type `other`, because peers use
    *  another port. */

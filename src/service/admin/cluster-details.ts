@@ -81,8 +81,10 @@ export function nodeName(view: NodeView, member: Member): string {
   return view.clusterId + member.id.toString(16).padStart(8, '0');
 }
 
-/** The node that clients should use: the leader. While none is known, only clients of DKVS get a
- *  reply, and they don't mind that it names this node. */
+/**
+ * The node that owns all slots: the leader. While no leader is known, this node names itself. Only
+ * clients of DKVS get that reply, and they don't rely on it.
+ */
 const ownerOf = (view: NodeView): Member => view.leader ?? view.self;
 
 const isOwner = (view: NodeView, { id }: Member): boolean => id === ownerOf(view).id;
@@ -108,7 +110,10 @@ function offsetOf(view: NodeView, member: Member): readonly (readonly [string, R
   return offset === undefined ? [] : [['replication-offset', integer(offset)]];
 }
 
-/** A learner lacks a part of the data, and can't become the leader. */
+/**
+ * Whether a member counts as a replica. A learner doesn't: it lacks data and can't become the
+ * leader.
+ */
 const isReplica = (view: NodeView, member: Member): boolean =>
   isOwner(view, member) || view.voters.some(({ id }) => id === member.id);
 
@@ -117,7 +122,10 @@ function healthOf(view: NodeView, member: Member): string {
   return isReplica(view, member) ? 'online' : 'loading';
 }
 
-/** If most of the others look down, this node is probably the one that is cut off. */
+/**
+ * Whether to report a member as down. If most others look down, this node is probably the one that
+ * is cut off, and it reports none.
+ */
 function isDown(view: NodeView, member: Member): boolean {
   if (!looksDown(view, member)) return false;
   const { voters } = view;

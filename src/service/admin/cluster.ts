@@ -17,15 +17,17 @@ export const shards: ConnectionHandler<'router'> = whoLeads(view.clusterShards);
 export const slots: ConnectionHandler<'router'> = whoLeads(view.clusterSlots);
 
 /**
- * Clients replace their list of nodes with the reply. So a node that knows of no leader gives none:
- * after an error, they ask the next node. Clients of DKVS forget no node. They get the members at
- * once, because they look for members that have moved even while there is no leader.
+ * A handler that describes the cluster. Redis clients replace their list of nodes with the reply,
+ * so a node that knows of no leader answers with an error, and they ask the next node.
+ *
+ * Clients of DKVS never forget a node. They get the members at once, because they look for members
+ * that have moved even while there is no leader.
  */
 function whoLeads(describe: (view: NodeView) => Reply): ConnectionHandler<'router'> {
   return ({ capabilities }, services) => {
     const { router, view } = services;
     if (view.leader !== null || capabilities.redirect) return describe(view);
-    // It waits for a leader as long as other commands do.
+    // The command waits for a leader as long as other commands do.
     const untilMs = services.now() + router.timing.electionWaitMs;
     return new AwaitedReply(
       () => Math.min(untilMs, view.hopefulUntilMs),

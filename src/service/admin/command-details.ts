@@ -44,7 +44,7 @@ export const findEntry = (name: string): CommandEntry | undefined => byName.get(
 /** All names, each command before its subcommands. */
 export const allNames: readonly string[] = [...byName.keys()];
 
-/** Of a command that exists only with a subcommand. */
+/** The arity of a command that exists only with a subcommand. */
 const CONTAINER_ARITY = -2;
 
 /** The ten elements of COMMAND INFO. */
@@ -66,13 +66,16 @@ export function infoOf(entry: CommandEntry | undefined): Reply {
   ]);
 }
 
-/** Any node runs the connection commands at any time. */
+/**
+ * The flags of a command. Any node runs connection commands at any time, as Redis's `loading` and
+ * `stale` say.
+ */
 function flagsOf(spec: CommandSpec | null): readonly string[] {
   if (spec === null) return [];
   return spec.where === 'connection' ? [...spec.flags, 'loading', 'stale'] : spec.flags;
 }
 
-/** DKVS has no access control lists, but COMMAND LIST filters by their categories. */
+/** The ACL categories of a command, for COMMAND INFO and COMMAND LIST. */
 export function categoriesOf({ spec, subcommands }: CommandEntry): readonly string[] {
   return aclCategories(spec ?? { ...subcommands[0]!.spec!, flags: [] });
 }

@@ -106,8 +106,8 @@ function memoryFields({ view }: Services): Fields {
 }
 
 /**
- * `loading`: some clients read it, and send nothing while it is 1. So it is 0 on a follower that
- * knows the leader, because this one redirects or forwards commands also while it replays its log.
+ * The section Persistence. Some clients send nothing while `loading` is 1. So it is 0 on a follower
+ * that knows the leader, which redirects or forwards commands even while it replays its log.
  */
 function persistenceFields({ view }: Services): Fields {
   const canPassOn = view.leader !== null && view.role !== 'leader';
@@ -129,7 +129,7 @@ function persistenceFields({ view }: Services): Fields {
   ];
 }
 
-/** What has been counted since the start of the node. */
+/** The counters since the start of the node, by their names in INFO. */
 function counters({
   stats,
   connections,
@@ -265,7 +265,7 @@ function keyspaceFields({ view }: Services): Fields {
 
 const UNITS = ['B', 'K', 'M', 'G', 'T'];
 
-/** 2.16M, the format of Redis. */
+/** Formats a size as Redis does, such as 2.16M. */
 function humanBytes(bytes: number): string {
   let value = bytes;
   let unit = 0;

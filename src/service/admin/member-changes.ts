@@ -34,7 +34,10 @@ export interface MemberState {
   readonly role: 'voter' | 'learner' | 'leaving';
 }
 
-/** What operators do with the members of the cluster. Only a leader can change them. */
+/**
+ * Plans, checks and appends the membership changes that operators ask for. Each change is a `Plan`,
+ * which turns the current configuration into the next one. Only a leader can append it.
+ */
 export class Members {
   private readonly view: ReplicaView;
 
@@ -43,9 +46,9 @@ export class Members {
   }
 
   /**
-   * For operators. A leader calls a new voter a learner until the change that gives it its vote is
-   * committed: before that, the cluster may need every member that it had. Other nodes may not know
-   * what is committed.
+   * The members and their roles, for MEMBER LIST. A leader shows a new voter as a learner until the
+   * change that promotes it is committed, because until then the cluster may need every old member.
+   * Other nodes may not know what is committed.
    */
   get list(): readonly MemberState[] {
     const { members, raft } = this.view;
@@ -66,10 +69,11 @@ export class Members {
       }
       const refusal = addressError(configuration, added);
       if (refusal !== null) return refusal;
-      // Only the reply was lost, if the new member is as asked and hasn't been started yet.
+      // This is a retry after a lost reply if the new member is as requested and has never started.
       const isRepeated = taken !== undefined && isAsAsked(configuration, taken, added, replaces);
       if (isRepeated && this.isUnheard(taken.id)) return configuration;
-      // A directory that was lost before the member had a vote has promised nothing.
+      // A member that lost its directory before it could vote has promised nothing, so it may start
+      // again.
       const before = taken === undefined ? configuration : withoutMember(configuration, taken.id);
       if (replaces !== null) return this.addInPlaceOf(before, added, replaces);
       const { replacements, voters } = whole(configuration);
@@ -202,7 +206,7 @@ export class Members {
     return progress?.incarnation === NO_INCARNATION && progress.matchIndex === INDEX_ZERO;
   }
 
-  /** By the configuration in force, committed or not. */
+  /** The role of a member in the latest configuration, committed or not. */
   private roleOf(id: NodeId): MemberState['role'] | undefined {
     const { members, raft } = this.view;
     if (!members.some((member) => member.id === id)) return undefined;
@@ -211,7 +215,7 @@ export class Members {
     return roles.outgoing.includes(id) ? 'leaving' : 'learner';
   }
 
-  /** Those that don't respond, or have a corrupt log. */
+  /** The members among these that don't respond, or have a corrupt log. */
   private silentAmong(ids: readonly NodeId[]): readonly FollowerView[] {
     return this.view.followers.filter(
       (follower) =>
@@ -219,7 +223,10 @@ export class Members {
     );
   }
 
-  /** The rest could not commit anything, and the change could not be undone. */
+  /**
+   * The error for a removal that leaves no majority: nothing could be committed, not even its
+   * reversal.
+   */
   private quorumError(leaves: string, voters: readonly NodeId[]): ErrorReply | null {
     const { view } = this;
     const silent = this.silentAmong(voters);
@@ -233,13 +240,13 @@ export class Members {
   }
 }
 
-/** The latest one that is in force until another change begins, or during a change the one before it. */
+/** The latest membership that is certain: during a change, the one before that change. */
 function settledMembership({ commitIndex, state }: Raft): Membership {
   const { membership, previous, since } = state.log.configurations;
   return since <= commitIndex ? membership : previous;
 }
 
-/** During a change, only those vote for certain that do so before and after it. */
+/** Whether a member certainly votes. During a change, it must be a voter both before and after. */
 const votesIn = ({ outgoing, voters }: Membership, id: NodeId): boolean =>
   voters.includes(id) && (outgoing.length === 0 || outgoing.includes(id));
 
@@ -259,7 +266,7 @@ const noSuchMember = (name: string, { members }: Pick<Configuration, 'members'>)
   );
 };
 
-/** Null: no member of another name has this address. */
+/** The error if a member with another name has this address; otherwise null. */
 function addressError({ members }: Configuration, wanted: NewMember): ErrorReply | null {
   const other = members.find(
     ({ host, name, peerPort, port }) =>

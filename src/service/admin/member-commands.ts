@@ -103,7 +103,7 @@ export const check: ConnectionHandler<'members' | 'router'> = (connection, servi
 /** A change that was asked for. */
 interface Change {
   readonly action: string;
-  /** Of the member that joins, moves or leaves. */
+  /** The name of the member that joins, moves or leaves. */
   readonly name: string;
   /** The name of the member that leaves; null: none. */
   readonly leaves: string | null;
@@ -146,7 +146,10 @@ function memberOf(nameBytes: Uint8Array, address: Uint8Array): NewMember | Error
   return { name, host: host.replace(/^\[|\]$/g, ''), port, peerPort };
 }
 
-/** Only a leader can change the members. */
+/**
+ * The redirect or error of a node that doesn't lead; null on the leader, which alone changes
+ * members.
+ */
 function refusalOf(connection: Client, { router, view }: Services<'router'>): ErrorReply | null {
   if (view.role === 'leader') return null;
   return router.redirectTo(connection.capabilities.redirect) ?? noLeader(view);
@@ -171,12 +174,12 @@ function committing(
 }
 
 /**
- * Waits until enough other members have responded to the next heartbeat, and then removes one. If another
- * one has just died, too few may be left to commit anything, and to undo the removal.
+ * Removes a member once enough others have answered the next heartbeat. If another member had just
+ * died, too few could be left to commit anything, even an entry that undoes the removal.
  */
 function removing(services: Services<'members'>, change: Change, untilMs: number): AwaitedReply {
   const askedMs = services.now();
-  // By then, the leader knows who is silent, and refuses the change itself.
+  // By that deadline, the leader knows which members are silent, and refuses the change itself.
   return new AwaitedReply(askedMs + SILENT_AFTER_MS, (nowMs, isLate) => {
     if (services.view.role !== 'leader') return tryAgain('the leader has changed');
     const isHeard = services.members.respondWithout(change.name, nowMs - askedMs);

@@ -46,7 +46,7 @@ export const lolwut: ConnectionHandler = (_connection, { view }, args) => {
   return verbatim(raftDrawing(view));
 };
 
-/** The raft is adrift while there is no leader. */
+/** The picture for LOLWUT: a raft, which is adrift while there is no leader. */
 function raftDrawing(view: NodeView): string {
   const { leader, term, commitIndex, members } = view;
   const crew = `${members.length} aboard, term ${term}, ${commitIndex} logs lashed together`;

@@ -138,7 +138,7 @@ const greeting = (connection: ConnectedClient, services: Services): Reply =>
   ]);
 
 interface HelloOptions {
-  /** Null: not given. */
+  /** The user after AUTH; null if HELLO has none. */
   user: string | null;
   password: Uint8Array;
   name: string | null;

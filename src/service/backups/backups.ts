@@ -10,7 +10,7 @@ import type { SnapshotStore } from '../../storage/snapshot/snapshot-store.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 
-/** The most that one read returns. Handing more to a socket at once would delay other clients. */
+/** The most bytes that one BACKUP READ returns. Writing more at once would delay other clients. */
 const READ_BYTES_MAX = SNAPSHOT_PIECE_BYTES_MAX;
 /** The number of connections that may read a snapshot. Each may keep one old file on disk. */
 export const BACKUPS_MAX = 4;

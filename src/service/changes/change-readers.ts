@@ -4,17 +4,17 @@ import { type ChangeWait, SLICE_BYTES } from './change-wait.ts';
 import { PrefixTree } from './prefix-tree.ts';
 
 /**
- * The clients of one node that wait for a reply to CHANGES. A turn looks only at those that still
- * search the history, and at those for whose prefix a key has changed.
+ * Schedules the CHANGES commands of one node that have no reply yet. A turn looks only at those
+ * that are still searching the history, and at those for whose prefix a key has changed.
  */
 export class ChangeReaders {
   private readonly machine: StateMachine;
-  /** They need the next turn. */
+  /** The commands that have work to do in the next turn. */
   private readonly ready = new Queue<ChangeWait>();
-  /** They have seen everything before `next`. */
+  /** The commands that have searched all revisions before `next`, and wait for a change. */
   private readonly waiting = new PrefixTree<ChangeWait>();
   private next = 0;
-  /** No wait ends earlier. */
+  /** No waiting command times out before this time. */
   private earliestMs = Number.POSITIVE_INFINITY;
 
   constructor(machine: StateMachine) {
@@ -39,19 +39,22 @@ export class ChangeReaders {
     this.earliestMs = Math.min(this.earliestMs, wait.wakeAtMs);
   }
 
-  /** The wait needs the next turn, if it is waiting. */
+  /** Moves a waiting command to those that run in the next turn. */
   wake(wait: ChangeWait): void {
     if (!this.waiting.delete(wait)) return;
     wait.from = Math.max(wait.from, this.next);
     this.ready.push(wait);
   }
 
-  /** The connection is closed. */
+  /** Removes the command of a closed connection. */
   forget(wait: ChangeWait): void {
     this.waiting.delete(wait);
   }
 
-  /** Answers those that can be answered, up to the work of one turn. @returns true if some are left */
+  /**
+   * Runs the ready commands, up to the work of one turn.
+   * @returns true if some are left
+   */
   proceed(nowMs: number): boolean {
     if (this.waiting.size > 0) {
       if (this.machine.revision >= this.next) this.wakeChanged();

@@ -12,18 +12,21 @@ const REPLY_BYTES_MAX = 1024 * 1024;
 /** The part of the history that is searched at once: with the shortest keys and values, this takes a
  *  millisecond. */
 export const SLICE_BYTES = 256 * 1024;
-/** Of a reply, and of each change in it, besides the key and the value. */
+/** The size of a reply, and of each change in it, without keys and values. */
 const OVERHEAD_BYTES = 64;
 
 /** The client that waits. */
 interface Reader {
-  /** Null: it has to log in. */
+  /** The permissions of its user; null: it has to log in. */
   readonly rights: Rights | null;
   /** Continues its deferred reply. @returns true if that is over */
   proceed(nowMs: number): boolean;
 }
 
-/** A CHANGES without a reply. It searches the history in slices, and at its end it waits. */
+/**
+ * One pending CHANGES command. It searches the history in slices. At the end of the history, it
+ * waits for a change if it has the option BLOCK.
+ */
 export class ChangeWait implements Deferred {
   readonly connection: Reader;
   readonly prefix: Uint8Array;
@@ -32,9 +35,9 @@ export class ChangeWait implements Deferred {
   countMax = 1;
   /** When the wait ends without a change; -Infinity: it doesn't wait. */
   wakeAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether this node has nothing from `from` on. */
+  /** Whether the search has reached the end of this node's history. */
   isAtEnd = false;
-  /** About the work that the last `proceed` took, as bytes. */
+  /** An estimate of the work of the last `proceed`, in bytes searched. */
   lastBytes = 0;
   readonly isWork = false;
   readonly isBlocking = true;

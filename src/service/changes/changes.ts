@@ -15,7 +15,7 @@ import type { ConnectionHandler, RequestingClient, Services } from '../clients/c
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 import { ChangeWait } from './change-wait.ts';
 
-/** Making the reply takes about a microsecond for each change. */
+/** The most changes in one reply. Each takes about a microsecond. */
 const COUNT_MAX = 4096;
 
 /** CHANGES prefix FROM <revision | NOW> [COUNT count] [BLOCK ms] */
@@ -66,7 +66,7 @@ export const changes: ConnectionHandler<'changeReaders', RequestingClient> = (
   return wait.proceed(services.now()) ?? wait;
 };
 
-/** This node has no history, or not the latest one. */
+/** The error of a node that keeps no history yet, or is still catching up. */
 function notReady({ view }: Services): ErrorReply {
   return view.clusterLevel < LEVEL_WITH.changeFeed
     ? needsUpgrade('changes', LEVEL_WITH.changeFeed, view)

@@ -9,10 +9,11 @@ import type { Deferred } from './deferred-reply.ts';
 const SETTLING_MS = 1000;
 const ADMINISTRATION = /^(backup|client|member)\||^transfer$/;
 /**
- * Makes a command wait until this node has applied its log, which may take the right to it from the user.
- * Replicated commands are checked when they are applied.
- * @param run checks the right again, and runs the command with a copy of its words
- * @returns null: the command can run now
+ * Defers an administrative command until this node has applied its log, because a pending entry may
+ * take the permission from the user. Replicated commands don't need this: they are checked when
+ * they are applied.
+ * @param run checks the permission again, and runs the command with a copy of its arguments
+ * @returns null if the command can run now
  */
 export function deferUntilAclApplied(
   { flags, name }: CommandSpec,

@@ -14,7 +14,7 @@ interface WaitOptions {
    * Default: false.
    */
   readonly isBlocking?: boolean;
-  /** The connection is closed. */
+  /** Called if the connection closes during the wait. */
   readonly onAbandon?: () => void;
 }
 
@@ -27,7 +27,7 @@ export class AwaitedReply implements Deferred {
   private hasEnded = false;
   /** The reply if the wait has ended early; null: that of `check`. */
   private instead: ErrorReply | null = null;
-  /** What `check` has returned to be awaited next. */
+  /** The deferred reply that `check` has returned to be awaited next. */
   private next: Deferred | null = null;
 
   /** @param untilMs when the time is up; a function if that can change */

@@ -34,7 +34,7 @@ import { ReplyQueue } from './reply-queue.ts';
 
 /** This many arguments count as one more command. */
 const ARGUMENTS_PER_COMMAND = 16;
-/** Less memory than this is not recorded. */
+/** A connection that uses less memory than this isn't counted against the limit of all clients. */
 const CHARGED_BYTES_MIN = 4096;
 /** The input of a blocked client is still read, up to this size, so that its end is noticed. */
 const BLOCKED_INPUT_MAX = 64 * 1024;
@@ -228,7 +228,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return this.detour.replyTo(request, refusal, this.clients.now(), this.activeMs);
   }
 
-  /** The request has its reply, which is written once all earlier ones are. */
+  /** Called when a request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void {
     this.clients.router.answered(request);
     this.dispatcher.answered(request);
@@ -300,7 +300,10 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return this.replies.length > 0;
   }
 
-  /** A valid command has arrived, so the limits for unknown peers no longer apply. */
+  /**
+   * Called for each command that runs. From the first one on, the limits for strangers no longer
+   * apply.
+   */
   spoke(): void {
     if (this.hasSpoken) return;
     this.hasSpoken = true;

@@ -4,7 +4,7 @@ import type { ClientConnection } from './client-connection.ts';
 
 /** A connection that this node has ended, and that the client has not closed yet. */
 interface Ending {
-  /** When it was last checked. */
+  /** When the connection was last checked. */
   seenMs: number;
   /** What the client had not read at that time. */
   unsentBytes: number;

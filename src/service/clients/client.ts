@@ -28,7 +28,7 @@ import type { ClientOutput } from './client-output.ts';
 import type { Deferred } from './deferred-reply.ts';
 import type { RejectedModes } from './rejected-modes.ts';
 
-/** What a client says about itself, shown by CLIENT LIST. */
+/** The settings of a connection that CLIENT LIST shows. */
 export interface ClientProfile {
   name: string;
   libraryName: string;
@@ -36,7 +36,7 @@ export interface ClientProfile {
   noEvict: boolean;
   noTouch: boolean;
   readonly: boolean;
-  /** What the client has asked for with READS; null: nothing. */
+  /** The read level that the client has chosen with READS; null if it hasn't. */
   reads: ReadLevel | null;
   /** The client has sent CLIENT TRACKING ON OPTIN. No key is ever tracked. */
   tracking: boolean;
@@ -141,9 +141,9 @@ export interface RequestEntrance {
 
 /** What `ONCE`, `EXPLAIN`, `AS` or `READS` adds to a replicated command. */
 export interface OuterCommand {
-  /** Only after ONCE. */
+  /** The session that ONCE names; null for the other three. */
   readonly session: CommandSession | null;
-  /** Of the command, if it reads; null: that of the connection. */
+  /** The read level of the inner command; null: that of the connection. */
   readonly level: ReadLevel | null;
   /** The whole request, which a follower forwards. */
   readonly args: readonly Uint8Array[];

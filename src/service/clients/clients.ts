@@ -30,8 +30,8 @@ const COMMANDS_PER_CHECK = 32;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 /**
- * All clients of one node: accepts their connections, gives each a share of every turn, and limits
- * what they may have pending. Connections and the commands about a node use it directly.
+ * All client connections of one node. It accepts them, gives each a share of every turn, and limits
+ * their memory. It also holds the parts of the node that commands use (`NodeParts`).
  */
 export class Clients implements NodeParts {
   readonly limits: Limits;
@@ -215,7 +215,7 @@ export class Clients implements NodeParts {
     this.context.turns.soon();
   }
 
-  /** A deferred reply can proceed. */
+  /** Asks for a turn, because a deferred reply can proceed. */
   wake(): void {
     this.context.turns.soon();
   }
@@ -258,7 +258,7 @@ export class Clients implements NodeParts {
     });
   }
 
-  /** The connection has sent its first command. */
+  /** Called when the connection has sent its first command. */
   spoke(connection: ClientConnection): void {
     this.memory.spoke(connection);
   }

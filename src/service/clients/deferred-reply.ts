@@ -8,19 +8,24 @@ import type { ErrorReply, Reply } from '../../base/reply.ts';
 export interface Deferred {
   /** Checks again, or does the next slice. @returns the reply once it is complete */
   proceed(nowMs: number): Reply | null;
-  /** Whether it is long work. Only one such reply of a node proceeds in each turn. */
+  /**
+   * Whether the reply needs CPU time rather than an event. Only one such reply proceeds in each
+   * turn.
+   */
   readonly isWork: boolean;
   /** When the reply needs a turn, even if no other event causes one. */
   readonly wakeAtMs: number;
-  /** The wait ends with what is known.
-   *  @param instead the reply if that is nothing */
+  /**
+   * Ends the wait early, as at its timeout.
+   * @param instead the reply if the command has found nothing
+   */
   endWait(instead?: ErrorReply): void;
   /**
    * Called once, when the reply is deferred, if it has a scheduler of its own that calls the
    * connection's `proceed`. Without this function, `DeferredReplies` calls that in every turn.
    */
   schedule?(): void;
-  /** The client will send no more. Without this function, that ends the wait. */
+  /** Called when the client has closed its side. Without this function, `endWait` is called. */
   endInput?(): void;
   /** The memory that the command uses until it is answered. */
   readonly bytes?: number;
@@ -28,7 +33,7 @@ export interface Deferred {
   readonly isBlocking?: boolean;
   /** Whether a blocking command may still find that it needn't wait. */
   readonly isFirstTry?: boolean;
-  /** The connection is closed. */
+  /** Called when the connection is closed, to release what the command holds. */
   abandon?(): void;
   /** Whether the next command of the client ends the wait, too. */
   readonly endsWithInput?: boolean;

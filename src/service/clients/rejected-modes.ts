@@ -20,7 +20,7 @@ export class RejectedModes {
   isActive = false;
   /** From a rejected MULTI to the EXEC or DISCARD that ends it: the reply to the commands between. */
   private transaction: ErrorReply | null = null;
-  /** From a rejected SELECT to one that succeeds. */
+  /** True from a rejected SELECT until one succeeds. */
   private database = false;
   /** The next command is the one that a rejected CLIENT CACHING YES was meant for. */
   private caching = false;
@@ -30,7 +30,7 @@ export class RejectedModes {
     return this.transaction !== null;
   }
 
-  /** This command was rejected. */
+  /** Takes note of a rejected command, on which later ones may depend. */
   add(args: readonly Uint8Array[], why: ErrorReply): void {
     const [name, subcommand, argument] = args as [Uint8Array, Uint8Array?, Uint8Array?];
     if (isWord(name, 'multi')) this.transaction = answerAfter(why);

@@ -36,7 +36,7 @@ export class ReplyQueue {
     return this.pending.length;
   }
 
-  /** No further command may run until some of these are answered. */
+  /** Whether the connection has to wait for some replies before it runs another command. */
   get isFull(): boolean {
     const { clientPauseOutputBytes, clientPipelineBytesMax } = this.limits;
     return (

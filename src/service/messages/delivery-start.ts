@@ -16,7 +16,7 @@ import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/ids.ts'
  * index has moved within the term.
  */
 export class DeliveryStart {
-  /** Null until it is known. Then it never changes. */
+  /** The index after which messages are delivered. Null until it is known; then it never changes. */
   private index: Index | null = null;
   /** The first commit index heard from the leader of `term`. */
   private firstHeard: Index = INDEX_ZERO;

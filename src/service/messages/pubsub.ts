@@ -38,7 +38,8 @@ const subscribing =
     const { start } = subscriptions;
     if (start.isKnown) return subscribe();
     const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
-    // The user may have lost the right meanwhile, when there was no subscription to end.
+    // The user may have lost the permission during the wait, before there was a subscription to
+    // end.
     const refusal = () => connection.identity.refusalTo(findCommand(kept[0]!)!, kept);
     return new AwaitedReply(
       services.now() + router.timing.electionWaitMs,

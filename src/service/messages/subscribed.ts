@@ -11,10 +11,13 @@ export class Subscribed {
     pattern: new Set(),
     shard: new Set(),
   };
-  /** The memory that they use. */
+  /** The memory that these subscriptions use. */
   bytes = 0;
 
-  /** @returns false if it was there */
+  /**
+   * Adds a subscription.
+   * @returns false if the client already has it
+   */
   add(kind: SubscriptionKind, name: string): boolean {
     if (this.sets[kind].has(name)) return false;
     this.sets[kind].add(name);
@@ -22,7 +25,10 @@ export class Subscribed {
     return true;
   }
 
-  /** @returns false if it wasn't there */
+  /**
+   * Removes a subscription.
+   * @returns false if the client doesn't have it
+   */
   delete(kind: SubscriptionKind, name: string): boolean {
     if (!this.sets[kind].delete(name)) return false;
     this.bytes -= OVERHEAD_BYTES + name.length;

@@ -10,11 +10,11 @@ import { ChannelPattern } from './channel-pattern.ts';
 import { DeliveryStart } from './delivery-start.ts';
 import type { Subscribed, SubscriptionKind } from './subscribed.ts';
 
-/** A client connection, as far as messages concern it. */
+/** The part of a client connection that pub/sub uses. */
 export interface Subscriber {
   readonly subscribed: Subscribed;
   readonly protocol: ProtocolVersion;
-  /** Null: the client has to log in. */
+  /** The permissions of its user; null: the client has to log in. */
   readonly rights: Rights | null;
   /** Sends encoded messages. May disconnect the client. */
   deliver(messages: Uint8Array): void;
@@ -36,13 +36,16 @@ interface Audience {
   readonly pattern: ChannelPattern | null;
 }
 
-/** Who hears which channel on this node. Passes the messages of applied entries on, in log order. */
+/**
+ * The pub/sub subscriptions of this node's clients. PUBLISH is a log entry, so every node applies
+ * it, and passes the message to its own subscribers in the order of the log.
+ */
 export class Subscriptions {
   readonly start: DeliveryStart = new DeliveryStart();
   private readonly machine: StateMachine;
   /** `Users.changes` when the rights of all subscribers were last checked. */
   private checkedAt = 0;
-  /** By name. Each has a subscriber. */
+  /** The subscribers of each channel or pattern. No entry is empty. */
   private readonly audiences: Readonly<Record<SubscriptionKind, Map<string, Audience>>> = {
     channel: new Map(),
     pattern: new Map(),
@@ -95,7 +98,10 @@ export class Subscriptions {
     return subscribers;
   }
 
-  /** Users have changed. As in Redis, a client that has lost the right to a channel is disconnected. */
+  /**
+   * Called when users have changed. As in Redis, a client that has lost the permission for one of
+   * its channels is disconnected.
+   */
   private dropForbidden(): void {
     for (const subscriber of this.all()) {
       const { rights, subscribed } = subscriber;

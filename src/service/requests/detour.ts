@@ -2,7 +2,7 @@ import { type ErrorReply, moved } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Request } from './request.ts';
 
-/** A client that goes from node to node finds the end of its way within this time. */
+/** A client gets a detour at most once in this time, which is enough to try all nodes. */
 const PAUSE_MS = 3000;
 
 /**

@@ -35,29 +35,35 @@ const UNREACHABLE_MS = 800;
 /** A connection that isn't open after this time is replaced. */
 const OPEN_MS = 1000;
 
-/** The cluster doesn't know the session, or has no room for its replies. This copy had no effect, and the
- *  leader takes others at once. */
+/**
+ * The errors by which the cluster refuses a session: it is unknown, or has no room. The copy had no
+ * effect, and other commands can be sent at once.
+ */
 const SESSION_REFUSED: ReadonlySet<string> = new Set(['NOSESSION', 'ONCEFULL']);
 
 const hasSession = ({ record }: Request): boolean => sessionOf(record, ENTRY_HEADER_BYTES) !== null;
 
-/** Whether a copy may follow if the outcome is unknown. */
+/** Whether a request may be sent again after an unknown outcome. */
 const isRepeatable = (request: Request): boolean =>
   request.isRead || request.sessionSlot !== null || hasSession(request);
 
-/** The member doesn't lead and has appended nothing: the command waits for the next leader. */
+/**
+ * The errors of a member that doesn't lead and has appended nothing. The command waits for the next
+ * leader.
+ */
 const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUSTERDOWN']);
 
 /**
- * Forwards commands to the leader for clients that can't follow redirects, and those without a key
- * for all: clients send them to every node. One connection carries the commands of all clients, in
- * the order in which they arrived.
+ * Forwards commands to the leader (route.ts says which). One connection carries the commands of all
+ * clients, in the order in which they arrived.
  *
- * Each write is sent in a session, so a copy of it can follow when a leader fails, and it takes effect
- * once. Without a session, because the cluster has an older feature level or no room for it, or this node
- * is far behind, it is sent again only if it certainly had no effect. Even then, no later command of the
- * same client may have had an effect, because the commands of a connection take effect in their order. So
- * after the first refusal nothing more is sent until everything in flight is answered.
+ * Each write is sent in a session of this node, so it can be retried when the leader fails, and
+ * takes effect once. Some writes have no session: the cluster is too old or has no room, or this
+ * node is far behind. Such a write is retried only if it certainly had no effect.
+ *
+ * The commands of a client must take effect in their order. So after the first refusal, nothing
+ * more is sent until everything in flight is answered, and a command fails instead of being retried
+ * if a later one of its client may have had an effect.
  */
 export class Forwarder {
   private readonly options: NodeOptions;
@@ -175,20 +181,20 @@ export class Forwarder {
     const { outcomeWaitMs } = this.options.requestTiming;
     for (const one of this.applying.splice(0)) {
       const { arrivedMs, sessionSlot } = one.request;
-      if (sessionSlot!.result === null && nowMs < arrivedMs + outcomeWaitMs)
-        this.applying.push(one);
+      const mayWait = nowMs < arrivedMs + outcomeWaitMs;
+      if (sessionSlot!.result === null && mayWait) this.applying.push(one);
       else one.request.answer(one.verdict);
     }
   }
 
-  /** The node is stopping. What waits was certainly not appended. */
+  /** Refuses the requests that were not sent yet, because the node is stopping. */
   refuseWaiting(reason: string): void {
     for (let head = this.waiting.shift(); head !== undefined; head = this.waiting.shift()) {
       head.answer(clusterDown(reason));
     }
   }
 
-  /** Final. */
+  /** Closes the connection for good. */
   close(): void {
     this.closed = true;
     this.link?.destroy('the node is stopping');
@@ -202,10 +208,11 @@ export class Forwarder {
       return true;
     }
     const { leader, self } = this.view;
-    // What was sent to the previous leader comes first.
+    // The replies of the previous leader must arrive before anything goes to the next one.
     if (leader === null || this.isDeposed) return false;
     if (leader.id === self.id) {
-      // The place prevents that two copies take effect. A place can be refused, so others do without.
+      // The slot keeps two copies from taking effect. A session can be refused, so a write without
+      // an earlier copy goes without it.
       const { isDoubtful, sessionSlot, record } = request;
       if (isDoubtful && sessionSlot !== null && !hasSession(request)) {
         request.record = sessionSlot.addToRecord(record, this.view.clusterLevel);
@@ -225,7 +232,7 @@ export class Forwarder {
     return true;
   }
 
-  /** Whether it could otherwise take effect twice if it is sent again. */
+  /** Whether the request needs a session slot, without which a retry could take effect twice. */
   private needsSlot(request: Request): boolean {
     if (request.isRead || !request.mayUseSession || request.sessionSlot !== null) return false;
     // The leader counts the receivers of a message only if it comes without a session.
@@ -233,14 +240,16 @@ export class Forwarder {
     return isPossible && this.view.clusterLevel >= LEVEL_WITH.followerSessions;
   }
 
-  /** The connection leads to a member that another one has replaced. */
+  /** Whether the connection leads to a member that another leader has replaced. */
   private get isDeposed(): boolean {
     const { leader } = this.view;
     return this.link !== null && leader !== null && leader.id !== this.link.member.id;
   }
 
-  /** No more is in flight than the leader reads from one connection; a single large request always
-   *  fits. */
+  /**
+   * Whether the request can be sent without more in flight than the leader reads from one
+   * connection. A single large request always fits.
+   */
   private fits({ unanswered, unansweredBytes }: LeaderConnection, request: Request): boolean {
     const { clientPipelineMax, inflightBytesMax } = this.options.limits;
     const bytes = unansweredBytes + request.forwardedBytes!.length;
@@ -258,10 +267,10 @@ export class Forwarder {
         this.refuseEarlier(request.connection);
         request.connection.lastIndex = ELSEWHERE;
       }
-      if (code === 'REPLYTOOLONG' && request.sessionSlot !== null)
-        this.applying.push({ request, verdict: reply });
-      else if (request.isStale && reply.kind !== 'error')
-        this.reads.answerOnceCaughtUp(request, reply);
+      const willApply = code === 'REPLYTOOLONG' && request.sessionSlot !== null;
+      const mustCatchUp = request.isStale && reply.kind !== 'error';
+      if (willApply) this.applying.push({ request, verdict: reply });
+      else if (mustCatchUp) this.reads.answerOnceCaughtUp(request, reply);
       else request.answer(reply);
     }
     if (this.held.length > 0 && this.link!.unanswered === 0) this.requeueHeld();
@@ -281,7 +290,7 @@ export class Forwarder {
     if (!SESSION_REFUSED.has(code)) return request.isDoubtful && NOT_APPLIED_CODES.has(code);
     if (code === 'NOSESSION') this.sessions.forget(sessionSlot);
     else this.sessions.foundNoRoom(sessionSlot);
-    // An earlier copy may still take effect. Only in the same place, another one can't do so again.
+    // An earlier copy may still take effect, so a retry is safe only in the same slot.
     if (request.isDoubtful) return code === 'ONCEFULL' && sessionSlot.acknowledgesMore;
     sessionSlot.end();
     request.sessionSlot = null;
@@ -343,16 +352,20 @@ export class Forwarder {
     this.retryAtMs = this.options.clock.now() + RETRY_MS;
   }
 
-  /** The outcome of a command that was sent is unknown. If it is a write, only earlier ones like it are
-   *  still in order: a read would see it. */
+  /**
+   * Marks a sent write whose outcome is unknown. The client's earlier commands that await a retry
+   * fail, because they would see its effect. Only other doubtful writes stay.
+   */
   private doubt(request: Request): void {
     if (request.isRead) return;
     request.isDoubtful = true;
     this.refuseEarlier(request.connection, true);
   }
 
-  /** A later command of this client may have had an effect. Its earlier commands that are held have
-   *  had none, and must not have one any more. */
+  /**
+   * Fails the client's commands that await a retry. A later command may have had an effect, so they
+   * would come too late.
+   */
   private refuseEarlier(connection: Requester, keepsDoubtful = false): void {
     const isLate = (request: Request) =>
       request.connection === connection && !(keepsDoubtful && request.isDoubtful);

@@ -30,7 +30,10 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   private partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
-  /** This side's part of the proof, until the leader has sent its own; null: there is none to give. */
+  /**
+   * This node's nonce for the proof of membership, until the leader has sent its own; null if no
+   * proof is needed.
+   */
   private nonce: Uint8Array | null;
   private readonly options: NodeOptions;
 
@@ -71,7 +74,10 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
     this.unansweredBytes += request.forwardedBytes!.length;
   }
 
-  /** Only the last command matters: without it, the node wouldn't redirect. */
+  /**
+   * Checks a reply to the greeting. Only CLIENT CAPA must succeed: without it, the node wouldn't
+   * redirect.
+   */
   protected override greeted(reply: Reply, isLast: boolean): boolean {
     const { nonce, options } = this;
     if (nonce === null) return !isLast || reply.kind === 'simple';

@@ -8,14 +8,14 @@ import type { ServiceContext } from '../service-context.ts';
 import { catchingUp, noLeader } from './refusals.ts';
 import type { Request } from './request.ts';
 
-/** What one turn spends on replies, as for entries (applier.ts). */
+/** The limits of one turn for reads, like those for applying entries (applier.ts). */
 const REPLY_BYTES_PER_TURN = 8 * 1024 * 1024;
 const WORK_PER_TURN = 10_000;
 
 /** The reads that one round confirms. */
 interface Batch {
   readonly round: number;
-  /** What must be applied to answer them; null: not confirmed yet. */
+  /** The index that this node must have applied to answer them; null until the round is confirmed. */
   index: Index | null;
   readonly requests: Queue<Request>;
 }
@@ -26,7 +26,7 @@ interface Batch {
  */
 export class LocalReads {
   private readonly context: ServiceContext;
-  /** A read that needs an entry after all goes this way. */
+  /** Takes a read that turns out to need a log entry. */
   private readonly toLog: (request: Request) => void;
   /** Oldest first. */
   private readonly batches = new Queue<Batch>();
@@ -123,7 +123,10 @@ export class LocalReads {
     request.answer(reply);
   }
 
-  /** The index stays as it was when the round ended. Otherwise a busy node would never reach it. */
+  /**
+   * Gives each confirmed batch its index, once. If it rose with later rounds, a busy node would
+   * never reach it.
+   */
   private learnIndexes(): void {
     const { confirmed, index } = this.context.view.log!.raft.confirmedReads;
     for (let at = 0; at < this.batches.length; at++) {

@@ -8,11 +8,13 @@ import { needsUpgrade } from './refusals.ts';
 import { Request, type Requester } from './request.ts';
 import { routeOf, routingOf } from './route.ts';
 
-/** What a client has sent, in the forms of the log and of the leader's client port.
- *  @param inline the client may be a person, who can read REDIRECT
- *  @param outer the command that contains this one; null: none does
- *  @param requester who gets the reply
- *  @returns an error if the cluster can't run the command */
+/**
+ * Parses a replicated command, and makes its request: the log record, the route and the read level.
+ * @param inline the command was typed, so the client may be a person, who can read REDIRECT
+ * @param outer the command that contains this one; null: none does
+ * @param requester gets the reply
+ * @returns an error if the command is invalid, or too new for the cluster
+ */
 export function newRequest(
   connection: RequestingClient,
   services: Services<RequestParts>,

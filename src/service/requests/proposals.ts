@@ -18,11 +18,13 @@ import { deletesOnly, diskLow, levelFell, logFull, noLeader } from './refusals.t
 import { isCancellation, type Request } from './request.ts';
 
 /**
- * The requests whose entries this node has appended as the leader and that are not answered yet,
- * each under the index *and* term of its entry. They are in the order in which they were appended,
- * which is ascending by term and then by index, because a node leads only in ever later terms.
+ * Appends requests to the log of this leader, and answers each when its entry is applied or
+ * replaced.
  *
- * Once a request is appended, only the log decides its fate, even if this node stops leading.
+ * A request is kept under the index *and* term of its entry. The queue is in the order of
+ * appending, which ascends by term and then by index, because a node leads only in ever later
+ * terms. Once a request is appended, only the log decides its outcome, even if this node stops
+ * leading.
  */
 export class Proposals {
   /** Whether the last request was not appended because the log had no room. */
@@ -79,9 +81,9 @@ export class Proposals {
   }
 
   /**
-   * The disks of these members have no room for what the request may add. If it is a command of a
-   * session, an earlier copy of it may have been applied, and only the log can tell. So it asks for
-   * that instead.
+   * Refuses a request for which the disks of these members have no room. If it has a session, an
+   * earlier copy may have been applied, and only the log can tell. So its record becomes a question
+   * for that outcome.
    * @returns whether the request still has to be appended
    */
   private refuse(request: Request, lacking: readonly NodeId[]): boolean {

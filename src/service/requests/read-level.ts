@@ -2,9 +2,10 @@ import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { Client, RequestingClient, Services } from '../clients/client.ts';
 
 /**
- * The level of a client's reads when nothing stands in the way. A follower answers a read itself if the
- * client has asked for the level, or if it would forward the read. Otherwise it redirects the client.
- * @param asked what the command says; null: nothing
+ * The level of a client's reads while it has no command pending in the log. A follower answers a
+ * read itself if the client has asked for a level, or if it would otherwise forward the read. In
+ * all other cases, it redirects the client.
+ * @param asked the level in READS; null if the command has none
  */
 export function usualLevelOf(
   { profile }: Client,
@@ -16,7 +17,7 @@ export function usualLevelOf(
   return isHere ? (wanted ?? router.readLevel) : 'log';
 }
 
-/** How a read is answered that arrives now. */
+/** The level of a read that arrives now. */
 export function readLevelOf(
   client: RequestingClient,
   services: Services<'router'>,

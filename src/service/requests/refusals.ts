@@ -11,11 +11,11 @@ import { type NoLeader, noLeaderError } from '../../protocol/no-leader.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 
-/** The reply to a request that found no room in the log of the leader for so long. */
+/** The reply to a request that has waited in vain for room in the leader's log. */
 export const logFull = (waitedMs: number): ErrorReply =>
   tryAgain(`log is full: the disks can't keep up (waited ${waitedMs} ms)`);
 
-/** Redis has it for a disk that it can't write to. */
+/** The error code that Redis uses when it can't write to its disk. */
 export const DISK_CODE = 'MISCONF';
 
 /** The reply to a command that needs space while a majority of the disks has none to spare.

@@ -40,19 +40,22 @@ export const REDIRECTED: Routing = { route: 'redirect', forwardedBytes: null };
 /** The last command of a client was appended by another node. Greater than every index. */
 export const ELSEWHERE: Index = index(Number.MAX_SAFE_INTEGER);
 
-/** These errors are about the latest copy of a command. */
+/** These errors say only what became of the latest copy of a command, not of earlier ones. */
 const OF_LATEST_COPY: ReadonlySet<string> = new Set([
   ...NOT_APPLIED_CODES,
   ...['NOSESSION', 'ONCEFULL', 'ACKNOWLEDGED', 'REPLYTOOLONG', 'NOPERM', 'NOAUTH'],
 ]);
 
-/** What is true of a command if an earlier copy of it may have been applied. */
+/** Turns such an error into UNKNOWN, for a command of which an earlier copy may have been applied. */
 const withDoubt = (reply: Reply): Reply =>
   reply.kind === 'error' && (reply.isRefusal || OF_LATEST_COPY.has(verdictCode(reply)))
     ? unknownOutcome(reasonIn(reply.text))
     : reply;
 
-/** A leader has refused an earlier copy (proposals.ts), and that reply was lost. */
+/**
+ * The reply if a leader with full disks has cancelled an earlier copy (proposals.ts), and its own
+ * reply was lost.
+ */
 const cancelledInSlot = tryAgain('the disks were almost full when this arrived');
 
 /** Whether the session says that the command was not applied, and never will be. */
@@ -64,13 +67,16 @@ export interface Requester {
   /** The index of the last command that this node has appended for the client; 0: none; ELSEWHERE:
    *  the last one was forwarded. */
   lastIndex: Index;
-  /** Its unanswered requests: those that are on their way to the log, and reads without an entry. */
+  /**
+   * The number of its unanswered requests: those that go through the log, and reads without an
+   * entry.
+   */
   readonly counts: { entries: number; reads: number };
   /** The client has sent CLIENT CAPA ordered: it can retry a command only if no later one was applied. */
   readonly retriesInOrder?: boolean;
   /** The reply to a request for which this node knows of no leader. */
   detourOf(request: Request, refusal: ErrorReply): ErrorReply;
-  /** The request has its reply, which is written once all earlier ones are. */
+  /** Called when a request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void;
   /**
    * An invariant that concerns only this client is broken, which is a bug in DKVS. The node logs it
@@ -102,9 +108,9 @@ export class Request implements PipelinedCommand {
   /** The entry that this node appended for the request; 0: none. */
   index: Index = INDEX_ZERO;
   term: Term = TERM_ZERO;
-  /** The forwarder may send it in a session. */
+  /** Whether the forwarder may send the command in a session of this node. */
   mayUseSession = true;
-  /** Set by the forwarder when it first sends the command, if that changes something. */
+  /** The slot of a forwarded write in that session, from its first copy on; otherwise null. */
   sessionSlot: SessionSlot | null = null;
   /** A copy of the command was sent, and its outcome is unknown. */
   isDoubtful = false;
@@ -144,7 +150,7 @@ export class Request implements PipelinedCommand {
     this.bytes = record.length + (forwardedBytes?.length ?? 0);
   }
 
-  /** Must be called exactly once. */
+  /** Ends the request with the reply to its latest copy. Must be called exactly once. */
   answer(given: Reply): void {
     if (this.isAnswered) {
       this.connection.violated('a request was answered twice');
@@ -162,12 +168,15 @@ export class Request implements PipelinedCommand {
   private outcomeOf(reply: Reply): Reply {
     const known = this.sessionSlot?.result ?? null;
     if (known !== null && verdictCode(reply) !== '') return known;
-    // The client knows nothing of the place, so the command is as good as new for it.
+    // The client knows nothing of this node's session, so it may simply send the command again.
     if (this.sessionSlot !== null && isCancellation(reply)) return cancelledInSlot;
     return this.isDoubtful ? withDoubt(reply) : reply;
   }
 
-  /** The client could look for a leader at another node. */
+  /**
+   * Whether the reply says that there is no leader, and the client could be sent to look at another
+   * node.
+   */
   private isLeaderless(outcome: Reply): outcome is ErrorReply {
     return this.redirectForm === 'moved' && verdictCode(outcome) === 'CLUSTERDOWN';
   }

@@ -33,7 +33,7 @@ export class Router {
   private readonly view: NodeView;
   readonly timing: RequestTiming;
   private readonly proposals: Proposals;
-  /** Of clients that don't ask for a level. */
+  /** The read level of clients that don't ask for one. */
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   private readonly forwarder: Forwarder;
@@ -114,7 +114,7 @@ export class Router {
     return understandsRedirect ? redirect(host, port) : moved(slot, host, port);
   }
 
-  /** This node can't answer the read without an entry. */
+  /** Sends a read to the log, because this node can't answer it without an entry. */
   private toLog(request: Request): void {
     const { counts } = request.connection;
     counts.reads--;
@@ -150,7 +150,7 @@ export class Router {
     return this.pendingRequests;
   }
 
-  /** Requests wait that a turn may be able to route: the log of a leader may have room again. */
+  /** Whether requests are waiting for a leader, or for room in its log. */
   get isWaiting(): boolean {
     return this.waiting.length > 0 || this.forwarder.isWaiting;
   }
@@ -212,7 +212,7 @@ export class Router {
     }
   }
 
-  /** The node is stopping. */
+  /** Refuses the requests that are not appended yet, because the node is stopping. */
   refuseWaiting(reason: string): void {
     this.forwarder.refuseWaiting(reason);
     for (let head = this.waiting.shift(); head !== undefined; head = this.waiting.shift()) {
@@ -220,7 +220,7 @@ export class Router {
     }
   }
 
-  /** Final. Forwarded requests that are in flight stay unanswered. */
+  /** Stops forwarding for good. Forwarded requests that are in flight stay unanswered. */
   close(): void {
     this.forwarder.close();
   }

@@ -14,23 +14,32 @@ import { NEW_ID_MS, Session } from '../../protocol/session.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { ServiceContext } from '../service-context.ts';
 
-/** For so long, no write gets a place after other sessions have taken all the room. */
+/**
+ * After other sessions have filled the cluster, writes are forwarded without a session for this
+ * long.
+ */
 const CROWDED_MS = 1000;
 
 const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
 
-/** The place of a forwarded write in a session of this node. With it, the write can be sent again, and
- *  takes effect once. */
+/**
+ * The sequence number of one forwarded write in a session of this node. Every copy of the write is
+ * sent as `ONCE id sequence …`, so the write can be retried after a failover and still takes effect
+ * once.
+ */
 export class SessionSlot {
   readonly session: Session;
   private readonly sequence: number;
-  /** What the latest copy has acknowledged. */
+  /** The sequence number that the latest copy has acknowledged. */
   private acknowledged = 0;
   /** The reply of the write, once this node has applied its entry. The session keeps only short ones. */
   result: Reply | null = null;
   private readonly pending: Map<string, SessionSlot>;
 
-  /** @param pending has this place until it ends */
+  /**
+   * Takes the next sequence number.
+   * @param pending contains this slot until it ends
+   */
   constructor(session: Session, pending = new Map<string, SessionSlot>()) {
     this.session = session;
     this.sequence = session.begin();
@@ -54,7 +63,10 @@ export class SessionSlot {
     this.pending.delete(nameOf(this.session.id, this.sequence));
   }
 
-  /** What the leader gets. @param command a RESP array: `name …`, or `AS user name …` */
+  /**
+   * Wraps a command in ONCE, for the leader.
+   * @param command a RESP array: `name …`, or `AS user name …`
+   */
   addTo(command: Uint8Array): Uint8Array {
     const { sequence, session } = this;
     this.acknowledged = session.acknowledged;
@@ -73,7 +85,10 @@ export class SessionSlot {
     ]);
   }
 
-  /** The same for the log of this node, if it leads now. @param record unsealed, without a session */
+  /**
+   * Adds the session to a record, for the log of this node if it has become the leader.
+   * @param record unsealed, without a session
+   */
   addToRecord(record: Uint8Array, level: FeatureLevel): Uint8Array {
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
     if (typeof command === 'string') return record;
@@ -96,7 +111,7 @@ const endOfLine = (bytes: Uint8Array, from: number): number => bytes.indexOf(LF,
 const numberAt = (bytes: Uint8Array, from: number): number =>
   Number(String.fromCharCode(...bytes.subarray(from + 1, endOfLine(bytes, from) - CRLF_BYTES)));
 
-/** @param from where a bulk string begins */
+/** The position after the bulk string that begins at `from`. */
 const endOfWord = (bytes: Uint8Array, from: number): number =>
   endOfLine(bytes, from) + numberAt(bytes, from) + CRLF_BYTES;
 
@@ -106,9 +121,12 @@ const isWordAt = (bytes: Uint8Array, from: number, word: string): boolean =>
 /** The sessions of this node. Each user has one, because a session belongs to its user. */
 export class ForwardingSessions {
   private readonly context: ServiceContext;
-  /** By the name of the user; empty for `default`, as a cluster begins. */
+  /**
+   * The current session of each user, by name. The name is empty for `default` with its initial
+   * permissions.
+   */
   private readonly sessions = new Map<string, Session>();
-  /** The places of writes without an outcome. */
+  /** The slots of the writes without an outcome, by session and sequence number. */
   private readonly pending = new Map<string, SessionSlot>();
   private crowdedUntilMs = 0;
 
@@ -116,9 +134,11 @@ export class ForwardingSessions {
     this.context = context;
   }
 
-  /** @param record of the write
-   *  @returns null if other sessions have taken all the room, or if this node is too far behind to begin
-   *  one: the cluster would refuse its id as too old */
+  /**
+   * A slot for a write, in the session of its user.
+   * @returns null if other sessions have filled the cluster, or if this node is too far behind to
+   * begin one: the cluster would refuse its id as too old
+   */
   slotFor(record: Uint8Array): SessionSlot | null {
     const nowMs = this.context.options.clock.now();
     if (nowMs < this.crowdedUntilMs) return null;
@@ -134,7 +154,10 @@ export class ForwardingSessions {
     return new SessionSlot(session, this.pending);
   }
 
-  /** This node has applied a command. @returns whether that gave a place its result */
+  /**
+   * Called for each command that this node applies.
+   * @returns whether it was that of a pending slot
+   */
   applied(record: Uint8Array, reply: Reply): boolean {
     if (this.pending.size === 0 || verdictCode(reply) !== '') return false;
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
@@ -149,12 +172,14 @@ export class ForwardingSessions {
     return formatSessionId(newSessionId(machine.clockMs, machine.lastApplied, random));
   }
 
-  /** The cluster doesn't know the session of this place. */
+  /** Drops the slot's session, which the cluster doesn't know. */
   forget({ session }: SessionSlot): void {
     for (const [user, known] of this.sessions) if (known === session) this.sessions.delete(user);
   }
 
-  /** The cluster had no room for the reply. A session that is full itself gets room by its next places.
+  /**
+   * Called after ONCEFULL. If this session's own replies are the reason, later acknowledgements
+   * make room. Otherwise other sessions are, and writes go without one for a while.
    */
   foundNoRoom({ isAlone }: SessionSlot): void {
     if (isAlone) this.crowdedUntilMs = this.context.options.clock.now() + CROWDED_MS;

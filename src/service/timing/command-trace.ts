@@ -9,10 +9,10 @@ import {
 import type { Reply } from '../../base/reply.ts';
 import type { Request } from '../requests/request.ts';
 
-/** The time of what hasn't happened. */
+/** The time of an event that hasn't happened yet. */
 export const NEVER = Number.NEGATIVE_INFINITY;
 
-/** The way of an entry to one follower and back. */
+/** The times of an entry on its way to one follower, and of the acknowledgement. */
 export interface FollowerTrace {
   readonly id: NodeId;
   readonly sentMs: number;
@@ -25,19 +25,19 @@ export interface FollowerTrace {
 
 /** When one command reached each point of its way through the leader, by the leader's clock. */
 export class CommandTrace {
-  /** As in the table of commands. */
+  /** The name of the command, as in the table of commands. */
   readonly command: string;
   readonly arrivedMs: number;
   /** The command follows EXPLAIN, and its client gets the explanation. The others are samples. */
   readonly isExplained: boolean;
-  /** The place of its entry in the log; 0: it has none yet. */
+  /** The index of the command's entry; 0 while it has none. */
   index: Index = INDEX_ZERO;
   term: Term = TERM_ZERO;
   bytes = 0;
   appendedMs = NEVER;
   /** The number of entries that were written together with it. */
   batch = 0;
-  /** AppendEntries with the entry. */
+  /** The number of AppendEntries messages that contained the entry. */
   messagesSent = 0;
   sentMs = NEVER;
   readonly followers: FollowerTrace[] = [];
@@ -52,7 +52,7 @@ export class CommandTrace {
   appliedMs = NEVER;
   /** Null until answered. */
   reply: Reply | null = null;
-  /** Waits for the explanation; null: no request does. */
+  /** The request that waits for the explanation; null if there is none. */
   request: Request | null = null;
 
   constructor(command: string, arrivedMs: number, isExplained: boolean) {
@@ -61,7 +61,7 @@ export class CommandTrace {
     this.isExplained = isExplained;
   }
 
-  /** The request has its entry in the log of this leader. */
+  /** Called when this leader has appended the request's entry. */
   appended(nowMs: number, { index, term, record }: Request): void {
     this.index = index;
     this.term = term;

@@ -9,7 +9,10 @@ import { type CommandTrace, type FollowerTrace, NEVER } from './command-trace.ts
 
 const REPLY_TEXT_MAX = 200;
 
-/** @param endMs the reply is written now */
+/**
+ * Turns a trace into the result of EXPLAIN.
+ * @param endMs when the reply is written
+ */
 export function explanationOf(trace: CommandTrace, endMs: number, view: NodeView): Explanation {
   const { followers, index, storedMs } = trace;
   const totalUs = Math.max(0, microseconds(endMs - trace.arrivedMs));
@@ -84,12 +87,12 @@ class Waterfall {
     this.steps.push({ name, node: this.nameOf(node), fromUs, toUs, counts });
   }
 
-  /** Left out if there was no wait. A microsecond is only rounding. */
+  /** Adds a step for a wait, unless it is only a microsecond, which is rounding. */
   private wait(node: NodeId, untilUs: number): void {
     if (untilUs > this.atUs + 1) this.step('queued', node, untilUs);
   }
 
-  /** From the time when the entry was sent until the leader knew that this member has it on disk. */
+  /** Adds the steps from sending the entry until the leader knew that this member has it on disk. */
   private replicate(id: NodeId): void {
     const { followers, storedMs, syncMs } = this.trace;
     if (id === this.view.self.id) {
@@ -123,7 +126,7 @@ class Waterfall {
   }
 }
 
-/** Null for nil. */
+/** A short text of the reply; null for a null reply. */
 function textOf(reply: Reply): string | null {
   switch (reply.kind) {
     case 'null':
@@ -152,7 +155,7 @@ function textOf(reply: Reply): string | null {
 const shortened = (start: Uint8Array, length: number): string =>
   `${utf8Decode(start)}${length > start.length ? `… (${length} bytes)` : ''}`;
 
-/** JSON without other characters than those of ASCII, as a byte string. */
+/** JSON with only ASCII characters, as a byte string. */
 export const asciiJson = (value: unknown): string =>
   JSON.stringify(value).replace(
     /[\x7f-\uffff]/g,

@@ -10,14 +10,18 @@ import { CommandTrace, NEVER } from './command-trace.ts';
 import { asciiJson, explanationOf } from './explanation.ts';
 import { SlowCommands } from './slow-commands.ts';
 
-/** The pause between two samples. So the cost doesn't grow with the load. */
+/** The pause between two samples, so that the cost of sampling doesn't grow with the load. */
 const PAUSE_MS = 250;
-/** Every event looks at all traces, so there must be few. */
+/**
+ * The most commands that are explained at once. Every event visits all traces, so there must be
+ * few.
+ */
 const EXPLAINED_MAX = 64;
 
 /**
- * The commands whose way through this node is being timed: one sample at a time, and those after EXPLAIN.
- * Callers check `isActive` first, which is all that the other commands cost.
+ * Times the way of some commands through this node: one sampled command at a time, and every
+ * command after EXPLAIN. Callers check `isActive` first, so all other commands pay only for that
+ * check.
  */
 export class Traces {
   /** The next command that arrives from this time on is a sample. */
@@ -52,8 +56,10 @@ export class Traces {
     return trace;
   }
 
-  /** The followers and the disk get their work next. A follower can have a message before this node has
-   *  finished writing it, so the clock is read before. */
+  /**
+   * Called before entries go to the followers and the disk. The clock is read first, because a
+   * follower can receive a message before this node has finished sending it.
+   */
   sending({ messages, persist }: Effects): void {
     const nowMs = this.clock.now();
     const entries = persist?.entries ?? [];
@@ -106,13 +112,13 @@ export class Traces {
     }
   }
 
-  /** The state machine begins its work in this turn. */
+  /** Called when the state machine begins its work in this turn. */
   applying(): void {
     const nowMs = this.clock.now();
     for (const trace of this.active) if (trace.appliedMs === NEVER) trace.applyingMs = nowMs;
   }
 
-  /** Its request is answered next. */
+  /** Called for each applied entry, just before its request is answered. */
   applied({ index, term }: Entry): void {
     for (const trace of this.active) {
       if (trace.index === index && trace.term === term) trace.appliedMs = this.clock.now();
@@ -130,7 +136,10 @@ export class Traces {
     return this.slow.slowest(this.clock.now(), count);
   }
 
-  /** The replies of this turn are about to be sent. */
+  /**
+   * Completes the traces of answered commands. Called just before the replies of this turn are
+   * sent.
+   */
   endTurn(): void {
     if (this.active.every(({ reply }) => reply === null)) return;
     const nowMs = this.clock.now();

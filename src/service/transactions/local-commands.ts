@@ -4,17 +4,21 @@ import { type Deferred, isDeferred } from '../clients/deferred-reply.ts';
 import type { Request } from '../requests/request.ts';
 import type { LocalCommand, Queued } from './transaction.ts';
 
-/** Redis's error. SUBSCRIBE and PSUBSCRIBE are allowed. */
+/** Redis refuses SSUBSCRIBE in a transaction with this error, but allows SUBSCRIBE and PSUBSCRIBE. */
 const notHere = error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
 
 /** The number of commands that one turn runs. Some take a hundred microseconds. */
 const LOCAL_PER_TURN = 16;
 
-/** Runs the queued commands that this connection answers, once the others were applied. */
+/**
+ * The reply to an EXEC whose transaction contains commands that aren't replicated, such as PING.
+ * They run after the replicated ones were applied, and all replies are put in the order of the
+ * queue.
+ */
 export class LocalCommands implements Deferred {
   private readonly connection: RequestingClient;
   private readonly queue: readonly Queued[];
-  /** Null if no queued command is replicated. */
+  /** The request for the replicated commands; null if there are none. */
   private readonly request: Request | null;
   private readonly replies: Reply[] = [];
   private applied = 0;

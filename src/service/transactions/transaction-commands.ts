@@ -43,7 +43,10 @@ const onlyReplicated = error(
   'ERR ONCE needs a transaction of valid commands about data; nothing was applied',
 );
 
-/** A request for a command that the client hasn't sent in this form, so it gets another reply. */
+/**
+ * A request for a command that stands in for the client's, such as KEYREV for WATCH. `convert`
+ * turns its reply into the one that the client expects.
+ */
 function convertedRequest(
   connection: RequestingClient,
   services: Services<RequestParts>,

@@ -23,9 +23,12 @@ import { needsUpgrade } from '../requests/refusals.ts';
 const QUEUED = simple('QUEUED');
 const notAllowed = error('ERR Command not allowed inside a transaction');
 
-/** These end a transaction. */
+/** The commands that end a transaction. */
 const ENDING: ReadonlySet<string> = new Set(['exec', 'discard', 'quit', 'reset']);
-/** A transaction can't contain these: it has one reply, and one place in a session. */
+/**
+ * The commands that a transaction can't contain, because it has one reply and one sequence number
+ * in a session.
+ */
 const NOT_ALLOWED: ReadonlySet<string> = new Set([
   'client|reply',
   'changes',
@@ -55,25 +58,30 @@ export interface LocalCommand {
 
 /** The transaction of one connection: what it watches, and what it has queued since MULTI. */
 export class Transaction {
-  /** From MULTI to EXEC or DISCARD. Read before each command. */
+  /** True from MULTI to EXEC or DISCARD. */
   isQueueing = false;
   /** Watched keys with their revisions, by the keys' byte strings. */
   guards: Map<string, Guard> = new Map();
   /** WATCH commands that have not succeeded: they are unanswered, or were refused. Nothing that they
    *  should have guarded may run. */
   openWatches = 0;
-  /** As many of them were redirected, so the client has sent them to another node, too. */
+  /**
+   * How many of those WATCH commands were redirected. The client has sent them to another node,
+   * too.
+   */
   redirectedWatches = 0;
   queue: Queued[] = [];
   queuedBytes = 0;
-  /** As TRANSACTION would have them, with the length of each command. */
+  /** The number of arguments that the TRANSACTION command for this queue would have. */
   private queuedArguments = 0;
   /** A command was rejected while queueing. */
   isAborted = false;
   /** `Users.changes` when MULTI came. */
   checkedAt = 0;
-  /** What every command with a key gets, because another node leads; null: none has come, or this
-   *  node leads. */
+  /**
+   * The redirect that every queued command with a key gets, because another node leads. Null if
+   * this node leads, or no such command has come.
+   */
   elsewhere: ErrorReply | null = null;
 
   /** EXEC, DISCARD and RESET end the transaction, and watching too. */
@@ -93,7 +101,10 @@ export class Transaction {
     this.redirectedWatches = 0;
   }
 
-  /** EXEC has to come to this node: at another one, it would run without the watched keys. */
+  /**
+   * Whether keys are watched here. Then EXEC must not be redirected, because it would run without
+   * them.
+   */
   get isGuarded(): boolean {
     return this.guards.size + this.openWatches > this.redirectedWatches;
   }
@@ -114,7 +125,10 @@ export class Transaction {
     return null;
   }
 
-  /** A command arrived after MULTI. @returns null if it is not queued but runs now */
+  /**
+   * Queues a command that has arrived after MULTI.
+   * @returns its reply; null if it isn't queued but runs now
+   */
   add(spec: CommandSpec, args: readonly Uint8Array[], services: Services): Reply | null {
     if (ENDING.has(spec.name) || isExecOnce(args)) return null;
     if (spec.name === 'multi' || spec.name === 'watch') return null; // they answer with an error
@@ -150,7 +164,7 @@ export class Transaction {
     return QUEUED;
   }
 
-  /** The rights were checked when the commands were queued, and may have changed. */
+  /** Checks the permissions for the queued commands again, if users have changed since MULTI. */
   refusalOfQueued(identity: Identity, usersChanges: number): ErrorReply | null {
     if (usersChanges === this.checkedAt) return null;
     for (const queued of this.queue) {
@@ -169,7 +183,10 @@ export class Transaction {
     this.queuedBytes = 0;
   }
 
-  /** A request can't be run. As in Redis, an EXEC ends the transaction even then. */
+  /**
+   * Takes note of a rejected command, and returns its reply. As in Redis, even a rejected EXEC ends
+   * the transaction.
+   */
   reject(name: Uint8Array, why: ErrorReply): ErrorReply {
     if (!isWord(name, 'exec')) return this.isQueueing ? this.refuse(why) : why;
     this.end();

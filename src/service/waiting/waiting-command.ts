@@ -17,18 +17,21 @@ import type { Request, Requester } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
 import type { WaitingCommands } from './waiting-commands.ts';
 
-/** What a client has sent. */
+/** A blocking command as the client has sent it. */
 export interface BlockingCommand {
   readonly spec: ReplicatedCommand;
   readonly args: readonly Uint8Array[];
   readonly parsed: Command;
   readonly inline: boolean;
-  /** Any of these keys may bring what it takes; byte strings. */
+  /** The keys that it waits for, as byte strings. */
   readonly keys: readonly string[];
   readonly type: ValueType;
 }
 
-/** Where XREAD has a `$`, and for which stream. It means the last entry when the command came. */
+/**
+ * A `$` among the arguments of XREAD, and its stream. It stands for the ID that was the last one
+ * when the command arrived.
+ */
 interface LastId {
   readonly at: number;
   readonly key: Uint8Array;
@@ -41,7 +44,7 @@ function lastIdsIn({ args, spec }: BlockingCommand): readonly LastId[] {
     .filter(({ at }) => byteString(args[at]!) === '$');
 }
 
-/** Asks for the last entries of these streams, and for nothing of the others. */
+/** The arguments of an XREAD that returns only the last entry of each stream with a `$`. */
 function lastEntries(
   { args, spec }: BlockingCommand,
   lastIds: readonly LastId[],
@@ -87,7 +90,7 @@ export class WaitingCommand implements Deferred, Requester {
   readonly wakeAtMs = Number.POSITIVE_INFINITY;
   readonly client: RequestingClient;
   command: BlockingCommand;
-  /** Those that aren't known yet. */
+  /** The `$` arguments whose IDs aren't known yet. */
   private lastIds: readonly LastId[];
   /** The attempt without a reply; null: there is none. */
   private attempt: Request | null = null;
@@ -134,7 +137,7 @@ export class WaitingCommand implements Deferred, Requester {
     return this.isTrying && this.state === 'untried';
   }
 
-  /** One of its keys may have something for it. */
+  /** Called when one of its keys may have an element for it. */
   wake(): void {
     if (this.isTrying) this.hasNews = true;
     else this.try();
@@ -148,12 +151,12 @@ export class WaitingCommand implements Deferred, Requester {
     const { client, services } = this;
     const { inline, spec, args: given } = this.command;
     this.hasNews = false;
-    // The user may have lost the right meanwhile.
+    // The user may have lost the permission during the wait.
     const refusal = client.identity.refusalTo(spec, given);
     const args = this.lastIds.length === 0 ? given : lastEntries(this.command, this.lastIds);
     const request = refusal ?? newRequest(client, services, spec, args, inline, null, this);
     if ('kind' in request) {
-      // It may have been woken for an element, which is left to the others.
+      // The command may have been woken for an element. Another waiting command can take that.
       this.others.recheck(this);
       this.end(request);
       return;
@@ -163,7 +166,7 @@ export class WaitingCommand implements Deferred, Requester {
     services.router.submit(request, spec, args);
   }
 
-  /** The attempt has its reply. */
+  /** Called with the reply to the attempt. */
   answered(request: Request): void {
     this.services.router.answered(request);
     this.attempt = null;
@@ -175,7 +178,7 @@ export class WaitingCommand implements Deferred, Requester {
       return;
     }
     const isNothing = reply.kind === 'null' || reply.kind === 'null-array';
-    // What another attempt could have taken may still be there.
+    // An element may be left for which no other command was woken.
     const mayBeLeft =
       this.hasNews || request.isWithdrawn || (!isNothing && this.command.keys.length > 1);
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
@@ -191,7 +194,10 @@ export class WaitingCommand implements Deferred, Requester {
     else this.end(reply);
   }
 
-  /** @param found null if the streams are empty */
+  /**
+   * Replaces each `$` by the ID that an attempt has found.
+   * @param found a null reply if the streams are empty
+   */
   private learnLastIds(found: Reply): void {
     const { command, lastIds, services } = this;
     const args = [...command.args];
@@ -207,7 +213,10 @@ export class WaitingCommand implements Deferred, Requester {
     if (parsed.kind !== 'error') this.command = { ...command, args, parsed };
   }
 
-  /** The time is up. Nothing is the right reply only if an attempt has found nothing. */
+  /**
+   * Called at the timeout. A null reply is true only after an attempt has found nothing, so a
+   * command without an attempt makes one first.
+   */
   expire(): void {
     this.ending ??= 'timeout';
     if (this.isTrying || this.isOver) return;
@@ -215,11 +224,14 @@ export class WaitingCommand implements Deferred, Requester {
     else this.try();
   }
 
-  /** Another node leads. @returns whether the client has to go there */
+  /**
+   * Called when the leader may have changed. Redirects the client if this node can't serve it any
+   * more.
+   */
   leaderChanged(): void {
     const { client, command, services } = this;
     if (routeOf(client, services) === 'proxy') return;
-    // This node answers it, whichever node leads.
+    // This node answers such a read itself, whichever node leads.
     if (command.spec.isRead && readLevelOf(client, services, null) !== 'log') return;
     const slot = commandSlot(command.spec, command.args);
     const elsewhere = services.router.redirectTo(
@@ -238,7 +250,7 @@ export class WaitingCommand implements Deferred, Requester {
 
   // For the connection.
 
-  /** `WaitingCommands` has it already. */
+  /** There is nothing to do: `WaitingCommands` has scheduled the command since `begin`. */
   schedule(): void {}
 
   proceed(): Reply | null {
@@ -250,15 +262,17 @@ export class WaitingCommand implements Deferred, Requester {
     this.expire();
   }
 
-  /** The client may not read its reply any more, so nothing else is taken for it. An attempt that is
-   *  already in the log still counts. */
+  /**
+   * The client has closed its side and may not read its reply, so no further element is taken for
+   * it. An attempt that is already in the log still counts.
+   */
   endInput(): void {
     this.ending = 'input-ended';
     if (this.attempt === null) this.end(this.nothing);
     else this.attempt.isWithdrawn = true;
   }
 
-  /** Nothing may be taken for a client that is gone. */
+  /** The connection is closed, so no element may be taken for this command. */
   abandon(): void {
     if (this.isOver) return;
     this.state = 'over';

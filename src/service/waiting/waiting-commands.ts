@@ -10,20 +10,20 @@ import type { ServiceContext } from '../service-context.ts';
 import { WaitingCommand } from './waiting-command.ts';
 
 /**
- * The blocking commands of one node's clients that wait for keys, each key's in the order of their
- * arrival. A key that gets elements wakes as many of them, and each tries to take one. So nothing goes
- * through the log while nothing happens.
+ * Schedules the blocking commands of this node's clients. Each key has a queue of the commands that
+ * wait for it, oldest first. When a key gets N elements, the first N commands are woken, and each
+ * tries to take one through the log. So waiting causes no log entries.
  *
- * Every element that this node sees is covered: either an attempt began after it came, or the key is
+ * No element is overlooked: either an attempt began after the element arrived, or the key is
  * checked again when an earlier attempt ends.
  */
 export class WaitingCommands {
   private readonly context: ServiceContext;
-  /** By key. */
+  /** The waiting commands of each key, oldest first. */
   private readonly queues = new Map<string, Set<WaitingCommand>>();
-  /** Those without an attempt on its way, … */
+  /** The commands without an attempt in flight. */
   private readonly idle = new Set<WaitingCommand>();
-  /** … and those of them whose next attempt needs a leader. */
+  /** The idle commands whose next attempt needs a leader. */
   private readonly dependent = new Set<WaitingCommand>();
   private readonly timers = new Map<WaitingCommand, Timer>();
   /** The keys to look at in this turn, besides those that have changed. */
@@ -40,7 +40,11 @@ export class WaitingCommands {
     return this.queues.size;
   }
 
-  /** @param args lent: valid only during this call */
+  /**
+   * Starts a blocking command.
+   * @param args valid only during this call
+   * @returns the command, or an error about its arguments
+   */
   begin(
     client: RequestingClient,
     services: Services<RequestParts>,
@@ -58,8 +62,8 @@ export class WaitingCommands {
     const command = { spec, args: kept, parsed, inline, keys, type };
     const waits = new WaitingCommand(client, services, this, command);
     const { machine, view } = this.context;
-    // Those who have come earlier have found nothing, and are served first. A key of another type is an
-    // error, which only an attempt finds.
+    // Earlier commands wait for all these keys, so the keys are empty and those commands are served
+    // first. Only a key of another type needs an attempt, to get its error.
     const isBehind =
       type !== ValueType.Stream &&
       (view.role === 'leader' || routeOf(client, services) === 'proxy') &&
@@ -101,7 +105,10 @@ export class WaitingCommands {
     if (needsLeader) this.dependent.add(waits);
   }
 
-  /** Another command may find something at its keys. */
+  /**
+   * Checks the command's keys again in this turn, because another command may find an element
+   * there.
+   */
   recheck({ command }: WaitingCommand): void {
     for (const key of command.keys) this.toCheck.add(key);
     this.context.turns.soon();
@@ -127,12 +134,12 @@ export class WaitingCommands {
 
   // For the node.
 
-  /** A new leader is known, or none. */
+  /** Called when this node has learned of a new leader, or lost the old one. */
   leaderMayHaveChanged(): void {
     for (const waits of this.idle) waits.leaderChanged();
   }
 
-  /** Another state has replaced that of this node. */
+  /** Called when a snapshot has replaced the state, so any key may have changed. */
   stateReplaced(): void {
     for (const key of this.queues.keys()) this.toCheck.add(key);
   }
@@ -142,7 +149,7 @@ export class WaitingCommands {
     return this.dependent.size === 0 ? Number.POSITIVE_INFINITY : this.context.view.hopefulUntilMs;
   }
 
-  /** Tries the commands for which there may be something. */
+  /** Starts an attempt for each command whose key has changed, or whose time is up. */
   run(nowMs: number): void {
     const { awaitedKeys } = this.context.machine;
     if (awaitedKeys.hasChanged) for (const key of awaitedKeys.take()) this.serve(key);
@@ -156,7 +163,7 @@ export class WaitingCommands {
       this.due = [];
       for (const waits of due) waits.expire();
     }
-    // The request finds out what to tell the client.
+    // There is no leader. An attempt gets the error that the client has to see.
     if (nowMs >= this.nextDeadlineMs) for (const waits of this.dependent) waits.try();
   }
 
