@@ -3,11 +3,15 @@ import type { Service } from './service.ts';
 
 /** The time that a stopping node has to hand over its leadership and to send its last replies. */
 const DRAIN_MS = 2000;
-/** Clients that were redirected send nothing more. After this time without a request, none is on its
- *  way. */
+/**
+ * Redirected clients send nothing more. After this time without a request, the node assumes that none
+ * is in flight.
+ */
 const QUIET_MS = 50;
-/** Some clients can't follow redirects. The node doesn't wait longer for them after another node
- *  leads. */
+/**
+ * Some clients can't follow redirects and keep sending. Once another node leads, this node waits for
+ * them at most this long.
+ */
 const LINGER_MS = 250;
 
 /**

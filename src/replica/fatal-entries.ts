@@ -7,12 +7,12 @@ import type { Clock } from '../platform/clock.ts';
 import type { ApplyNote, ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
 
-/** An entry is noted when it has run for so long. No heap fills up sooner. */
+/** An entry is noted once it has run for this long. No heap fills up sooner. */
 const LONG_MS = 20;
 /** One end of a process during an entry may be chance. */
 const ATTEMPTS_TO_BLAME = 2;
 const NO_NOTE: ApplyNote = { index: 0, opcode: 0, attempts: 0 };
-/** As quick as the commands with Redis's flag `fast`. */
+/** These commands are as quick as those with Redis's flag `fast`, so a replay doesn't note them. */
 const QUICK: readonly string[] = ['set', 'setex', 'mset', 'del', 'tick'];
 
 /**
@@ -37,7 +37,7 @@ export class FatalEntries {
   private earlier: ApplyNote | null;
   /** The entry being applied. */
   private entry: Entry | null = null;
-  /** When it gave its first sign of life. */
+  /** When the current entry first called `busy`. */
   private busySinceMs = Number.POSITIVE_INFINITY;
   /** The entry that this process has put into the file; null: the file has `earlier`, or no note. */
   private noted: Entry | null = null;
@@ -50,7 +50,10 @@ export class FatalEntries {
     this.earlier = file.read();
   }
 
-  /** Says what earlier processes have left. @param lastApplied the last entry of the snapshot */
+  /**
+   * Logs the entry at which earlier processes have ended repeatedly, if there is one.
+   * @param lastApplied the last entry of the snapshot
+   */
   report(lastApplied: Index): void {
     const { earlier } = this;
     if (earlier === null || earlier.index <= lastApplied) return;

@@ -13,7 +13,7 @@ export interface NodeView {
   /** Statistics for INFO and STATUS. No decision depends on them. */
   readonly figures: NodeFigures;
   readonly self: Member;
-  /** By the latest configuration in the log of this node. */
+  /** The members by the latest configuration in the log of this node. */
   readonly members: readonly Member[];
   /** The members that have a vote now. The others are learners. */
   readonly voters: readonly Member[];
@@ -53,9 +53,9 @@ export interface NodeView {
   readonly followers: readonly FollowerView[];
   /** Where others find this node, perhaps before the log says so. */
   readonly place: Place;
-  /** What this node's build supports. */
+  /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
-  /** What every member supports, and the log may hold. Only features up to this level can be used. */
+  /** The cluster's feature level, which every member supports. Only features up to it can be used. */
   readonly clusterLevel: FeatureLevel;
   readonly elections: ElectionCounts;
   /** Milliseconds since 1970, by the clock of the host. Only shown: nothing depends on it. */
@@ -105,7 +105,7 @@ export interface FollowerView {
 
 export interface LevelBlocker {
   readonly member: Member;
-  /** What its build supports; null while this node has no connection to it. */
+  /** The feature level of the member's build; null while this node has no connection to it. */
   readonly featureLevel: FeatureLevel | null;
 }
 

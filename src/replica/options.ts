@@ -47,14 +47,16 @@ export interface ReplicaOptions {
   readonly peerAuth: PeerAuth | null;
   readonly limits: Limits;
   readonly raftTiming: RaftTiming;
-  /** What this node supports; absent: what this build does. For tests of mixed clusters. */
+  /**
+   * The feature level that this node supports; absent: that of this build. For tests of mixed clusters.
+   */
   readonly featureLevel?: FeatureLevel;
   /** Figures for INFO; absent if there is no process. */
   readonly host?: HostFigures;
   readonly log: Log;
   /** Receives every transition of the core. Null costs nothing. */
   readonly trace: Trace | null;
-  /** Null costs nothing. */
+  /** Lets the simulator observe the replica; null in production. */
   readonly probe: Probe | null;
   /** Called once, when the node may vote and acknowledge: during `start`, unless a first start has
    *  to wait for other members. */

@@ -20,7 +20,7 @@ export class PromisedMessages {
     this.send = send;
   }
 
-  /** @param sinceMs when what they answer arrived */
+  /** @param sinceMs when the request that these messages answer arrived */
   hold(after: WalSequence, messages: readonly PromiseMessage[], sinceMs = 0): void {
     if (messages.length === 0) return;
     this.held.push({ after, messages, sinceMs });

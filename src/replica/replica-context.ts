@@ -26,6 +26,9 @@ export interface ReplicaContext {
   readonly fatalEntries: FatalEntries | null;
   /** Stops the node at once: it can't go on. */
   fail(failure: Failure): void;
-  /** The same if its data is wrong. The next start uses no snapshot of a later entry than `proven`. */
+  /**
+   * Stops the node because its data is wrong. The next start uses no snapshot of a later entry than
+   * `proven`.
+   */
   distrust(proven: Index, failure: Failure): void;
 }

@@ -42,7 +42,7 @@ export interface Service {
   stopListening(): void;
   /** This node may vote now. Called once. */
   started(log: ReplicaLog): void;
-  /** Final. */
+  /** Closes all client connections for good. */
   close(): void;
 
   // The parts of a turn, in this order.
@@ -58,7 +58,7 @@ export interface Service {
   /** Sends the replies. */
   endTurn(): void;
 
-  /** When it needs a turn. */
+  /** When the service needs its next turn. */
   readonly nextDeadlineMs: number;
   /** A client waits for something that any event may bring, so every event needs a turn. */
   readonly wantsTurn: boolean;

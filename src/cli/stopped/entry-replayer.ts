@@ -16,12 +16,15 @@ const HEAP_SHARE = 1 / 4;
  * heap.
  */
 export class EntryReplayer {
-  /** In words. */
+  /** Descriptions of the skipped entries, for the operator. */
   readonly leftOut: string[] = [];
   private readonly machine: StateMachine;
   private readonly skipped: readonly Index[];
   private readonly warn: (line: string) => void;
-  /** The places of skipped commands in their sessions. A client's retry of one is skipped too. */
+  /**
+   * The session ids and sequence numbers of the skipped commands. A client's retry of one is skipped
+   * too.
+   */
   private readonly skippedPlaces = new Set<string>();
   private entry: Entry | null = null;
   /** The free heap at the first sign of life of the entry; null: it has given none; 0: it was named. */

@@ -13,7 +13,7 @@ import type { MemberData } from './member-data.ts';
 
 export interface Loaded {
   readonly machine: StateMachine;
-  /** In quotes. */
+  /** The keys that a salvage has left out, quoted for the operator. */
   readonly lostKeys: readonly string[];
 }
 

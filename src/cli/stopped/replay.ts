@@ -25,7 +25,7 @@ export interface ReplayOptions {
 
 export interface Replayed {
   readonly machine: StateMachine;
-  /** In words. */
+  /** Descriptions of the entries and keys that were left out, for the operator. */
   readonly leftOut: readonly string[];
 }
 

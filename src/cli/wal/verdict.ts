@@ -128,7 +128,7 @@ export function verify(disk: Disk): Report {
   return { verdict: verdictOf(report), ...report, baseIndex: base.index, lastIndex, lastTerm };
 }
 
-/** 0 if there is none. */
+/** The leader's time in a command's payload; 0 if it has none. */
 const timeIn = (payload: Uint8Array): number =>
   typeof findOperation(payload, 0) === 'string' ? 0 : timeOf(payload, 0);
 

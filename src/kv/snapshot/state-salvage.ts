@@ -14,7 +14,7 @@ export type ReadStream = (onPiece: (piece: Uint8Array) => void) => void;
 
 export interface SalvagedState {
   readonly state: RestoredState;
-  /** As byte strings. */
+  /** The keys that were left out, as byte strings. */
   readonly lostKeys: readonly string[];
 }
 

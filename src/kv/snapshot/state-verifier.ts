@@ -9,7 +9,7 @@ import { StateItemReader } from './state-item-reader.ts';
 import { decodeParts } from './state-parts.ts';
 import { MalformedState, type StateHeader, UnknownState } from './state-stream.ts';
 
-/** A message shows so much of a key. */
+/** An error message shows at most this many bytes of a key. */
 const SHOWN_KEY_BYTES = 100;
 
 /**
@@ -77,7 +77,8 @@ export class StateVerifier {
     this.seen ??= this.checkHeader(header!);
     const { keys, strays } = this.seen;
     if (!keys.add(bytes, keyFrom, keyTo)) throw new MalformedState('a key is in it twice');
-    // Serials in order only rise, and a stray is written before the walk reaches its serial.
+    // Only an item out of order can repeat a serial. It is written before the walk reaches that serial,
+    // so later serials need no check.
     if (!inOrder) this.lastStray = Math.max(this.lastStray, serial);
     if (serial <= this.lastStray) {
       writeU64(this.serial, 0, serial);
@@ -121,6 +122,6 @@ export class StateVerifier {
   }
 }
 
-/** As the prompt takes it. */
+/** Quotes a key so that it can be pasted into the prompt. */
 export const quotedKey = (key: string): string =>
   `"${key.replace(/[^ -~]|["\\]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`)}"`;

@@ -1,6 +1,6 @@
 import type { Index } from '../../base/ids.ts';
 
-/** What the checks have found, for STATUS. */
+/** The results of comparing the state of this node with the other members, for STATUS. */
 export interface CheckFigures {
   /** The last check at which a majority had the same state as this node; 0: none since the start. */
   readonly agreedIndex: Index;

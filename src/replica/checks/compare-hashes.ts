@@ -4,7 +4,10 @@ import { majorityOf } from '../../base/majority.ts';
 export interface Verdict {
   /** The hash on which a majority of the voters agrees; null: there is none. */
   readonly majority: number | null;
-  /** The nodes with another hash. Without a majority, any may be wrong, so all are here. */
+  /**
+   * The nodes with another hash than the majority. Without a majority, all nodes are listed, because
+   * any may be wrong.
+   */
   readonly differing: readonly string[];
 }
 

@@ -4,17 +4,18 @@ import type { FoundCorruption } from '../../storage/recovery/log-check.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import type { SnapshotSchedule } from '../snapshots/snapshot-schedule.ts';
 
-/** The pause between two pieces of a file while the node is idle, … */
+/** The pause between two reads while the node is idle. */
 const IDLE_PAUSE_MS = 100;
-/** … and while it isn't: more than this many entries per second have come since the last piece. */
+/** The pause while the node is busy: it applies more than IDLE_ENTRIES_PER_SECOND. */
 const BUSY_PAUSE_MS = 1000;
 const IDLE_ENTRIES_PER_SECOND = 100;
-/** The first pass begins after this part of the time between two. */
+/** The first pass begins after this fraction of the interval between two passes. */
 const FIRST_PASS = 1 / 5;
 
 /**
- * Reads all old data on the disk of a running node, slowly, again and again: the snapshots and the log
- * (docs/internals/storage.md). Otherwise, corrupt data would be found only when it is needed.
+ * Scrubs the disk of a running node: reads and verifies its snapshots and its log, slowly and
+ * repeatedly (docs/internals/storage.md). Otherwise corrupt data would be found only when it is needed.
+ * A corrupt file is replaced by a new snapshot.
  */
 export class DiskCheck {
   /** When the last complete pass has ended, in ms since 1970; null: none has since the start. */

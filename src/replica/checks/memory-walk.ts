@@ -4,16 +4,16 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { CpuThrottle } from '../snapshots/cpu-throttle.ts';
 
-/** The walk takes at most a hundredth of a processor, … */
+/** The walk normally uses at most 1 % of a CPU. */
 const PAUSE_FACTOR = 99;
-/** … or a twentieth, if it wouldn't end within this time otherwise. */
+/** It uses up to 5 % if it would otherwise take longer than the time below. */
 const LATE_PAUSE_FACTOR = 19;
 const WALK_MS = 50_000;
 
 /**
- * Reads all values in memory again and again (kv/memory/reread.ts), in short slices with long pauses.
- * The result is the same on all nodes with intact memory, whatever is applied meanwhile: nothing was
- * found.
+ * Finds values that have changed in memory, for example by a flipped bit. It repeatedly hashes all
+ * values again (kv/memory/reread.ts), in short slices with long pauses, and compares each hash with the
+ * one stored at the write. With intact memory it finds no difference, whatever is applied meanwhile.
  */
 export class MemoryWalk {
   private readonly machine: StateMachine;
@@ -21,10 +21,10 @@ export class MemoryWalk {
   private readonly pauses: CpuThrottle;
   private walk: Reread | null = null;
   private begunAtMs = 0;
-  /** How much this walk has read. */
+  /** The bytes that the current walk has read. */
   private readBytes = 0;
   private findings = new RereadFindings();
-  /** What the last complete walk has found. */
+  /** The difference between the hashes that the last complete walk found; 0: none. */
   private lastDifference = 0;
   private begunAt: Index = INDEX_ZERO;
   /** The values were intact after this entry: a complete walk has begun there and found nothing. */
@@ -47,7 +47,7 @@ export class MemoryWalk {
     return this.walk === null ? Number.POSITIVE_INFINITY : this.pauses.untilMs;
   }
 
-  /** Starts a walk, unless the last one is still on its way. */
+  /** Starts a walk, unless one is in progress. */
   begin(): void {
     if (this.walk !== null) return;
     this.findings = new RereadFindings();
@@ -57,7 +57,7 @@ export class MemoryWalk {
     this.walk = this.machine.reread(this.findings);
   }
 
-  /** The machine has another state. */
+  /** Starts over, because a snapshot has replaced the state. */
   restart(): void {
     this.walk = null;
     this.findings = new RereadFindings();

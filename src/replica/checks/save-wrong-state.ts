@@ -6,8 +6,8 @@ const SLICE_BYTES = 64 * 1024;
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
- * Writes the wrong state of a node that has closed to a snapshot, as evidence. The next start, which
- * doesn't trust it, gives it another name. Without room on the disk, there is none.
+ * Saves the state of a node that has stopped because its data is wrong, as a snapshot for later
+ * analysis. The next start renames the file to `rot-…`. On a full disk, nothing is saved.
  * @param configuration null: the node doesn't know it yet, and nothing is written
  */
 export function saveWrongState(
@@ -23,7 +23,7 @@ export function saveWrongState(
     done();
     return;
   }
-  // The next start may need them.
+  // Keep the existing snapshots: the next start may need them.
   for (const info of [newest, previous]) if (info !== null) snapshots.pin(info);
   const state = machine.beginSnapshot();
   const writer = snapshots.begin({ index, term, id: 1 + index, configuration });

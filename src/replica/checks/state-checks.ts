@@ -29,13 +29,13 @@ export class StateChecks implements CheckFigures {
   /** The last check that was applied, and the hash of the state after it. */
   private index: Index = INDEX_ZERO;
   private hash = 0;
-  /** What the others have found there, if this node leads. */
+  /** The hashes that the other members have reported for that check. Only a leader collects them. */
   private readonly reports = new Map<NodeId, number>();
   /** When this node appends the next check, if it leads. */
   private dueMs: number;
   /**
-   * False while the state may be that of a node in the minority, copied with its snapshot. It must not
-   * count as a second witness.
+   * False while this node's state may be a copy of a wrong one, received as a snapshot. Its hash must
+   * not count as independent confirmation then.
    */
   private isWitness = true;
   /** Whether the nodes have agreed since this node got its state. */
@@ -71,7 +71,7 @@ export class StateChecks implements CheckFigures {
     if (this.appendsAtMs <= nowMs) this.append(nowMs);
   }
 
-  /** Adds what this node has found to an acknowledgement. */
+  /** Adds this node's hash of the last check to an acknowledgement. */
   report(message: AppendEntriesResponse): void {
     if (!this.isWitness) return;
     message.checkIndex = this.index;

@@ -2,12 +2,14 @@ import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/ids.ts';
 import type { Member } from '../../raft/configuration.ts';
 
-/** What another member knows about this node's name: nothing, this data directory, or another
- *  one. */
+/**
+ * The data directory that another member has on record for this node's name: none, this one, or another
+ * one.
+ */
 export type KnownDirectory = 'none' | 'same' | 'other';
 
 type AdmissionStep =
-  /** Asks the others whether they know its name. */
+  /** The node asks the other members whether they know its name. */
   | 'asking'
   /** The others don't know the name. That is being written to disk. */
   | 'admitting'
@@ -18,12 +20,13 @@ type AdmissionStep =
   | 'established';
 
 /**
- * How one of the first members of a cluster may take part. Its empty data directory may have been
- * emptied, and then lacks votes and acknowledgements that were given under this name. With them
- * forgotten, the node could help to elect a leader that lacks a committed entry.
+ * Decides when a founding member with an empty data directory may vote. The directory may have been
+ * wiped, and then lacks votes and acknowledgements that were given under this name. Such a node could
+ * help to elect a leader that lacks a committed entry.
+ *
  * So the node first asks the others: `othersNeeded` of them must not know its name. Then it waits until
- * as many have bound the name to its directory, durably. From then on, another empty directory under the
- * same name is recognized (docs/internals/admission.md).
+ * as many have durably bound the name to its directory. From then on, they recognize another empty
+ * directory under the same name (docs/internals/admission.md).
  */
 export class Admission {
   private readonly others: readonly Member[];

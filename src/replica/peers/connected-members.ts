@@ -2,15 +2,15 @@ import type { Configuration, Member } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 
 /**
- * With whom a node is connected: the members of the latest configuration in its log, and those that it
- * has removed, for as long as they are needed. Until the removal is committed, a removed leader still
+ * Decides which members a node keeps connections to: those of the latest configuration in its log, and
+ * removed ones while they are still needed. Until its removal is committed, a removed leader still
  * collects acknowledgements. After that, it hands over the leadership (dissertation §4.2.2).
  */
 export class ConnectedMembers {
   private configuration: Configuration | null = null;
   private leaving: readonly Member[] = [];
 
-  /** @returns all of them, if they have changed; null: they are the same as before */
+  /** @returns the members to be connected to; null if they haven't changed */
   update(raft: Raft): readonly Member[] | null {
     const { configuration, leaderId, commitIndex, state } = raft;
     if (configuration === null) return null;

@@ -6,7 +6,7 @@ import type { Admission, KnownDirectory } from './admission.ts';
 export interface JoiningEvents {
   /** The node waits for these members. */
   waiting(names: readonly string[]): void;
-  /** The node introduces itself differently from now on. */
+  /** The node's identity has changed, so it must introduce itself to its peers again. */
   identityChanged(): void;
   /** The node may vote and acknowledge entries. */
   established(): void;

@@ -21,9 +21,9 @@ export function membersImage(members: readonly Member[]): Uint8Array {
 }
 
 /**
- * The same for a directory that was restored from a backup, including the cluster's id. Without it,
- * a majority of empty directories could start a log of their own, which the restored node would
- * take for its own (docs/internals/admission.md).
+ * Like `membersImage`, for a directory that was restored from a backup. It includes the cluster's id.
+ * Otherwise a majority of empty directories could start a new log, which the restored node would
+ * mistake for its own (docs/internals/admission.md).
  */
 export function restoredMembersImage(
   clusterId: Uint8Array,
@@ -103,7 +103,7 @@ export class DurableIdentityStore implements IdentityStore {
     }
     const known = firstMembersOf(storage);
     if (state.established) {
-      // Only the log says who is a member. The list says where to look for them.
+      // The log decides which nodes are members. The list on the command line only supplies addresses.
       const all = [...known, ...startConfiguration(storage).members].map((member) => member.name);
       const stranger = members.find((member) => !all.includes(member.name));
       if (stranger === undefined || isListEditable) return null;

@@ -11,23 +11,28 @@ import type { Binding } from '../../storage/state/hard-state.ts';
 export interface SelfIdentity {
   readonly nodeId: NodeId;
   readonly name: string;
-  /** 16 bytes. */
+  /** The random id of the data directory, 16 bytes. */
   readonly directoryId: Uint8Array;
   /** 16 bytes; zeros while the cluster has no id. */
   readonly clusterId: Uint8Array;
   readonly incarnation: Incarnation;
   /** The ids of the directory's last starts, the current one first (base/start-history.ts). */
   readonly startHistory: Uint8Array;
-  /** Durable. Until then the directory may be an emptied one, so the others don't bind it. */
+  /**
+   * Whether the directory is durably known to be new, not wiped. Until then, other members don't bind
+   * it.
+   */
   readonly admitted: boolean;
-  /** Durable. Until then too few members may have bound the directory, so the node sends no votes
-   *  and no acknowledgements. Peers aren't told. */
+  /**
+   * Whether enough members have bound the directory, by its hard state. Until then the node sends no
+   * votes and no acknowledgements. Not sent to peers.
+   */
   readonly established: boolean;
   /** CRC-32 of the first members, and of the cluster's id if it was restored. */
   readonly membersCrc: number;
-  /** What this node's build supports. */
+  /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
-  /** Where this node is. */
+  /** The address of this node. */
   readonly place: Place;
   /** The cluster's feature level in this node's log. Members that announce less are refused. Peers
    *  aren't told. */
@@ -41,8 +46,10 @@ export interface SelfIdentity {
   /** The highest id of any member that the cluster ever had, by a committed configuration; 0 if unknown.
    *  Peers aren't told. */
   readonly lastId: NodeId;
-  /** The same by the latest configuration, committed or not. Members with higher ids were added
-   *  later than this node knows. Peers aren't told. */
+  /**
+   * The highest member id in the latest configuration, committed or not. Members with higher ids were
+   * added by entries that this node lacks. Not sent to peers.
+   */
   readonly newestId: NodeId;
 }
 
@@ -155,9 +162,9 @@ function judgeNames(self: SelfIdentity, peer: Member | null, said: Introduction)
 }
 
 /**
- * The member that introduces itself, if it was added later than this node knows; null: it wasn't. A node
- * that was away for long, or has lost the end of its log, must listen to members that its log
- * doesn't name: perhaps no other is left that could send it the rest (§6).
+ * Returns the sender as a member, if it was added by entries that this node lacks; otherwise null. A
+ * node that was down for long, or has lost the end of its log, must listen to members that its log
+ * doesn't name: they may be the only ones left that can send it the rest (§6).
  */
 export function newcomer(self: SelfIdentity, said: Introduction): Member | null {
   const { clusterId, fromName, fromNode, place } = said;
@@ -306,8 +313,10 @@ function currentStart({ startHistory }: Introduction): Uint8Array {
   return startId;
 }
 
-/** What this node says to the member `to`, or to a dialer that claims to be it.
- *  @param knowsReceiver a data directory is bound to that member */
+/**
+ * Builds this node's introduction for the member `to`, or for a dialer that claims to be it.
+ * @param knowsReceiver a data directory is bound to that member
+ */
 export function introduce(
   self: SelfIdentity,
   to: Pick<Member, 'id' | 'name'>,

@@ -81,7 +81,8 @@ export class PeerAcceptor implements StreamHandlers {
 
   onBytes(chunk: Uint8Array): void {
     if (this.state === 'closing') return;
-    // A stranger that sends something else than an introduction gets no more time than a silent one.
+    // Only an introduced peer resets the timeout, so an unknown host can't keep a connection open by
+    // sending junk.
     if (!this.isStranger) this.silentTicks = 0;
     this.unanswered = true;
     const isFirst = !this.hasHeard;
@@ -124,7 +125,7 @@ export class PeerAcceptor implements StreamHandlers {
     }
   }
 
-  /** This process is too busy to read a Ping. */
+  /** Sends a Pong unasked, because this process is too busy to read a Ping. */
   showLife(): void {
     if (this.said === null || this.isClosing) return;
     this.write(PONG);
@@ -141,7 +142,7 @@ export class PeerAcceptor implements StreamHandlers {
     else if (this.state === 'acquainted') this.settle();
   }
 
-  /** Ends the connection if its dialer is no member any more. */
+  /** Closes the connection if its dialer is no longer a member. */
   membersChanged(): void {
     const { peer } = this;
     if (peer === null || this.isClosing) return;
@@ -150,7 +151,7 @@ export class PeerAcceptor implements StreamHandlers {
     else this.peer = now;
   }
 
-  /** Closes the connection without a reason. */
+  /** Closes the connection without telling the dialer why. */
   giveUp(): void {
     this.state = 'closing';
     this.stream.destroy();

@@ -3,9 +3,9 @@ import type { Address } from '../../platform/network.ts';
 const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port;
 
 /**
- * Where a peer may be: at its address in the log, where the command line of this node says, or where
- * the peer itself says. Members may move while no leader can write that to the log. After each failed
- * dial, the next place is tried.
+ * The candidate addresses of a peer: the one in the log, the one on this node's command line, and the
+ * one that the peer has announced. They can differ, because members may move while no leader can record
+ * that in the log. After each failed dial, the next address is tried.
  */
 export class PeerAddresses {
   private readonly known: readonly Address[];
@@ -20,12 +20,12 @@ export class PeerAddresses {
     return this.all[this.at]!;
   }
 
-  /** The peer was not reached at the current place. */
+  /** Moves on to the next address, after a failed dial. */
   tryNext(): void {
     this.at = (this.at + 1) % this.all.length;
   }
 
-  /** The peer says that it is there now: that is tried next. */
+  /** The peer has announced this address, so it is tried next. */
   heard(place: Address): void {
     const before = this.said;
     if (before !== null && isSame(before, place)) return;

@@ -25,7 +25,7 @@ export interface PeerEvents {
   /** While this node is not established: which directory the peer has bound to this node's name. Repeated
    *  with every handshake. */
   onAdmission(peer: NodeId, knowsMe: 'none' | 'same' | 'other'): void;
-  /** The peer can't be reached there. Reported once while the reason stays the same. */
+  /** The peer can't be reached at this address. Reported once while the reason stays the same. */
   onUnreached(peer: NodeId, at: Address, trouble: DialTrouble): void;
   /** The peer knows this node with another data directory, or with a later state of this one. This copy
    *  lacks votes and acknowledgements that the node has given, so it must not take part. May repeat. */
@@ -48,7 +48,7 @@ export interface PeersOptions {
   readonly clock: Clock;
   readonly random: Prng;
   readonly limits: Limits;
-  /** As for `Network.connect`. */
+  /** The timeout of `Network.connect`. */
   readonly connectMs: number;
   readonly identity: IdentityStore;
   /** The secret that all members share; null: peers are not authenticated. */
@@ -60,7 +60,7 @@ export interface PeersOptions {
   readonly events: PeerEvents;
 }
 
-/** What the connections of one node with its peers share. */
+/** The state and services that all peer connections of one node share. */
 export interface PeerContext extends Omit<PeersOptions, 'members'> {
   readonly bindings: Bindings;
   /** All members but this node. `Peers.setMembers` changes them. */

@@ -24,7 +24,7 @@ import { secretTrouble } from './peer-secret.ts';
 /** The time between two dials: it doubles from the first value to the second, with jitter. */
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 500;
-/** How soon after its start a node is dialed by every running member that reaches it. */
+/** Every running member that can reach a node dials it within this time after its start. */
 export const DIALED_WITHIN_MS = BACKOFF_MAX_MS + 200;
 /** A link that is lost sooner than this flaps. Each flap in a row doubles the time to the next dial. */
 const SOLID_MS = 100;
@@ -40,7 +40,7 @@ export type LinkState =
   /** The peer has welcomed this node, which is writing the peer's identity to disk. */
   | 'binding'
   | 'open'
-  /** Until the next dial. */
+  /** Waiting for the next dial. */
   | 'waiting';
 
 /**
@@ -57,9 +57,9 @@ export class PeerLink {
   private reader: FrameReader;
   /** The proof for this stream; null: peers are not authenticated. */
   private proof: PeerProof | null = null;
-  /** Whether this node proves the old secret: the last one that the peer has accepted. */
+  /** Whether this node authenticates with the old secret, because the peer accepted that one last. */
   private provesOldSecret = false;
-  /** The peer has refused the other secret just before. */
+  /** The peer has just refused the other of the two secrets. */
   private hasChangedSecret = false;
   private silentTicks = 0;
 
@@ -70,11 +70,14 @@ export class PeerLink {
   /** How many times in a row the link was lost soon after it had opened. */
   private flaps = 0;
 
-  /** What the peer said when it last welcomed this node; null: nothing on this stream. */
+  /** The peer's introduction from its last Welcome on this stream; null: none yet. */
   private said: Introduction | null = null;
   /** The peer's incarnation at the other end of the open stream. */
   private incarnation: Incarnation = NO_INCARNATION;
-  /** The same for the last open stream, until it is known whether that process has ended. */
+  /**
+   * The peer's incarnation on the last open stream, kept until it is known whether that process has
+   * ended.
+   */
   private lost: Incarnation = NO_INCARNATION;
   /** The first dial after the loss gave no clear answer, and was repeated. */
   private hasInsisted = false;
@@ -103,7 +106,7 @@ export class PeerLink {
     return this.lastTrouble;
   }
 
-  /** What the peer's build supports, as it has said on this connection. */
+  /** The feature level that the peer has announced on this connection. */
   get featureLevel(): FeatureLevel {
     return this.said?.featureLevel ?? FIRST_FEATURE_LEVEL;
   }
@@ -142,7 +145,7 @@ export class PeerLink {
     this.stream.write(encodeHandshake({ kind: 'Hello', introduction }, this.proof));
   }
 
-  /** The peer says that it is there. */
+  /** The peer has announced this address. */
   isAt({ host, peerPort }: Place): void {
     this.places.heard({ host, port: peerPort });
   }
@@ -154,7 +157,7 @@ export class PeerLink {
     this.dial();
   }
 
-  /** Once every TICK_MS. A peer that was heard since the last tick needn't be asked. */
+  /** Called every TICK_MS. Pings the peer, unless it was heard since the last tick. */
   tick(): void {
     if (this.stream === null || this.current === 'connecting') return;
     this.silentTicks++;
@@ -164,7 +167,7 @@ export class PeerLink {
     } else if (this.silentTicks > 1 && !this.awaitsChallenge) this.stream.write(PING);
   }
 
-  /** The peer is no member any more, or has another address. */
+  /** Closes the link, because the peer is no longer a member, or has moved. */
   leave(): void {
     const wasOpen = this.current === 'open';
     this.close();
@@ -409,7 +412,7 @@ export class PeerLink {
     events.onDisconnected(this.peer.id);
   }
 
-  /** The peer isn't at the place that was dialed. */
+  /** The peer isn't at the dialed address, so the next dial tries another one. */
   private waitElsewhere(): void {
     this.places.tryNext();
     this.wait();

@@ -40,7 +40,7 @@ export class Peers {
     this.setMembers(options.members);
   }
 
-  /** The member that introduces itself; null: a stranger. */
+  /** The member that this introduction comes from; null if the sender is unknown. */
   memberBehind(said: Introduction): Member | null {
     const isSaid = ({ id }: Member) => id === said.fromNode;
     const known = this.context.members.find(isSaid) ?? this.newcomers.get(said.fromNode) ?? null;
@@ -59,8 +59,10 @@ export class Peers {
     return member === null ? null : { ...member, ...this.places.get(id) };
   }
 
-  /** Connects to new members, and to those with another address, and leaves those that are none any
-   *  more. @param members all but this node */
+  /**
+   * Connects to new members and to those that have moved, and disconnects from removed ones.
+   * @param members all but this node
+   */
   setMembers(members: readonly Member[]): void {
     const { links, context, newcomers } = this;
     context.members = members;
@@ -127,7 +129,7 @@ export class Peers {
     for (const acceptor of this.greeted.values()) acceptor.showLife();
   }
 
-  /** Sent to the peer, and still buffered here. */
+  /** The bytes that were sent to the peer and are still buffered here. */
   bufferedBytes(peer: NodeId): number {
     return this.links.get(peer)?.bufferedBytes ?? 0;
   }
@@ -147,7 +149,7 @@ export class Peers {
     for (const acceptor of this.accepted) acceptor.identityChanged();
   }
 
-  /** Final. No event follows. */
+  /** Closes all connections for good. No event follows. */
   close(): void {
     this.closed = true;
     this.listener?.close();
@@ -156,8 +158,10 @@ export class Peers {
     for (const acceptor of this.accepted) acceptor.giveUp();
   }
 
-  /** Strangers can't keep a member out. When they hold all their places, the host that holds most of
-   *  them loses its oldest connection. */
+  /**
+   * Unidentified connections must not lock out a member. When they reach their limit, the host that has
+   * the most of them loses its oldest one.
+   */
   private accept(stream: Stream, { host }: Address): StreamHandlers {
     const acceptor = new PeerAcceptor(this.context, this, stream, host);
     const places = this.links.size + this.context.limits.peerStrangersMax;

@@ -2,12 +2,12 @@ import type { Clock } from '../../platform/clock.ts';
 
 const SLICE_MS = 100;
 const SLICES = 10;
-/** Each is 9 % wider than the one before. */
+/** Each bucket of the histogram is 9 % wider than the one before. */
 const BUCKETS_PER_DOUBLING = 8;
 const BUCKETS = 32 * BUCKETS_PER_DOUBLING;
 const WAITING_MAX = 1024;
 
-/** In ms. */
+/** Latencies in ms. */
 export interface LatencyFigures {
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -23,7 +23,7 @@ export class Latencies {
     number: -1,
     counts: new Uint32Array(BUCKETS),
   }));
-  /** When the commands arrived that this turn has answered. */
+  /** The arrival times of the commands that this turn has answered. */
   private readonly waiting = new Float64Array(WAITING_MAX);
   private waitingCount = 0;
 
@@ -49,7 +49,7 @@ export class Latencies {
     }
     let [arrivedMs, bucket] = [Number.NaN, 0];
     for (let i = 0; i < this.waitingCount; i++) {
-      // Commands that were sent at once arrive at once.
+      // Pipelined commands have the same arrival time, so their bucket is computed once.
       if (this.waiting[i] !== arrivedMs) {
         arrivedMs = this.waiting[i]!;
         bucket = bucketOf(nowMs - arrivedMs);
@@ -76,7 +76,7 @@ export class Latencies {
   }
 }
 
-/** The first one has everything up to a microsecond. */
+/** The bucket of a latency. Bucket 0 has everything up to a microsecond. */
 function bucketOf(ms: number): number {
   const bucket = Math.floor(Math.log2(ms * 1000) * BUCKETS_PER_DOUBLING);
   return bucket > 0 ? Math.min(bucket, BUCKETS - 1) : 0;

@@ -6,7 +6,7 @@ const PAUSE_MIN_MS = 10_000;
 const PAUSE_MAX_MS = 3_600_000;
 /** The longest delay of a change: the log is never outdated for longer. */
 const CHANGE_PAUSE_MAX_MS = 60_000;
-/** After so many pauses without the line, it is treated as new. */
+/** A line counts as new again after it was absent for this many pauses. */
 const FORGOTTEN_AFTER_PAUSES = 10;
 /** The most changes of one subject that are printed in a minute, and the most states remembered. */
 const CHANGES_MAX = 8;

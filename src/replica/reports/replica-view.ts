@@ -27,8 +27,8 @@ import { Latencies } from './latencies.ts';
 import { type LogFigures, NodeFigures } from './node-figures.ts';
 
 /**
- * What one replica knows of itself and of the cluster. Each value is read from its owner when
- * needed.
+ * Implements `NodeView` by reading each value from its owner on request. Unlike the interface, it also
+ * exposes the log, for the few parts that append to it.
  */
 export class ReplicaView implements NodeView {
   /** Null until this node may vote. */
@@ -40,7 +40,7 @@ export class ReplicaView implements NodeView {
   readonly featureLevel: FeatureLevel;
   readonly elections: ElectionCounts;
   readonly figures: NodeFigures;
-  /** Of the cluster, as this start found it. */
+  /** The cluster's feature level that this start found on the disk. */
   private readonly recoveredLevel: LevelHistory;
   /** While there is no configuration in the log. */
   private readonly firstSelf: Member;
@@ -104,7 +104,7 @@ export class ReplicaView implements NodeView {
     return isCommitted ? (configuration?.lastId ?? NOBODY) : NOBODY;
   }
 
-  /** The same by the latest configuration, committed or not. */
+  /** The highest member id in the latest configuration, committed or not. */
   get newestMemberId(): NodeId {
     const configuration = this.raft?.configuration ?? null;
     if (configuration !== null) return whole(configuration).lastId;

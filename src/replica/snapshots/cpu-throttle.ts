@@ -1,6 +1,6 @@
 import type { Clock } from '../../platform/clock.ts';
 
-/** The longest time of work without a pause: other processes on this processor don't notice it. */
+/** The longest stretch of work without a pause. Other processes on the same CPU don't notice it. */
 const STRETCH_MS = 1;
 /** By default, a pause is longer than the work before it by this factor. */
 const PAUSE_FACTOR = 3;
@@ -8,8 +8,8 @@ const PAUSE_FACTOR = 3;
 const SLICE_MS_MIN = 0.25;
 
 /**
- * Limits long background work to a part of a processor, by default to a quarter: after each stretch of
- * work comes a pause that is three times as long, for processes that share the processor.
+ * Limits background work to a fraction of a CPU, by default a quarter: each stretch of work is followed
+ * by a pause that is three times as long.
  */
 export class CpuThrottle {
   private readonly clock: Clock;

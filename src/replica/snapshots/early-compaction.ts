@@ -9,7 +9,7 @@ export interface CompactionHost {
   wouldFree(newest: SnapshotInfo): boolean;
   /** Removes it. */
   keepOnly(newest: SnapshotInfo): void;
-  /** A new snapshot would have wrong data, too. */
+  /** Cancels requests for a snapshot, because a new one would have wrong data too. */
   wantNone(): void;
 }
 

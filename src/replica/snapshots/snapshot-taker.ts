@@ -17,14 +17,19 @@ const PENDING_BYTES_MAX = 1024 * 1024;
  * log grow by up to this fraction more.
  */
 const SPREAD = 0.25;
-/** Five times what it costs to write a byte of a snapshot, as `Store.work`. */
+/**
+ * A snapshot is due when replaying the log would cost five times as much as writing it. This is that
+ * threshold per byte of snapshot, in the units of `StateMachine.work`.
+ */
 const WORK_PER_BYTE = 1 / 20;
-/** The next attempt after the disk had no room. */
+/** The delay of the next attempt after a snapshot has failed. */
 const RETRY_MS = 5000;
-/** The same while the log may be waiting for the snapshot. */
+/** A shorter delay, used while the log may be waiting for the snapshot to free space. */
 const TIGHT_RETRY_MS = 500;
-/** After a snapshot that would not load, the node also pauses so many times as long as the attempt
- *  took. */
+/**
+ * After a snapshot that would not load, the node also pauses for this multiple of the time that the
+ * attempt took.
+ */
 const PAUSE_FACTOR = 10;
 
 interface Taking {
@@ -134,15 +139,17 @@ export class SnapshotTaker {
   }
 
   /**
-   * The log would wait for the snapshot to free space, and the snapshot for the log. The leader
-   * sends a snapshot instead.
+   * Whether the log and a snapshot would wait for each other: the log for free space, the snapshot for
+   * its entries to be stored. The leader has to send a snapshot instead.
    */
   private get isStuck(): boolean {
     return this.machine.lastApplied > this.raft.stableIndex && this.storage.isBlocked;
   }
 
-  /** A snapshot now would use up the disk's reserve, and free too little. One of later entries frees
-   *  more. */
+  /**
+   * Whether to wait for more entries to be applied: a snapshot now would use up the disk's reserve, and
+   * free too little.
+   */
   private get isEarly(): boolean {
     const { commitIndex, stableIndex } = this.raft;
     const { lastApplied } = this.machine;

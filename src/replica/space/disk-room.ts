@@ -7,27 +7,31 @@ import type { Turns } from '../turns.ts';
 /** How often the free space is measured. Others may use the same disk. */
 const MEASURE_MS = 500;
 /**
- * The highest of so many samples counts. While a file is being removed, its space is neither used
- * nor free.
+ * The disk's size is the highest of this many samples, because a file that is being removed counts
+ * neither as used nor as free.
  */
 const SAMPLES = 3;
-/** Two snapshots, because the old one stays until the new one is verified. The rest is for the log that
- *  grows while it is written. */
+/**
+ * The disk must hold this multiple of a snapshot: two, because the old one stays until the new one is
+ * verified, and a quarter for the log that grows meanwhile.
+ */
 const SNAPSHOTS = 2.25;
-/** A snapshot may be so much longer than expected: its size and what a command adds are estimates. */
+/** A snapshot may be longer than estimated by this factor. */
 const OVERSHOOT = 1.1;
 /** The segment that the log fills, and the next one. */
 const SEGMENTS = 2;
-/** A snapshot may be so much shorter than estimated. */
+/** A snapshot may be as short as this fraction of its estimate. */
 const ESTIMATE_SHARE = 0.75;
-/** The part of a segment that must stay free for what is on its way to the disk. */
+/** The fraction of a segment that must stay free for writes in flight. */
 const MARGIN_SHARE = 0.25;
-/** If a snapshot takes longer, the disk may be broken. */
+/** Commands wait at most this long for a snapshot to free space. After that, the disk may be broken. */
 const WAIT_MS_MAX = 10_000;
 /** When no snapshot can shorten the log, this part of its last segment is kept for deletes. */
 const DELETES_SHARE = 0.5;
-/** What a node reports as its usable bytes then. Older builds read it as a disk without room for more
- *  data. */
+/**
+ * The usable bytes that a node reports when its log has room only for deletes. Older builds read it as
+ * a disk without room for more data.
+ */
 export const ROOM_FOR_DELETES = 1;
 /** Operators are warned when the data can grow only by this part. */
 export const LOW_SHARE = 0.25;
@@ -58,7 +62,7 @@ export class DiskRoom {
   private readonly segmentBytes: number;
   /** How far the log in memory can be ahead of the one on the disk. */
   private readonly unstoredBytesMax: number;
-  /** What was left on the disk; Infinity: unknown. */
+  /** The free space at the last measurement; Infinity: unknown. */
   freeBytes = Number.POSITIVE_INFINITY;
   /** When to measure again. */
   nextDeadlineMs = 0;
@@ -104,8 +108,10 @@ export class DiskRoom {
     this.diskBytes = Math.max(...this.samples);
   }
 
-  /** What other members need to know: `diskBytes`, ROOM_FOR_DELETES, or 0 if the log has no room at
-   *  all. */
+  /**
+   * The size that this node reports to the leader: `diskBytes`, ROOM_FOR_DELETES, or 0 if the log has
+   * no room at all.
+   */
   get usableBytes(): number {
     if (this.storage.space === 'full') return 0;
     return this.hasRoomOnlyForDeletes ? ROOM_FOR_DELETES : this.diskBytes;
@@ -121,7 +127,7 @@ export class DiskRoom {
     return !this.maySnapshot(freeBytes) && !this.hasOldFiles;
   }
 
-  /** What the snapshot needs once the data has shrunk to what the disk can hold. */
+  /** The space that a snapshot needs once deletes have shrunk the data to what the disk can hold. */
   private get afterDeletesBytes(): number {
     return OVERSHOOT * Math.min(this.allowedBytes, this.machine.snapshotBytes);
   }
@@ -138,14 +144,13 @@ export class DiskRoom {
     return takesMore && snapshotBytes + logBytes + this.afterDeletesBytes > this.diskBytes;
   }
 
-  /** Whether the next snapshot can be expected to succeed, if so much is free. */
+  /** Whether the next snapshot can be expected to succeed with this much free space. */
   private maySnapshot(freeBytes: number): boolean {
     const mayFit = freeBytes >= ESTIMATE_SHARE * this.machine.snapshotBytes;
     return mayFit && !this.snapshotFailed && !this.wouldWasteReserve;
   }
 
-  /** Whether a member that can use so much of its disk has room for snapshots of the data, if only
-   *  just. */
+  /** Whether a member with this much usable disk space has room for snapshots of the current data. */
   holdsData(diskBytes: number): boolean {
     return OVERSHOOT * this.allowedOn(diskBytes) >= this.machine.snapshotBytes;
   }
@@ -160,19 +165,19 @@ export class DiskRoom {
   }
 
   /**
-   * By how much the data may grow on a member that can use so much of its disk; 0: not at all. All
-   * members have the same data.
+   * By how many bytes the data may grow on a member with this much usable disk space; 0: not at all.
+   * All members have the same data.
    */
   growthOn(diskBytes: number): number {
     return Math.max(0, this.marginOn(diskBytes));
   }
 
-  /** The same, but negative if there is too much data already. */
+  /** Like `growthOn`, but negative if there is too much data already. */
   marginOn(diskBytes: number): number {
     return this.allowedOn(diskBytes) - this.machine.snapshotBytes;
   }
 
-  /** The same for this node. */
+  /** By how many bytes the data may grow on this node. */
   get growthBytes(): number {
     return this.growthOn(this.usableBytes);
   }
@@ -216,7 +221,7 @@ export class DiskRoom {
     return this.storage.space === 'ok' && this.lacks(this.unstoredBytesMax);
   }
 
-  /** Whether so much doesn't fit besides the next segment and the next snapshot. */
+  /** Whether the disk lacks room for these bytes besides the next segment and the next snapshot. */
   private lacks(bytes: number): boolean {
     const { expectedFreeBytes, reservedBytes, storage } = this;
     if (expectedFreeBytes === Number.POSITIVE_INFINITY) return false;
@@ -232,17 +237,20 @@ export class DiskRoom {
     return keptBytes + this.largestSnapshotBytes <= this.diskBytes;
   }
 
-  /** The data can grow before a snapshot begins, as far as `growthOn` allows. */
+  /**
+   * The largest size that the next snapshot may have: the data can still grow as far as `growthOn`
+   * allows.
+   */
   private get largestSnapshotBytes(): number {
     return OVERSHOOT * Math.max(this.allowedBytes, this.machine.snapshotBytes);
   }
 
-  /** What the next snapshot may still need. */
+  /** The space that the next snapshot may still need. */
   private get reservedBytes(): number {
     return Math.max(0, this.largestSnapshotBytes - (this.writing?.writtenBytes ?? 0));
   }
 
-  /** What is free once all changes of the node's own files have reached the disk. */
+  /** The free space once all changes to the node's own files have reached the disk. */
   private get expectedFreeBytes(): number {
     return Math.max(0, this.diskBytes - this.storage.ownBytes);
   }
@@ -288,7 +296,7 @@ export class DiskRoom {
     return isWaiting ? 'take' : 'wait';
   }
 
-  /** Whether files are about to be removed, or are just being removed, that take up so much. */
+  /** Whether this many bytes will be free once the node has removed its old files. */
   private isFreeing(bytes: number): boolean {
     const { expectedFreeBytes } = this;
     return this.hasOldFiles || (Number.isFinite(expectedFreeBytes) && expectedFreeBytes >= bytes);

@@ -13,7 +13,7 @@ import { type DiskRoom, ROOM_FOR_DELETES } from './disk-room.ts';
 import { mayShrink } from './may-shrink.ts';
 
 const NONE: readonly NodeId[] = [];
-/** What the disks have is measured again after this time. */
+/** The room on the disks is computed again after this time. */
 const MEASURE_MS = 10;
 
 type Machine = Pick<StateMachine, 'lastApplied' | 'dataBytes'>;
@@ -37,10 +37,12 @@ export class GrowthLimit {
   private readonly room: DiskRoom;
   private readonly machine: Machine;
   private readonly reports = new Map<NodeId, Report>();
-  /** What a majority can still store, without what this leader has appended since it was measured. Most
-   *  commands only subtract from it. */
+  /**
+   * The bytes that a majority can still store, minus what this leader has appended since the
+   * measurement. Most commands only subtract from it.
+   */
   private spareBytes = 0;
-  /** It was measured after this entry. Later ones may have added any amount of data. */
+  /** The last applied entry at that measurement. Later entries may have added any amount of data. */
   private measuredAt: Index = INDEX_ZERO;
   /** When to measure again, even if nothing was applied. */
   private measureMs = Number.NEGATIVE_INFINITY;
@@ -125,7 +127,9 @@ export class GrowthLimit {
     return quorum.reached(usableBytes, recent) || quorum.reached(usableBytes, last);
   }
 
-  /** Whether a majority has room for so much more data, besides what isn't applied yet. */
+  /**
+   * Whether a majority has room for this many more bytes, besides the entries that aren't applied yet.
+   */
   private allows(bytes: number, nowMs: number): boolean {
     const { machine } = this;
     const isOld = machine.lastApplied !== this.measuredAt || nowMs >= this.measureMs;
@@ -164,7 +168,10 @@ export class GrowthLimit {
     return this.room.growthOn(diskBytes) >= bytes + this.unappliedBytes;
   }
 
-  /** The entries that may add data yet. Committed ones wait too while this node's disk is tight. */
+  /**
+   * The bytes of the entries that aren't applied yet. That includes committed ones, which wait while
+   * this node's disk is tight.
+   */
   private get unappliedBytes(): number {
     const { commitIndex, state } = this.raft;
     const next = indexPlus(this.machine.lastApplied, 1);
@@ -173,7 +180,10 @@ export class GrowthLimit {
     return committed.reduce((sum, { record }) => sum + record.length, state.uncommittedBytes);
   }
 
-  /** A member that has stopped answering stores nothing. One that hasn't answered yet may well do. */
+  /**
+   * The usable disk space of a member: 0 if it has stopped answering, and unlimited if it hasn't
+   * answered yet.
+   */
   private diskOf(member: NodeId, nowMs: number): number {
     const report = this.reports.get(member);
     if (report === undefined) return Number.POSITIVE_INFINITY;

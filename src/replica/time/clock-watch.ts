@@ -1,6 +1,9 @@
 import type { Log } from '../../platform/log.ts';
 
-/** A clock that differs by more from the time of the cluster is wrong. Most differ by milliseconds. */
+/**
+ * A clock that differs from the time of the cluster by more than this is reported. Most differ by
+ * milliseconds.
+ */
 const WRONG_MS = 60_000;
 
 const UNITS: readonly (readonly [string, number])[] = [
@@ -11,8 +14,8 @@ const UNITS: readonly (readonly [string, number])[] = [
 ];
 
 /**
- * Tells operators of members with a wrong clock. The time of the cluster doesn't follow it, but the
- * machine's logs do, and it may take valid certificates for expired ones.
+ * Warns the operator about members with a wrong clock. The time of the cluster doesn't follow such a
+ * clock. But that machine's logs do, and it may reject valid certificates as expired.
  */
 export class ClockWatch {
   private readonly log: Log;
@@ -42,7 +45,7 @@ export class ClockWatch {
   }
 }
 
-/** `3 years`, `1 hour` */
+/** A duration in round words, such as `3 years` or `1 hour`. */
 function approximately(ms: number): string {
   const [unit, unitMs] = UNITS.find(([, size]) => ms >= 0.95 * size) ?? UNITS.at(-1)!;
   const count = Math.round(ms / unitMs);

@@ -12,7 +12,7 @@ export class CurrentState {
   /** Committed entries aren't applied until this node has stored them. So its state gets older. */
   awaitsDisk = false;
   private readonly raft: Raft;
-  /** What the leader of `term` had committed, by its last message. */
+  /** The term and commit index in the leader's last message. */
   private term: Term = TERM_ZERO;
   private commitIndex: Index = INDEX_ZERO;
   private heardMs = 0;
@@ -40,8 +40,8 @@ export class CurrentState {
   }
 
   /**
-   * How old the state may be, in ms: so long ago, it had everything that was committed. On a follower,
-   * the time that the leader's last message took comes on top. Null: unknown since the start.
+   * The maximum age of the state in ms: this long ago, it had everything that was committed. On a
+   * follower, add the latency of the leader's last message. Null: unknown since the start.
    */
   ageMs(nowMs: number): number | null {
     if (this.raft.role === 'leader') this.leadFreshness(nowMs);
@@ -49,14 +49,19 @@ export class CurrentState {
     return this.freshMs === null ? null : Math.max(0, nowMs - this.freshMs);
   }
 
-  /** Must be called when this node has stopped leading, too. */
+  /**
+   * Updates `freshMs` from the leader's contact with a majority. Must also be called when it steps
+   * down.
+   */
   leadFreshness(nowMs: number): void {
     const { appliedIndex, quorum, termStart } = this.raft.state;
     if (appliedIndex < termStart || this.awaitsDisk) return;
     this.freshMs = quorum.reached(nowMs, (peer) => peer.lastHeardMs);
   }
 
-  /** Must be called before what the leader said last is forgotten. */
+  /**
+   * Updates `freshMs` from the leader's last message. Must be called before the next one replaces it.
+   */
   private followFreshness(): void {
     const { commitIndex, heardMs, raft, term } = this;
     if (raft.role === 'leader') return;

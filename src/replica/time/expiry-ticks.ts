@@ -8,8 +8,9 @@ import type { LogTime } from './log-time.ts';
 const PAUSE_MS = 40;
 
 /**
- * Appends a tick when a key has expired on an idle cluster. Every other command carries a time too, so no
- * tick is needed while a command is on its way.
+ * Removes expired keys on an idle cluster. Keys expire only when an entry with a later time is applied,
+ * so the leader appends an empty one, a tick. Every command carries a time too, so no tick is needed
+ * while one is in flight.
  */
 export class ExpiryTicks {
   private readonly machine: StateMachine;

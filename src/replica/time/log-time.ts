@@ -7,7 +7,11 @@ import type { Raft } from '../../raft/raft.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { ClockWatch } from './clock-watch.ts';
 
-/** The time in this node's log: tells the clock of the leader (raft/leader-clock.ts) what it needs. */
+/**
+ * Supplies the time that the leader writes into entries. It connects the leader's clock
+ * (raft/leader-clock.ts) with its inputs: the latest time in the log, and the clocks that the other
+ * members report.
+ */
 export class LogTime {
   private readonly context: ReplicaContext;
   private readonly raft: Raft;
@@ -46,7 +50,7 @@ export class LogTime {
     return this.clock.read(nowMs);
   }
 
-  /** When this leader's time is `timeMs`. */
+  /** The moment on the local monotonic clock at which this leader's time reaches `timeMs`. */
   whenMs(timeMs: number): number {
     if (this.raft.currentTerm !== this.ledTerm) this.lead(this.context.options.clock.now());
     return this.clock.whenMs(timeMs);
@@ -62,7 +66,7 @@ export class LogTime {
     }
   }
 
-  /** Entries may have been applied. */
+  /** Keeps up with the times of the entries. Must be called after entries were applied. */
   follow(nowMs: number): void {
     const { clockMs } = this.context.machine;
     if (clockMs === this.followedMs || this.raft.role === 'leader') return;

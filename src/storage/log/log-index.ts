@@ -1,8 +1,10 @@
 import { type Index, indexPlus } from '../../base/ids.ts';
 import { comparePositions, type LogPosition, SEGMENT_HEADER_BYTES } from './segment.ts';
 
-/** All current entries from `firstIndex` on are at this position or later. A batch with this sequence
- *  begins there. */
+/**
+ * A row of the index: all current entries from `firstIndex` on are at this position or later. A batch
+ * with this sequence begins there.
+ */
 export interface IndexRow extends LogPosition {
   readonly firstIndex: Index;
   readonly sequence: number;
@@ -21,7 +23,7 @@ export class LogIndex {
   private bytesSinceRow = Number.POSITIVE_INFINITY;
   /** Where the batches of completed segments end. */
   private readonly segmentEnds = new Map<number, number>();
-  /** Earlier segments have been removed. */
+  /** The first segment of the log. Earlier ones have been removed. */
   private firstSegment = 0;
 
   constructor(rowEveryBytes = ROW_EVERY_BYTES) {

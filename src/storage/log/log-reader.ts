@@ -69,7 +69,7 @@ export class LogReader {
     else new Reading(this, request, this.nearest(row, request.from)).readChunk(0);
   }
 
-  /** Between two rows of the index, there may be much that the last request has read already. */
+  /** Continues where the last request ended, if that is nearer than the row of the index. */
   private nearest(row: IndexRow, from: Index): IndexRow {
     const { ended, index } = this;
     if (ended === null || ended.firstIndex > from || index.isGone(ended.segmentId)) return row;

@@ -52,12 +52,12 @@ export class SpareSegment {
     return this.state === 'none' || this.state === 'full' ? 0 : this.writtenBytes;
   }
 
-  /** What the disk must still have for it. */
+  /** The disk space that the spare segment still needs. */
   get missingBytes(): number {
     return Math.max(0, this.segmentBytes - this.bytes);
   }
 
-  /** The disk has no room, which `allocate` would only find out by filling it. */
+  /** Records that the disk has no room, without filling it up as `allocate` would. */
   postpone(): void {
     this.state = 'full';
     this.lacksRoom = true;

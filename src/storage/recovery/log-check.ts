@@ -10,7 +10,7 @@ import { LogScanner, type LogVisitor, manifestOf } from './log-scanner.ts';
 
 const PIECE_BYTES = 256 * 1024;
 
-/** Calls the function later, when the next piece may be read. */
+/** Paces a long read: calls the function when the next piece may be read. */
 export type Between = (readMore: () => void) => void;
 
 /** Corrupt data that a running node has found in its log. */

@@ -50,7 +50,10 @@ export interface Recovery {
   readonly dirty: boolean;
 }
 
-/** First the log may be corrupt; then the snapshot may be missing that the rest of it needs. */
+/**
+ * One start repairs at most two faults: a corrupt log, and then a missing snapshot that the rest of the
+ * log needs.
+ */
 const CORRUPTIONS_MAX = 2;
 
 /**

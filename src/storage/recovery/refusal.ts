@@ -49,7 +49,7 @@ export const UNLOADABLE_REMEDY =
   'snapshots may have the same fault. Delete the key that "dkvs wal verify" names, and start this node with --join, ' +
   '--replace and a new directory. If no member starts, save the other keys with "dkvs recover".';
 
-/** By the operating system's code. */
+/** Advice for the operator, by the error code of the operating system. */
 const ERROR_REMEDIES: Partial<Record<string, string>> = {
   EACCES:
     'This user may not use it. Start the node as the user that owns the data directory, or change the ' +

@@ -21,7 +21,7 @@ interface Task {
 /** An unfinished file. It is written from start to end, synced repeatedly, and renamed once it is
  *  complete and durable. Calls are queued and carried out one after another. */
 export class PartialFile {
-  /** What the disk has taken. Bytes that are still queued need space yet. */
+  /** The bytes that are written. Queued bytes don't count, and still need space. */
   writtenBytes = 0;
   private readonly disk: Disk;
   private readonly name: string;

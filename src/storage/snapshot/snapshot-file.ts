@@ -40,7 +40,7 @@ import { sectorsUp } from '../log/sectors.ts';
  *     28  4 bytes  "DEND"
  */
 export interface SnapshotMeta extends LogPoint {
-  /** Below 2^53. */
+  /** Random, and below 2^53. */
   readonly id: number;
   readonly configuration: Uint8Array;
 }

@@ -15,7 +15,7 @@ const NOTE_BYTES = BODY_BYTES + 4;
 
 export interface ApplyNote {
   readonly index: number;
-  /** Of the entry's command. */
+  /** The operation code of the entry's command. */
   readonly opcode: number;
   /** How many processes have begun to apply the entry. None has finished it. */
   readonly attempts: number;

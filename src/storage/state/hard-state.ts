@@ -42,7 +42,7 @@ export interface NewDirectory {
 /** The data directory that belongs to a member's name, and its latest known start. */
 export interface Binding {
   readonly nodeId: NodeId;
-  /** 16 bytes. */
+  /** The id of that directory, 16 bytes. */
   readonly directoryId: Uint8Array;
   readonly incarnation: Incarnation;
   /** The id of the start with number `incarnation` (base/start-history.ts). */
@@ -51,7 +51,7 @@ export interface Binding {
 
 /** The durable state of a node, apart from log and snapshots. */
 export interface DurableState extends HardState, NewDirectory {
-  /** Zeros while it is unknown. */
+  /** The cluster's id; zeros while it is unknown. */
   readonly clusterId: Uint8Array;
   /** How often the directory has been opened: 1 at its first start. */
   readonly incarnation: Incarnation;
@@ -60,8 +60,10 @@ export interface DurableState extends HardState, NewDirectory {
   /** Whether no other directory has used the node's name, so that other members may bind the name to
    *  this one. */
   readonly admitted: boolean;
-  /** Whether enough members have done so that the node may vote and acknowledge
-   *  (docs/internals/admission.md). */
+  /**
+   * Whether enough members have bound the name to this directory that the node may vote and acknowledge
+   * (docs/internals/admission.md).
+   */
   readonly established: boolean;
   /** Another member knew a later start of this directory, or another directory. So this one is an
    *  old copy, and is never used again. */
@@ -84,7 +86,7 @@ export interface StateImage {
   readonly state: DurableState;
 }
 
-/** What an update may change; the sequence follows. */
+/** The fields that an update may change. The sequence is raised automatically. */
 export type ImageChanges = Partial<Omit<StateImage, 'sequence'>>;
 
 export const SLOT_BYTES = 4096;
