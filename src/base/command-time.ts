@@ -1,8 +1,8 @@
 import { readU32, readU64, writeU64 } from './bytes.ts';
 
 /*
- * What the leader writes into the payload of a Command entry when it appends it: its time, and from level 8
- * a ceiling on the data (kv/ceiling.ts). The rest of the payload belongs to the state machine
+ * What the leader writes into the payload of a Command entry when it appends it: its time, and from level
+ * 8 a ceiling on the data (kv/ceiling.ts). The rest of the payload belongs to the state machine
  * (kv/commands/command.ts). Payloads of version 1 have neither.
  *
  * Both share the u64 of the time, so the record keeps its length. From the lowest bit on:
@@ -42,8 +42,8 @@ export function ceilingOf(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Must follow `writeTime`. The ceiling is rounded down, by at most 0.2 % or 15 bytes. One above 35 TB is left
- * out, and so is any after the year 10,000.
+ * Must follow `writeTime`. The ceiling is rounded down, by at most 0.2 % or 15 bytes. One above 35 TB is
+ * left out, and so is any after the year 10,000.
  */
 export function writeCeiling(bytes: Uint8Array, at: number, ceilingBytes: number): void {
   const place = at + CEILING_AT;

@@ -98,6 +98,7 @@ export class Applier {
   }
 
   release(): void {
+    assert(this.held, () => 'a snapshot was installed while entries could be applied');
     this.held = false;
     this.turns.soon();
   }
@@ -130,6 +131,7 @@ export class Applier {
   }
 
   private apply(entry: Entry): Reply {
+    assert(entry.index <= this.commitIndex, () => `entry ${entry.index} is not committed`);
     this.fatalEntries?.begin(entry);
     try {
       return this.machine.apply(entry, this.log.awaits(entry));

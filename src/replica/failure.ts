@@ -16,8 +16,8 @@ export interface Failure {
  * `settings`: the command line contradicts the data directory. `foreign`: the directory belongs to
  * another node. `emptied`: the other members know this name with another directory. `removed`: this node
  * isn't a member any more. `second`: it has begun a cluster beside its own. `diverged`: a majority has
- * other data after the same entry. `disk`: the disk failed while the node ran. `directory`, `address`: found by the host before the start. `locked`: another
- * process uses the data directory.
+ * other data after the same entry. `disk`: the disk failed while the node ran. `directory`, `address`:
+ * found by the host before the start. `locked`: another process uses the data directory.
  */
 export type FailureCode =
   | Refusal['kind']

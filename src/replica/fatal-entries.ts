@@ -19,13 +19,15 @@ const QUICK: readonly string[] = ['set', 'setex', 'mset', 'del', 'tick'];
  * Names an entry that ends the process whenever it is applied. Every start replays it, so an operator has
  * to step in, and needs its index for `dkvs recover --skip`.
  *
- * When the heap is full, no handler runs. So the node writes a note before it is too late, and removes it when
- * the entry is applied. A start that finds the note knows where the last process ended. It notes
+ * When the heap is full, no handler runs. So the node writes a note before it is too late, and removes it
+ * when the entry is applied. A start that finds the note knows where the last process ended. It notes
  *
  * - an entry that throws, or runs for long;
- * - in the replay after a start, each entry with a command that can take long, in case it gives no sign of life.
+ * - in the replay after a start, each entry with a command that can take long, in case it gives no sign
+ *   of life.
  *
- * Other entries cost no system call. A note has no effect but a line in the log: the node always tries again.
+ * Other entries cost no system call. A note has no effect but a line in the log: the node always tries
+ * again.
  */
 export class FatalEntries {
   private readonly file: ApplyNoteFile;

@@ -1,3 +1,4 @@
+import { assert } from '../base/assert.ts';
 import { NO_SEQUENCE, type WalSequence } from '../base/ids.ts';
 import { Queue } from '../base/queue.ts';
 import type { PromiseMessage } from '../raft/effects.ts';
@@ -23,11 +24,14 @@ export class PromisedMessages {
   /** @param sinceMs when the request that these messages answer arrived */
   hold(after: WalSequence, messages: readonly PromiseMessage[], sinceMs = 0): void {
     if (messages.length === 0) return;
+    const last = this.held.length === 0 ? after : this.held.at(this.held.length - 1).after;
+    assert(after >= last, () => `a promise waits for write ${after}, after one for write ${last}`);
     this.held.push({ after, messages, sinceMs });
     this.release();
   }
 
   persisted(sequence: WalSequence): void {
+    assert(sequence >= this.durable, () => `write ${sequence} is durable after ${this.durable}`);
     this.durable = sequence;
     this.release();
   }

@@ -212,6 +212,8 @@ export class Replica {
   private startCore(): void {
     if (this.closed) return;
     const { options, view } = this;
+    assert(this.driver === null, () => 'the core is started twice');
+    assert(this.storage.state.established, () => 'the core is started before the node may vote');
     const driver = new RaftDriver(this.context, this.peers, this.service);
     this.driver = driver;
     view.log = driver;

@@ -6,8 +6,8 @@ const SLOTS_PER_TEXT = 4 / 3;
 const COUNT_MAX = 2 ** 30;
 
 /**
- * Finds duplicates among byte strings by 64 bits of hash each, in a table that never grows. Among ten million
- * different strings, two look equal once in 370,000 tables.
+ * Finds duplicates among byte strings by 64 bits of hash each, in a table that never grows. Among ten
+ * million different strings, two look equal once in 370,000 tables.
  */
 export class Fingerprints {
   private readonly slots: number;

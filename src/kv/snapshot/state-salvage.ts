@@ -19,8 +19,8 @@ export interface SalvagedState {
 }
 
 /**
- * Loads a state without the large collections that contradict their summaries. Builds up to feature level 7 can
- * write such a snapshot after a command has failed halfway. Everything else must be right.
+ * Loads a state without the large collections that contradict their summaries. Builds up to feature level
+ * 7 can write such a snapshot after a command has failed halfway. Everything else must be right.
  * @throws MalformedState
  */
 export function salvageState(read: ReadStream, hashKey: HashKey): SalvagedState {

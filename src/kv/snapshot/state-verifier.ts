@@ -13,11 +13,11 @@ import { MalformedState, type StateHeader, UnknownState } from './state-stream.t
 const SHOWN_KEY_BYTES = 100;
 
 /**
- * Tells whether the stream of a state would load, without building the state. Checksums of files can't tell
- * that: after a bug in a command, or with faulty memory, a node writes wrong data with right ones.
+ * Tells whether the stream of a state would load, without building the state. Checksums of files can't
+ * tell that: after a bug in a command, or with faulty memory, a node writes wrong data with right ones.
  *
- * It refuses what `StateRestorer` refuses, and a test compares the two. It needs memory for the header, one
- * item, and 11 to 22 bytes per key outside the heap.
+ * It refuses what `StateRestorer` refuses, and a test compares the two. It needs memory for the header,
+ * one item, and 11 to 22 bytes per key outside the heap.
  */
 export class StateVerifier {
   private readonly reader = new StateItemReader();

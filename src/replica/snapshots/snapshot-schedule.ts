@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { INDEX_ZERO, type Index, indexPlus } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Effects } from '../../raft/effects.ts';
@@ -131,6 +132,11 @@ export class SnapshotSchedule implements CompactionHost {
     const { room, storage } = this.context;
     const { raft } = this.driver;
     const upTo = this.needlessUpTo(covering);
+    const { lastApplied } = this.context.machine;
+    assert(
+      upTo <= lastApplied,
+      () => `compaction up to ${upTo}, but only ${lastApplied} is applied`,
+    );
     if (storage.bytesBefore(upTo) === 0) return;
     storage.compact(upTo, () => {
       raft.compacted(storage.base);

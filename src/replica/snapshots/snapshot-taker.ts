@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
@@ -182,6 +183,11 @@ export class SnapshotTaker {
       return;
     }
     const index = machine.lastApplied;
+    // S21: a snapshot covers only committed entries.
+    assert(
+      index <= this.raft.commitIndex,
+      () => `a snapshot of entry ${index}, which is not committed`,
+    );
     const id = random.u32() * 2 ** 21 + (random.u32() >>> 11);
     const meta = { index, term: this.raft.termAt(index), id, configuration: this.configuration! };
     const writer = storage.snapshots.begin(meta);
@@ -240,6 +246,7 @@ export class SnapshotTaker {
   }
 
   private finish(taking: Taking): void {
+    assert(taking.verifier.defect === null, () => 'a snapshot gets its name before it is verified');
     taking.phase = 'finishing';
     this.snapshots.pinWhatIsSent();
     taking.writer.finish((info) => {

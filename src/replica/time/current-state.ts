@@ -32,8 +32,8 @@ export class CurrentState {
     this.heardMs = nowMs;
   }
 
-  /** §8: a new leader doesn't know what its predecessors have committed until it has committed an entry of
-   *  its own term. */
+  /** §8: a new leader doesn't know what its predecessors have committed until it has committed an entry
+   *  of its own term. */
   get isSettled(): boolean {
     const { appliedIndex, role, termStart } = this.raft.state;
     return role !== 'leader' || appliedIndex >= termStart;

@@ -183,8 +183,8 @@ function recoverLog(
 /**
  * Called if the log begins after entries that no intact snapshot has. If the snapshot is corrupt, the
  * leader has to send everything again. If it is missing, the operator may be able to put it back.
- * If it was wrong when it was written, the other members probably have the same bug, so no leader may come.
- * Then the directory stays as it is.
+ * If it was wrong when it was written, the other members probably have the same bug, so no leader may
+ * come. Then the directory stays as it is.
  */
 export function judgeGap(
   image: StateImage,

@@ -3,9 +3,9 @@ import { native } from '../../base/native.ts';
 import { type Disk, DiskError, type DiskFile, openIfThere } from '../../platform/disk.ts';
 
 /*
- * The file `applying` says which entry a process is applying (replica/fatal-entries.ts). It has to outlive
- * the process, but not the machine, so it is never synced. Nothing depends on it: errors are ignored, and a
- * damaged file counts as missing.
+ * The file `applying` says which entry a process is applying (replica/fatal-entries.ts). It has to
+ * outlive the process, but not the machine, so it is never synced. Nothing depends on it: errors are
+ * ignored, and a damaged file counts as missing.
  *
  *     index u64 · opcode u8 · attempts u32 · CRC-32 of these u32
  */

@@ -25,8 +25,8 @@ const HASH_EVERY = 64;
  *   state, and both agree with the reference machine.
  *
  * Evidence: every applied entry with its reply, and a hash of the state after it. The first node to
- * apply an entry is compared with the reference machine, and all others with the first. A node that skips a read
- * has no reply, but must have the same state.
+ * apply an entry is compared with the reference machine, and all others with the first. A node that skips
+ * a read has no reply, but must have the same state.
  */
 export class StateMachineJudge extends Judge {
   /** By index: the state's hash after that entry, on the first node that applied it. */
