@@ -79,7 +79,8 @@ export const CAUGHT_ERROR_STEPS = 200;
 export const SHORT_LIST_LENGTH = 32;
 /** Copying this many values of a longer list costs one step. */
 export const LIST_VALUES_PER_STEP = 8;
-/** V8 hashes only the length of a longer string, so a table compares such a key with all of that length. */
+/** V8 hashes only the length of a longer string, so a table compares such a key with all of that
+ *  length. */
 export const HASHED_KEY_BYTES_MAX = 16_383;
 export const COMPARED_KEY_BYTES_PER_STEP = 512;
 /** Variables of one function that are visible at once, as in Lua. */
@@ -141,9 +142,6 @@ export const HEAP = {
   listValue: 48,
   /** An argument of a command, besides its bytes. */
   argument: 256,
-  /** An item of the script's reply, and what a nested list takes besides. */
-  replyItem: 64,
-  replyList: 64,
   /** A compiled name, constant, operation or statement. */
   code: 400,
 } as const;

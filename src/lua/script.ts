@@ -43,14 +43,11 @@ export function compile(
 
 /** @param machine a new one for each run */
 export function run(script: Script, machine: Machine): Outcome {
-  const { mark } = machine.memory;
   try {
     return { kind: 'returned', values: script.main(machine, []) };
   } catch (error) {
     if (error instanceof LuaError) return { kind: 'failed', error: error.value, line: error.line };
     if (!(error instanceof LimitExceeded)) throw error;
     return { kind: 'stopped', reason: error.reason, line: machine.line };
-  } finally {
-    machine.memory.release(mark);
   }
 }

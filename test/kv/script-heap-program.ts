@@ -1,4 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
+import { pack, ReplyCursor } from '../../src/base/packed-reply.ts';
+import type { Reply } from '../../src/base/reply.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { Told } from './told.ts';
@@ -23,12 +25,22 @@ const told = new Told({}, machineOfLevel(level));
 const { machine } = told;
 machine.publications.isHeard = true;
 
+function firstError(reply: Reply): string | undefined {
+  const bytes = pack(reply);
+  if (bytes.kind !== 'packed') return reply.kind === 'error' ? reply.text : undefined;
+  for (const cursor = ReplyCursor.of(bytes); !cursor.isAtEnd; ) {
+    cursor.next();
+    const leaf = cursor.list === null && !cursor.isBulk ? cursor.leaf : null;
+    if (leaf?.kind === 'error' && leaf.text.startsWith('ERR')) return leaf.text;
+  }
+  return undefined;
+}
+
 function resultOf(request: readonly string[]): Result {
   const { revision } = machine;
   const reply = told.tellWords(request);
   machine.publications.take();
-  const errors = (reply.kind === 'array' ? reply.items : [reply]).filter((each) => 'text' in each);
-  const text = errors.find((each) => each.text.startsWith('ERR'))?.text;
+  const text = firstError(reply);
   return { outcome: text?.slice(0, 200) ?? reply.kind, hasChanged: machine.revision > revision };
 }
 parentPort!.postMessage(requests.map(resultOf));

@@ -44,6 +44,9 @@ const GREEDY: readonly string[] = [
         `local function f(n, ...) if n < 25 then return f(n + 1, ${'1,'.repeat(30_000)} ...) end
          return f(n, ...) end return f(0)`,
         `local function f(n) return {${'-n,'.repeat(20_000)} f(n + 0.5)} end return f(0.5)`,
+        `local t = {} for i = 1, 5000 do t[i] = 'element' end
+         for i = 1, 100 do redis.call('RPUSH', 'l', unpack(t)) end
+         ${fill("redis.call('LRANGE', 'l', 0, -1)")}`,
         "local s = ('x'):rep(8000) for i = 1, 1e9 do redis.call('SET', s .. i, '') end",
       ]
     : []),
@@ -54,7 +57,7 @@ const LARGE: readonly string[] = [
   "local s = '' for i = 1, 20000 do s = s .. 'x' end return #s",
   'for i = 1, 900000 do local t = {id = i} end return 1',
   'local t = {} for i = 1, 500000 do t[i] = {id = i} end return #t',
-  'local t = {} for i = 1, 1000000 do t[i] = i end return t',
+  'local t = {} for i = 1, 2000000 do t[i] = i end return t',
   "local t = {} for i = 1, 250 do t[i] = ('x'):rep(1e6):sub(-20) end return #t",
   "return #(('x'):rep(5e6):gsub('y', ''))",
   "return #('%%'):rep(6e6):format()",
@@ -79,12 +82,14 @@ describe(`with a heap of ${HEAP_MIB} MiB`, () => {
     assert.deepEqual(results, [{ outcome, hasChanged: true }]);
   });
 
-  it('the replies of the scripts in one transaction count together', async () => {
-    const script = evalOf("local s = ('x'):rep(3e7) s:byte() return s");
+  it('the messages of the scripts in one transaction count together', async () => {
+    const script = evalOf(
+      "local s = ('x'):rep(1e6) for i = 1, 50 do redis.call('PUBLISH', 'c', s) end",
+    );
     const [result] = await apply([
       [
         'TRANSACTION',
-        ...Array(10)
+        ...Array(5)
           .fill(['3', ...script])
           .flat(),
       ],
@@ -95,7 +100,7 @@ describe(`with a heap of ${HEAP_MIB} MiB`, () => {
   for (const source of runsAll ? LARGE : []) {
     it(`a script works: ${source}`, async () => {
       const [result] = await apply([evalOf(source)]);
-      assert.match(result!.outcome, /^(integer|array)$/);
+      assert.match(result!.outcome, /^(integer|packed)$/);
     });
   }
 

@@ -40,8 +40,8 @@ describe('a script', () => {
   });
 
   it('pays for compiling, in a transaction with more scripts than a cache holds', () => {
-    const sources = ['a', 'b', 'c'].map((name) => `local ${name} ${`${name}=1 `.repeat(5000)}`);
-    const limits = { ...defaultLimits, entryWorkMax: 100_000 };
+    const sources = ['a', 'b', 'c'].map((name) => `local ${name} ${`${name}=1 `.repeat(8000)}`);
+    const limits = { ...defaultLimits, entryWorkMax: 150_000 };
     const told = new Told({}, new StateMachine(undefined, limits));
     raiseLevel(told.machine, 8);
     const calls = sources.map((source) => {

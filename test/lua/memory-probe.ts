@@ -99,6 +99,7 @@ const SCRIPTS: readonly string[] = [
 
 /** Sources whose compiled form is large. */
 const SOURCES: readonly string[] = [
+  `return '${'x'.repeat(60_000)}'`,
   `local a ${'a=a '.repeat(5000)}`,
   `local a ${'a()'.repeat(5000)}`,
   `local a ${'a:a()'.repeat(5000)}`,

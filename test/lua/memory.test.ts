@@ -53,11 +53,6 @@ describe('the memory of a script', () => {
     assert.match(run(source, MIB), /^-ERR the script uses more than 1048576 bytes of memory/);
   });
 
-  it('includes the reply', () => {
-    const source = 'local t = {1} for i = 1, 15 do t = {t, t} end return t';
-    assert.match(run(source, MIB), /bytes of memory/);
-  });
-
   it('has no limit in older editions', () => {
     const source = "local s = ('x'):rep(2e8) return #s";
     assert.equal(replyText(evaluate(source, { edition: 2 })), '200000000');

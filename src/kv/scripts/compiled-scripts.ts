@@ -8,9 +8,10 @@ export interface Compiled {
 }
 
 const COUNT_MAX = 1000;
-const HEAP_BYTES_MAX = 16 * 2 ** 20;
+/** Room for all scripts of a large library: the 64 of BullMQ count 17 MiB. */
+const HEAP_BYTES_MAX = 24 * 2 ** 20;
 /** A byte of a source counts this much. Constants and names keep copies of its parts. */
-const SOURCE_BYTE_BYTES = 16;
+const SOURCE_BYTE_BYTES = 3;
 
 /** Compiled scripts by their sources. When it is full, it forgets all of them. */
 export class CompiledScripts {

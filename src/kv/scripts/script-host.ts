@@ -34,8 +34,6 @@ class EntryScripts {
   /** Unlike the cache of the node, this one has the same scripts on all nodes. */
   readonly compiled = new CompiledScripts();
   runs = 0;
-  /** The memory of their replies. */
-  replyBytes = 0;
 
   constructor(index: Index) {
     this.index = index;
@@ -97,11 +95,6 @@ export class ScriptHost implements ScriptEngine {
     return this.lastEntry;
   }
 
-  /** What the entry keeps in memory besides the values of the running script. */
-  private get hostBytes(): number {
-    return this.entry.replyBytes + this.state.heldBytes;
-  }
-
   private newRunner(): ScriptRunner {
     const { edition, state } = this;
     return new ScriptRunner(
@@ -137,8 +130,7 @@ export class ScriptHost implements ScriptEngine {
     const wasRunning = this.isRunning;
     this.isRunning = true;
     state.attempt(() => {
-      const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: this.hostBytes });
-      this.entry.replyBytes += result.heapBytes;
+      const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: state.heldBytes });
       state.spend(result.steps / STEPS_PER_UNIT);
       reply = result.reply;
       return result.hasReturned;
@@ -189,7 +181,7 @@ export class ScriptHost implements ScriptEngine {
       reply = this.replyTo(args);
     });
     machine.step(COMMAND_STEPS + Math.ceil(units * STEPS_PER_UNIT));
-    machine.memory.setHostBytes(this.hostBytes);
+    machine.memory.setHostBytes(state.heldBytes);
     return reply;
   }
 

@@ -20,7 +20,7 @@ export interface ScriptArguments {
   readonly argv: readonly string[];
   /** Where `math.random` starts: a signed 32-bit integer. */
   readonly seed: number;
-  /** What the host keeps for earlier scripts of the same entry. It counts as the script's memory. */
+  /** What the host keeps for earlier commands of the same entry. It counts as the script's memory. */
   readonly hostBytes?: number;
 }
 
@@ -30,8 +30,6 @@ export interface ScriptResult {
   readonly hasReturned: boolean;
   /** What it has cost. */
   readonly steps: number;
-  /** What the reply keeps in memory. */
-  readonly heapBytes: number;
 }
 
 /**
@@ -42,12 +40,12 @@ export interface ScriptResult {
  * | --- | --- |
  * | `pairs` follows the hashes of keys | 1, 2, 3 and so on, then the other keys as they were added |
  * | `#t` of a list with gaps depends on its history | another border may be found |
- * | `math.random` continues the sequence of earlier scripts | starts anew in each script, with another seed |
- * | `tostring(t)` has an address | has a number that counts from 1 in each script |
+ * | `math.random` continues the sequence of earlier scripts | starts anew in each script, with another
+ * seed | | `tostring(t)` has an address | has a number that counts from 1 in each script |
  * | `pcall` catches a stack overflow | ends the script, like every limit |
  * | tail calls take no stack | count as calls |
- * | `error(text, 2)` counts `pcall` and other library functions as levels | counts only those of the script |
- * | functions can call each other thousands of levels deep | about 400 levels |
+ * | `error(text, 2)` counts `pcall` and other library functions as levels | counts only those of the
+ * script | | functions can call each other thousands of levels deep | about 400 levels |
  * | `a + b + …` can have any length | 200 operators, like `..` in Redis |
  * | `0/0` prints "-nan" or "nan" | always "-nan" |
  * | settings of `cjson` stay for later scripts | each script finds the defaults |
@@ -112,13 +110,13 @@ export class ScriptRunner {
     const { memory, steps: stepsOfRun } = machine;
     const hasReturned = outcome.kind === 'returned';
     const value = hasReturned ? outcome.values[0] : outcome.error;
-    memory.endWith(value);
-    const converter = new ScriptReply(machine);
+    // The clusters that run the first edition count the size of a transaction's replies by their objects.
+    const converter = new ScriptReply(machine, this.edition > 1);
     const reply = hasReturned
       ? converter.of(value)
       : converter.line('error', errorText(machine, value, this.edition) + place(sha, outcome.line));
     const steps = memory.isLimited ? machine.steps : stepsOfRun;
-    return { reply, hasReturned, steps, heapBytes: converter.heapBytes };
+    return { reply, hasReturned, steps };
   }
 }
 
@@ -126,7 +124,7 @@ const place = (sha: string, line: number): string => ` script: ${sha}, on @${CHU
 
 function stopped(reason: string, { line, steps }: Machine, sha: string): ScriptResult {
   const reply: Reply = { kind: 'error', text: `ERR ${reason}${place(sha, line)}` };
-  return { reply, hasReturned: false, steps, heapBytes: 0 };
+  return { reply, hasReturned: false, steps };
 }
 
 /** The reply to a script that doesn't compile. */

@@ -1,7 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { byteString } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
-import { unpack } from '../../base/packed-reply.ts';
+import { ReplyCursor } from '../../base/packed-reply.ts';
 import { array, type Reply } from '../../base/reply.ts';
 import { TABLE_BYTES, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
@@ -36,7 +36,7 @@ export function luaValueOf(machine: Machine, reply: Reply): LuaValue {
     case 'by-key':
       return list(machine, reply.entries.map(array));
     case 'packed':
-      return luaValueOf(machine, unpack(reply));
+      return nextValue(machine, ReplyCursor.of(reply));
     case 'push':
       return list(machine, reply.messages.flat());
     default:
@@ -54,7 +54,24 @@ function field(machine: Machine, name: string, text: string): LuaTable {
   return machine.newRecord(name, string(machine, text));
 }
 
-function list(machine: Machine, items: readonly Reply[]): LuaTable {
-  machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * items.length);
-  return machine.newTable(items.map((item) => luaValueOf(machine, item)));
+const list = (machine: Machine, items: readonly Reply[]): LuaTable =>
+  table(machine, items.length, (i) => luaValueOf(machine, items[i]!));
+
+/** Converts the next value of a packed reply, without making objects of its lists first. */
+function nextValue(machine: Machine, cursor: ReplyCursor): LuaValue {
+  cursor.next();
+  if (cursor.list === null) return luaValueOf(machine, cursor.leaf);
+  const next = () => nextValue(machine, cursor);
+  return cursor.list === 'by-key'
+    ? table(machine, cursor.count, () => table(machine, 2, next))
+    : table(machine, cursor.itemCount, next);
+}
+
+/** A list, which is counted before its items are converted. */
+function table(machine: Machine, length: number, item: (index: number) => LuaValue): LuaTable {
+  machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * length);
+  const items = new Array<LuaValue>(length);
+  const result = machine.newTable(items);
+  for (let i = 0; i < length; i++) items[i] = item(i);
+  return result;
 }

@@ -1,10 +1,12 @@
+import { ByteReader, ByteWriter, writeU32 } from '../../base/bytes.ts';
+import { readReply, writeHead, writeReply } from '../../base/packed-reply.ts';
 import { NULL, type Reply } from '../../base/reply.ts';
 import {
-  HEAP,
   LINE_BYTES_PER_STEP,
   REPLY_BYTES_MAX,
   REPLY_ITEM_STEPS,
   REPLY_NESTING_MAX,
+  STRING_BYTES_PER_STEP,
   TABLE_ITEM_BYTES,
 } from '../limits.ts';
 import { LimitExceeded } from '../runtime/errors.ts';
@@ -15,6 +17,9 @@ import { convertedText } from '../text/text-builder.ts';
 
 const REASON = 'the reply of the script is too large';
 const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
+/** A longer list stays packed (base/packed-reply.ts). */
+const OBJECT_ITEMS_MAX = 2048;
+const OBJECT_BYTES_MAX = 64 * 1024;
 
 /**
  * Makes the reply of a script from the value that it has returned, by Redis's rules for RESP2. A small
@@ -22,34 +27,47 @@ const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
  * limited, that stops the script. In older editions, errors replace the parts that don't fit.
  */
 export class ScriptReply {
-  /** What the reply keeps in memory, at most. */
-  heapBytes = 0;
   private readonly machine: Machine;
+  private readonly mayPack: boolean;
+  private items = 0;
   private bytes = 0;
   /** Of errors and statuses. Older editions don't add them to `bytes`. */
   private lineBytes = 0;
 
-  constructor(machine: Machine) {
+  constructor(machine: Machine, mayPack: boolean) {
     this.machine = machine;
+    this.mayPack = mayPack;
   }
 
   /** @throws LimitExceeded */
-  of(value: LuaValue, nesting = 0): Reply {
+  of(value: LuaValue): Reply {
+    const item = this.item(value);
+    if (!(item instanceof LuaTable)) return item;
+    const writer = new ByteWriter();
+    if (!this.writeList(writer, item, 0)) return TOO_LARGE;
+    const bytes = writer.view();
+    const isPacked =
+      this.mayPack && (this.items > OBJECT_ITEMS_MAX || bytes.length > OBJECT_BYTES_MAX);
+    return isPacked ? { kind: 'packed', bytes } : readReply(new ByteReader(bytes));
+  }
+
+  /** @returns the table itself if it is a list */
+  private item(value: LuaValue): Reply | LuaTable {
+    this.items++;
     this.bytes += TABLE_ITEM_BYTES;
     this.machine.work(REPLY_ITEM_STEPS);
-    this.addObject(HEAP.replyItem);
     if (typeof value === 'number') return { kind: 'integer', value: integerOf(value) };
     if (value === true) return { kind: 'integer', value: 1 };
     if (typeof value === 'string') {
       this.bytes += value.length;
-      this.heapBytes += HEAP.string + value.length;
+      this.machine.work(value.length / STRING_BYTES_PER_STEP);
       return this.isTooLarge() ? TOO_LARGE : { kind: 'bulk', bytes: value };
     }
     if (!(value instanceof LuaTable)) return NULL;
     const error = value.get('err');
     if (typeof error === 'string') return this.line('error', error);
     const status = value.get('ok');
-    return typeof status === 'string' ? this.line('simple', status) : this.array(value, nesting);
+    return typeof status === 'string' ? this.line('simple', status) : value;
   }
 
   /** An error or a status. @throws LimitExceeded */
@@ -58,7 +76,6 @@ export class ScriptReply {
     if (this.lineBytes > REPLY_BYTES_MAX) return TOO_LARGE;
     const { machine } = this;
     this.lineBytes += text.length;
-    this.heapBytes += HEAP.string + text.length;
     if (machine.memory.isLimited) {
       this.bytes += text.length;
       if (this.isTooLarge()) return TOO_LARGE;
@@ -67,23 +84,26 @@ export class ScriptReply {
     return { kind, text: convertedText(machine.memory, text, oneLine) };
   }
 
-  /** The items up to the first nil. */
-  private array(table: LuaTable, nesting: number): Reply {
-    if (nesting >= REPLY_NESTING_MAX) return TOO_LARGE;
-    this.addObject(HEAP.replyList);
-    const items: Reply[] = [];
-    for (let i = 1; ; i++) {
-      const item = table.get(i);
-      // The copy has no spare room.
-      if (item === undefined) return { kind: 'array', items: items.slice() };
-      if (this.isTooLarge()) return TOO_LARGE;
-      items.push(this.of(item, nesting + 1));
+  /** Writes the items up to the first nil. @returns false if they are too many, or too deep */
+  private writeList(writer: ByteWriter, table: LuaTable, nesting: number): boolean {
+    if (nesting >= REPLY_NESTING_MAX) return false;
+    writeHead(writer, 'array', 0);
+    const countAt = writer.length - 4;
+    for (let count = 0; ; count++) {
+      const value = table.get(count + 1);
+      if (value === undefined) {
+        writeU32(writer.bytes, countAt, count);
+        return true;
+      }
+      if (this.isTooLarge()) return false;
+      const item = this.item(value);
+      const start = writer.length;
+      if (!(item instanceof LuaTable)) writeReply(writer, item);
+      else if (!this.writeList(writer, item, nesting + 1)) {
+        writer.length = start;
+        writeReply(writer, TOO_LARGE);
+      }
     }
-  }
-
-  private addObject(bytes: number): void {
-    this.heapBytes += bytes;
-    this.machine.memory.addObject(bytes);
   }
 
   private isTooLarge(): boolean {

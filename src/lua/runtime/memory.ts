@@ -1,4 +1,5 @@
 import { BYTES_BETWEEN_COUNTS, HEAP } from '../limits.ts';
+import { flatCopy } from '../text/flat-copy.ts';
 import { LimitExceeded } from './errors.ts';
 import { LuaTable } from './table.ts';
 import type { Box, Closure, LuaValue, LuaValues } from './values.ts';
@@ -30,16 +31,10 @@ export interface Variables {
 /** A number stands for this many reserved bytes. */
 type Held = Exclude<LuaValue, boolean | undefined> | LuaValues | Variables;
 
-/** V8 copies shorter strings. A longer one may point into the string that it was taken from. */
-const SHARED_LENGTH_MIN = 13;
 const EMPTY_PATTERN = /(?:)/;
 
 /** Strings of one byte exist only once. */
 const stringBytes = (length: number): number => (length <= 1 ? 0 : HEAP.string + length);
-
-/** A string that keeps no other string alive, and isn't a tree of pieces. */
-const copyOf = (text: string): string =>
-  text.length < SHARED_LENGTH_MIN ? text : [text.slice(0, 1), text.slice(1)].join('');
 
 export class Memory {
   /** False in the editions without a limit, which copy no strings. */
@@ -85,7 +80,7 @@ export class Memory {
   /** A new string for the script, equal to `text`, which may be a part of a longer one. */
   own(text: string): string {
     this.addString(text.length);
-    return this.isLimited ? copyOf(text) : text;
+    return this.isLimited ? flatCopy(text) : text;
   }
 
   /** A new string for the script. It is counted before it is created. */
@@ -98,7 +93,7 @@ export class Memory {
     }
     this.addString(length);
     const text = parts.join(separator);
-    return this.isLimited && longest === length ? copyOf(text) : text;
+    return this.isLimited && longest === length ? flatCopy(text) : text;
   }
 
   /** What the host keeps because of the script, for example to undo it. */
@@ -144,12 +139,6 @@ export class Memory {
   /** Call this only where every value that the script can still use is held. */
   countIfDue(): void {
     if (this.bytesUntilCount <= 0) this.count();
-  }
-
-  /** The script has ended with this value. What else it has used is garbage. */
-  endWith(value: LuaValue): void {
-    this.hold(value);
-    if (this.isLimited && this.bytes > BYTES_BETWEEN_COUNTS) this.count();
   }
 
   /** As `countIfDue`, at once. */

@@ -2,6 +2,7 @@ import type { ScriptLimits } from '../limits.ts';
 import { parseNumber } from '../numbers/parse-number.ts';
 import { CHUNK_NAME, LuaSyntaxError } from '../runtime/errors.ts';
 import { isAlphanumeric, isDigit, isNamePart, isSpace } from '../text/characters.ts';
+import { flatCopy } from '../text/flat-copy.ts';
 import { KEYWORDS, type Token } from './tokens.ts';
 
 /** The longest first. */
@@ -125,7 +126,7 @@ export class Lexer {
       if (char === quote) break;
       value += char === '\\' ? this.escape(quote + value) : char;
     }
-    return this.token('<string>', quote + value + quote, value);
+    return this.token('<string>', quote + value + quote, flatCopy(value));
   }
 
   private escape(read: string): string {

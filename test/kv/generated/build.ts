@@ -1,0 +1,68 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { nodeNative } from '../../../src/host/native.ts';
+
+/** What the generator needs of a build. It may be a released one, or a copy with counters. */
+export type Build = typeof import('../../../src/kv/state-machine.ts') &
+  typeof import('../../../src/kv/commands/command.ts') &
+  typeof import('../../../src/kv/commands/definitions.ts');
+
+const MODULES = ['kv/state-machine.js', 'kv/commands/command.js', 'kv/commands/definitions.js'];
+
+/** The compiled source of this build. */
+export const THIS_BUILD = fileURLToPath(new URL('../../../src/', import.meta.url));
+
+export async function loadBuild(folder: string): Promise<Build> {
+  const load = (path: string) => import(pathToFileURL(join(folder, path)).href);
+  (await load('base/native.js')).installNative(nodeNative);
+  return Object.assign({}, ...(await Promise.all(MODULES.map(load))));
+}
+
+/** What a copy with counters has really done. Unlike time and heap, it is the same in every run. */
+export interface Counters {
+  /** Rounds of all loops. */
+  rounds: number;
+  /** The most elements that an array, a set or a map of src/kv had when it grew. */
+  elementsMax: number;
+}
+
+/** Far more than small limits allow between two resets of the counters. */
+const ROUNDS_MAX = 30_000_000;
+
+const COUNTERS = `
+export const counters = { rounds: 0, elementsMax: 0 };
+export function endless() {
+  counters.rounds = 0;
+  throw new Error('a loop seems to have no end');
+}
+export function grows(container) {
+  const isList = Array.isArray(container);
+  const size = isList ? container.length : container instanceof Set || container instanceof Map ? container.size : 0;
+  if (size > counters.elementsMax) counters.elementsMax = size;
+  return container;
+}`;
+
+/** The compiler writes the head of each loop on a line of its own. */
+const LOOP_HEAD = /^(\s*(?:for|while) \(.*\))( \{)?$/gm;
+const GROWTH = /(?<![\w.)\]?])([\w.]+)\.(push|add|set)\(/g;
+
+/** Copies the state machine of this build into a folder, adds counters, and loads it. */
+export async function loadCountingBuild(folder: string): Promise<[Build, Counters]> {
+  const counters = pathToFileURL(join(folder, 'counters.js')).href;
+  writeFileSync(new URL(counters), COUNTERS);
+  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
+  for (const path of readdirSync(THIS_BUILD, { recursive: true, encoding: 'utf8' })) {
+    if (!/^(base|lua|kv)\b.*\.js$/.test(path)) continue;
+    let source = readFileSync(join(THIS_BUILD, path), 'utf8').replace(/^\/\/# source.*/m, '');
+    source = source.replace(
+      LOOP_HEAD,
+      `$1 if (++counters$$.rounds > ${ROUNDS_MAX}) endless$$(); else$2`,
+    );
+    if (path.startsWith('kv')) source = source.replace(GROWTH, 'grows$$($1).$2(');
+    const header = `import { counters as counters$, endless as endless$, grows as grows$ } from '${counters}';`;
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), header + source);
+  }
+  return [await loadBuild(folder), (await import(counters)).counters];
+}

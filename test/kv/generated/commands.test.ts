@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { Prng } from '../../../src/base/prng.ts';
+import { installNodeNative } from '../../../src/host/native.ts';
+import { arityFits } from '../../../src/kv/commands/command-info.ts';
+import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
+import { amount } from '../../amount.ts';
+import { machineOfLevel } from '../snapshots.ts';
+import { Told } from '../told.ts';
+import { loadCountingBuild } from './build.ts';
+import { Checks } from './checks.ts';
+import { START_MS } from './data.ts';
+import { drawRequest } from './requests.ts';
+import {
+  extremeScenario,
+  runSeeds,
+  type Scenario,
+  SEEDS_PER_ROUND,
+  SMALL_SETUP,
+  seedsUpTo,
+} from './scenario.ts';
+
+installNodeNative();
+
+describe('the rules for all commands hold', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dkvs-counting-'));
+  let counting: Awaited<ReturnType<typeof loadCountingBuild>>;
+  before(async () => {
+    counting = await loadCountingBuild(folder);
+  });
+  after(() => rmSync(folder, { recursive: true }));
+  const run = (scenario: Scenario) => Checks.run(scenario, counting);
+
+  it('for each extreme value of each operand', () => {
+    runSeeds(seedsUpTo(replicatedCommands.length), run, extremeScenario);
+    assert.ok(counting[1].rounds > 0, 'the copy counts no loops');
+  });
+
+  it('for random requests on keys of all shapes', () => {
+    runSeeds(seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 2, 8) * SEEDS_PER_ROUND), run);
+  });
+});
+
+function succeeds(request: readonly string[]): boolean {
+  const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
+  told.clockMs = START_MS;
+  for (const each of SMALL_SETUP) told.tellWords(each);
+  return told.tellWords(request).kind !== 'error';
+}
+
+it('the generator makes requests that succeed, for every command', () => {
+  const random = new Prng(1);
+  const failing = replicatedCommands.filter((spec) => {
+    for (let i = 0; i < 300; i++) {
+      const request = drawRequest(spec, { type: 'list', shapes: ['small'] }, random);
+      if (arityFits(spec, request.length) && succeeds(request)) return false;
+    }
+    return true;
+  });
+  const names = failing.map(({ name }) => name);
+  assert.deepEqual(names, [], 'add the values of their operands to operands.ts');
+});

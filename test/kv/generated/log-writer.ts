@@ -1,0 +1,58 @@
+import { bytesOf } from '../../../src/base/bytes.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
+import { index, term } from '../../../src/base/ids.ts';
+import type { Limits } from '../../../src/base/limits.ts';
+import { arityFits } from '../../../src/kv/commands/command-info.ts';
+import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
+import type { Build } from './build.ts';
+import { START_MS } from './data.ts';
+import type { Step } from './scenario.ts';
+
+/** Makes entries of requests, as a leader does. */
+export class LogWriter {
+  clockMs = START_MS;
+  private readonly build: Build;
+  private readonly limits: Limits;
+  private readonly level: number;
+  private readonly sessionId = newSessionId(START_MS, index(1), [1, 2]);
+  private sequence = 0;
+  private lastIndex = 0;
+
+  constructor(build: Build, limits: Limits, level: number) {
+    this.build = build;
+    this.limits = limits;
+    this.level = level;
+  }
+
+  /** The first entry, which sets the feature level. */
+  first(): Entry {
+    return this.seal(unsealedRecord(encodeFeatureLevel(this.level)), EntryType.FeatureLevel);
+  }
+
+  /** @returns the reason if a node would refuse the request before it looks at the length */
+  recordOf({ request, afterMs = 0, inSession = false }: Step): Uint8Array | string {
+    const { build, level } = this;
+    this.clockMs += afterMs;
+    const args = request.map(bytesOf);
+    const spec = build.replicatedCommand(args);
+    if (spec === undefined || !arityFits(spec, args.length)) return 'no such command';
+    const command = spec.parse(args, this.limits);
+    if (command.kind === 'error') return command.text;
+    if (build.newestOperation(command).featureLevel > level) return 'a newer command';
+    const session = inSession
+      ? {
+          id: this.sessionId,
+          acknowledged: Math.max(this.sequence - 2, 0),
+          sequence: ++this.sequence,
+        }
+      : null;
+    const record = build.encodeCommand(command, undefined, level, session);
+    build.stampTime(record, this.clockMs);
+    return record;
+  }
+
+  seal(record: Uint8Array, type: EntryType = EntryType.Command): Entry {
+    return sealEntry(record.slice(), type, term(1), index(++this.lastIndex));
+  }
+}

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { defaultLimits } from '../../../src/base/limits.ts';
+import { amount } from '../../amount.ts';
+import { cases } from '../../lua/cases.ts';
+import { ScriptGenerator } from '../../lua/generated-scripts.ts';
+import { ScriptMutator } from '../../lua/mutated-scripts.ts';
+import { type Build, loadBuild, THIS_BUILD } from './build.ts';
+import { LogWriter } from './log-writer.ts';
+import { assertSameReply } from './replies.ts';
+import {
+  drawScenario,
+  extremeScenario,
+  runSeeds,
+  type Scenario,
+  SEEDS_PER_ROUND,
+  seedsUpTo,
+} from './scenario.ts';
+
+/* Compares this build with a released one at the older feature levels, where both may be in one cluster.
+ * DKVS_RELEASED_BUILD names a built checkout of the release. */
+
+const checkout = process.env['DKVS_RELEASED_BUILD'];
+const skip = checkout === undefined && 'DKVS_RELEASED_BUILD is not set';
+const rounds = amount('DKVS_GENERATED_ROUNDS', 8);
+/** The limits on replies and work are those of the release, which has no others. */
+const limits = { ...defaultLimits, allowFlushall: true };
+
+function compare({ steps }: Scenario, builds: readonly Build[], level: number): void {
+  const [now, then] = builds.map((build) => {
+    const log = new LogWriter(build, limits, level);
+    const machine = new build.StateMachine();
+    machine.publications.isHeard = true;
+    machine.apply(log.first());
+    return { log, machine };
+  });
+  for (const step of steps) {
+    const [record, released] = [now!, then!].map(({ log }) => log.recordOf(step));
+    // The text of a refusal matters only within a script.
+    if (typeof record === 'string' && typeof released === 'string') continue;
+    assert.deepEqual(record, released, 'the builds parse a request differently');
+    const [one, other] = [now!, then!].map(({ log, machine }) => {
+      const before = machine.work;
+      const reply = machine.apply(log.seal(record as Uint8Array));
+      return { reply, work: machine.work - before, messages: machine.publications.take() };
+    });
+    assertSameReply(one!.reply, other!.reply, 'the builds reply differently');
+    assert.equal(now!.machine.hash(), then!.machine.hash(), 'the builds have different states');
+    assert.deepEqual(one!.messages, other!.messages, 'the builds publish different messages');
+    // A step of a script is an eighth of a unit.
+    const isSame = Math.abs(one!.work - other!.work) < 1e-3;
+    assert.ok(isSame, `the builds count different work\n${one!.work} and ${other!.work} units`);
+  }
+}
+
+/** The release takes seconds and gigabytes for these, or crashes. */
+const stopsRelease = (request: readonly string[]): boolean =>
+  request.some((word) => word.includes('1e6')) ||
+  (request.some((word) => /RAND/.test(word)) && request.some((word) => /^-\d{6}/.test(word)));
+
+const harmless =
+  (draw: (seed: number) => Scenario) =>
+  (seed: number): Scenario => ({
+    limits: {},
+    steps: draw(seed).steps.filter(({ request }) => !stopsRelease(request)),
+  });
+
+/** Seed 0 has the scripts of the tests of Lua. */
+function drawScripts(seed: number): Scenario {
+  const [generator, mutator] = [new ScriptGenerator(seed), new ScriptMutator(seed)];
+  const sources =
+    seed === 0
+      ? Object.values(cases).flatMap((list) => list.map(({ source }) => source))
+      : Array.from({ length: 30 }, (_, i) => (i % 3 ? generator.script() : mutator.mutated()));
+  const steps = sources.map((source) => ({ request: ['EVAL', source, '1', 'k1', 'a1', 'a2'] }));
+  return { limits: {}, steps };
+}
+
+const DRAWS = {
+  commands: harmless(drawScenario),
+  'extreme operands': harmless(extremeScenario),
+  scripts: drawScripts,
+};
+
+describe('this build and the released one agree', { skip }, () => {
+  for (const level of [7, 6]) {
+    for (const [what, draw] of Object.entries(DRAWS)) {
+      it(`on ${what} at feature level ${level}`, async () => {
+        const builds = [await loadBuild(THIS_BUILD), await loadBuild(join(checkout!, 'build/src'))];
+        runSeeds(
+          seedsUpTo(rounds * SEEDS_PER_ROUND),
+          (scenario) => compare(scenario, builds, level),
+          draw,
+        );
+      });
+    }
+  }
+});
