@@ -1,6 +1,7 @@
 /**
- * What scripts can use. Every replica must come to the same result, so the feature level of the cluster
- * decides which edition runs, and an edition never changes. The third has the language of the second, with other limits.
+ * A version of the language, its libraries and its limits. Every node must come to the same result, so
+ * the cluster's feature level selects the edition, and a released edition never changes. Edition 2 adds
+ * libraries. Edition 3 adds the limit on memory.
  */
 export type Edition = 1 | 2 | 3;
 

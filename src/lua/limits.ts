@@ -24,9 +24,9 @@ export interface ScriptLimits {
   /** Nested calls. Each counts the nesting of the function's source too, so that the JavaScript stack
    *  suffices for all of them. */
   readonly callDepthMax: number;
-  /** Longer text is no number. */
+  /** A longer string is never converted to a number. */
   readonly numberBytesMax: number;
-  /** Whether looking through a string costs steps in all functions. */
+  /** Whether `Machine.search` costs steps. */
   readonly countsSearches: boolean;
   /** Whether `Machine.work` costs steps. */
   readonly countsAllWork: boolean;
@@ -58,7 +58,7 @@ export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
   3: { ...secondLimits, memoryBytesMax: 128 * MIB, countsAllWork: true },
 };
 
-/** The host can do something after this many steps, about 1 ms. */
+/** After this many steps, about 1 ms, the node gets a chance to send heartbeats. */
 export const STEPS_PER_SLICE = 20_000;
 /** Reading or creating this many bytes of a string costs one step. */
 export const STRING_BYTES_PER_STEP = 128;
@@ -93,19 +93,19 @@ export const PATTERN_DEPTH_MAX = 200;
 export const PATTERN_CAPTURES_MAX = 32;
 /** `__index` and `__newindex` that lead from one table to the next. */
 export const METATABLE_CHAIN_MAX = 100;
-/** Values that `unpack` returns or a function gets. */
+/** The most values that a library function, such as `unpack`, returns. */
 export const VALUES_MAX = 8000;
 
 /** Nested arrays and objects in JSON. */
 export const JSON_NESTING_MAX = 200;
 /** Nested arrays and maps that are read from MessagePack. */
 export const MESSAGE_PACK_NESTING_MAX = 200;
-/** An integer in a format of `struct`. */
+/** The longest integer in a format of `struct`. */
 export const STRUCT_INTEGER_BYTES_MAX = 32;
-/** The reply of a script, with its nested tables. */
+/** The longest reply of a script, including its nested tables. */
 export const REPLY_BYTES_MAX = 64 * MIB;
 export const REPLY_NESTING_MAX = 100;
-/** The steps of converting one of its items, and the bytes of an error or status for one step. */
+/** Converting an item of the reply costs steps, and so do the bytes of an error or a status. */
 export const REPLY_ITEM_STEPS = 1;
 export const LINE_BYTES_PER_STEP = 16;
 
@@ -113,7 +113,7 @@ export const LINE_BYTES_PER_STEP = 16;
 export const TABLE_BYTES = 64;
 /** A key from 1 up to the length of a list. */
 export const TABLE_ITEM_BYTES = 16;
-/** Any other key. */
+/** A key that is outside of the list part of a table. */
 export const TABLE_ENTRY_BYTES = 96;
 export const FUNCTION_BYTES = 64;
 export const STRING_BYTES = 16;
@@ -124,14 +124,14 @@ export const BYTES_BETWEEN_COUNTS = 16 * MIB;
 /** What things count for `memoryBytesMax`: their bytes in V8 on a 64-bit machine, with room for numbers
  *  that are stored as objects. */
 export const HEAP = {
-  /** Besides its characters. */
+  /** A string, without its characters. */
   string: 24,
   table: 128,
   /** A key from 1 up to the length of a list. */
   item: 28,
   /** The room that a longer list keeps for more items. */
   spareItems: 144,
-  /** Any other key, and its place in the index of a table with many. */
+  /** A key outside of the list part: in a table with few such keys, and in one with an index. */
   entry: 64,
   indexedEntry: 128,
   function: 240,

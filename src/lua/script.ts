@@ -6,6 +6,16 @@ import type { Machine } from './runtime/machine.ts';
 import type { LuaFunction, LuaValue, LuaValues } from './runtime/values.ts';
 import { parse } from './syntax/parser.ts';
 
+/*
+ * An interpreter for Lua 5.1, the language of Redis's scripts. Every node runs each script itself, so the
+ * result may depend only on the script and its input: not on the clock, the heap or the version of
+ * Node.js.
+ *
+ * `syntax/` parses a source into a tree. `compiler/` turns the tree into nested JavaScript functions.
+ * `runtime/` has the values, and counts steps and memory against `limits.ts`. `library/` has Lua's
+ * standard functions, and `redis/` what EVAL adds to them.
+ */
+
 /** A compiled script. It has no state, so it can run any number of times. */
 export interface Script {
   readonly kind: 'script';
@@ -41,7 +51,7 @@ export function compile(
   }
 }
 
-/** @param machine a new one for each run */
+/** @param machine each run needs a new machine */
 export function run(script: Script, machine: Machine): Outcome {
   try {
     return { kind: 'returned', values: script.main(machine, []) };

@@ -7,7 +7,7 @@ const wrongCount = error('ERR Wrong number of args calling Redis command from sc
 const noIndex = error('ERR value is not an integer or out of range');
 const NAME_BYTES_MAX = 32;
 
-/** Commands that a node answers by itself, from what only it knows. So scripts can't use them. The
+/** Commands whose reply depends on the node or the connection, so scripts can't use them. The
  *  list is part of the state machine: a new name needs a new feature level. */
 const nodeCommands: ReadonlySet<string> = new Set(
   (
@@ -22,7 +22,7 @@ const nameOf = (name: Uint8Array): string =>
 
 export const isNodeCommand = (name: Uint8Array): boolean => nodeCommands.has(nameOf(name));
 
-/** Commands that don't read the data, and that scripts use nevertheless.
+/** Answers TIME, PING, ECHO and SELECT, which aren't replicated commands but are allowed in scripts.
  *  @returns null for any other command */
 export function plainCommand(args: readonly Uint8Array[], clockMs: number): Reply | null {
   const operand = args[1] === undefined ? '' : byteString(args[1]);

@@ -5,10 +5,10 @@ import { mix, murmur3 } from '../murmur3.ts';
 
 /** The limits are part of the state machine: a node with others would come to another state. */
 export interface ScriptCacheLimits {
-  /** Of scripts from EVAL. The oldest is forgotten first. */
+  /** The limits for scripts from EVAL. Above them, the oldest script is evicted. */
   readonly countMax: number;
   readonly bytesMax: number;
-  /** Of scripts from SCRIPT LOAD, which are never forgotten. */
+  /** The limits for scripts from SCRIPT LOAD, which are never evicted. */
   readonly loadedCountMax: number;
   readonly loadedBytesMax: number;
 }
@@ -52,7 +52,7 @@ export class ScriptCache {
     return this.loaded.get(sha) ?? this.evaluated.get(sha);
   }
 
-  /** SCRIPT LOAD. @returns false if there is no room */
+  /** Stores a script for SCRIPT LOAD. @returns false if there is no room */
   load(sha: string, source: string): boolean {
     if (this.loaded.has(sha)) return true;
     const { loadedBytesMax, loadedCountMax } = this.limits;
@@ -65,7 +65,7 @@ export class ScriptCache {
     return true;
   }
 
-  /** EVAL. */
+  /** Stores a script that EVAL has sent. */
   evaluate(sha: string, source: string): void {
     if (this.loaded.has(sha) || this.evaluated.has(sha)) return;
     this.evaluated.set(sha, source);
@@ -94,7 +94,7 @@ export class ScriptCache {
     this.digest = 0;
   }
 
-  /** Reads all sources in memory again. Their names are their hashes. */
+  /** Checks that each source in memory still has its SHA-1. */
   *reread(findings: RereadFindings): Reread {
     for (const scripts of [this.loaded, this.evaluated]) {
       let left = scripts.size;

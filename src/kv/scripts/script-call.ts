@@ -6,7 +6,7 @@ export interface ScriptCall {
   readonly isReadOnly: boolean;
   readonly keys: readonly string[];
   readonly argv: readonly string[];
-  /** Those of the leader, because a script's commands are parsed when it runs. */
+  /** The leader's limits. Every node parses the script's commands, and all must use the same limits. */
   readonly limits: CommandLimits;
 }
 

@@ -31,7 +31,7 @@ import { readShebang } from './shebang.ts';
 /** What the scripts of one entry share. */
 class EntryScripts {
   readonly index: Index;
-  /** Unlike the cache of the node, this one has the same scripts on all nodes. */
+  /** The scripts that the entry has used. Unlike the node's cache, it is the same on all nodes. */
   readonly compiled = new CompiledScripts();
   runs = 0;
 
@@ -42,7 +42,7 @@ class EntryScripts {
 
 /** The steps of a script (lua/limits.ts) for one unit of work (`State.work`). */
 const STEPS_PER_UNIT = 8;
-/** What any command costs. */
+/** The steps of each `redis.call`, besides the work of its command. */
 const COMMAND_STEPS = 20;
 const COMPILED_BYTES_PER_UNIT = 1;
 
@@ -56,8 +56,8 @@ const notAllowed = error('ERR This Redis command is not allowed from script');
 const onlyReads = error('ERR Write commands are not allowed from read-only scripts.');
 const mayWrite = error('ERR Can not execute a script with write flag using *_ro command.');
 
-/** What a script within a script costs depends on what a node has compiled before. And if a script fails,
- *  changes of settings stay. */
+/** Whether a transaction in a script has a command that scripts can't run. The cost of a nested script
+ *  depends on the node's cache, and a change of settings can't be undone. */
 const hasForbidden = ({ operations }: TransactionFields): boolean =>
   operations.some(([opcode]) => {
     const { changesSettings, name } = operationsByCode[opcode!]!;
@@ -139,7 +139,7 @@ export class ScriptHost implements ScriptEngine {
     return reply;
   }
 
-  /** For `math.random`: another one in each run, and the same on all nodes. */
+  /** The seed of `math.random`. It differs between runs, and is the same on all nodes. */
   private nextSeed(): number {
     const { entry } = this;
     return mix(entry.index % 2 ** 32, entry.runs++);

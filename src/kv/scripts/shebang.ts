@@ -14,7 +14,7 @@ export interface Shebang {
 const START = '#!';
 const ENGINE = '#!lua';
 const OPTION = 'flags=';
-/** Those of Redis. The last three have no effect, because every node has all keys. */
+/** Redis's flags. The last three have no effect, because every node has all keys. */
 const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
 
 /** @returns the reason if the line is invalid, in Redis's words */

@@ -57,7 +57,7 @@ class Compiler extends AssignmentCompiler {
     };
   }
 
-  /** What makes the function from its upvalues. */
+  /** Compiles a function. The result creates an instance of it from its upvalues. */
   private creator({ parameters, hasVarargs, arg, nesting, upvalues, body }: FunctionBody): Create {
     const count = parameters.length;
     const variables = arg === null ? parameters : [...parameters, arg.variable];
@@ -119,7 +119,7 @@ class Compiler extends AssignmentCompiler {
     };
   }
 
-  /** Compiles something that doesn't run exactly once in its block, and returns its steps. */
+  /** Compiles code that counts its steps separately from the block around it, such as a loop's body. */
   private priced<T>(compile: () => T): [result: T, cost: number] {
     const outside = this.cost;
     this.cost = 1;

@@ -13,7 +13,7 @@ import { siteOf } from './sites.ts';
  * variables that only this function can change needn't.
  */
 export abstract class ExpressionCompiler {
-  /** The steps of the current block: what has been compiled of it. */
+  /** The steps of the code that has been compiled so far in the current block. */
   protected cost = 0;
   /** The names, constants, operations and statements that were compiled: all of them, and those of the
    *  current statement without its blocks. */

@@ -4,7 +4,7 @@ import type { Box, LuaValue, LuaValues } from '../runtime/values.ts';
 /** The variables of one call of a function. */
 export class Frame {
   readonly machine: Machine;
-  /** By slot. A variable is either here or in `boxes`. */
+  /** The local variables by slot. Those that an inner function captures are in `boxes` instead. */
   readonly locals: LuaValue[];
   readonly boxes: Box[] = [];
   readonly upvalues: readonly Box[];
@@ -26,5 +26,5 @@ export type EvaluateAll = (frame: Frame) => LuaValues;
 /** A compiled statement. The result is undefined, BREAK, or the values of `return`. */
 export type Run = (frame: Frame) => LuaValues | undefined;
 
-/** Compared by identity. */
+/** The result of a `break` statement. Loops recognize it by its identity. */
 export const BREAK: LuaValues = [];

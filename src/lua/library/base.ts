@@ -20,7 +20,7 @@ export function toStringValue(machine: Machine, value: LuaValue): LuaValue {
   return machine.memory.own(`${typeOf(value)}: 0x${address}`);
 }
 
-/** Redis has scripts see the text of an error that a command returned. */
+/** What `pcall` returns for an error. As in Redis, a command's error table becomes its text. */
 function caught({ value }: LuaError): LuaValue {
   const text = value instanceof LuaTable ? value.get('err') : undefined;
   return typeof text === 'string' ? text : value;
@@ -138,7 +138,7 @@ const functions: Readonly<Record<string, Native>> = {
   },
 };
 
-/** As Lua's `error`, numbers are texts, and the level decides about the position. */
+/** The global functions that edition 2 adds or replaces. Its `error` treats a number as a message. */
 const later: Readonly<Record<string, Native>> = {
   collectgarbage: (call) => {
     const option = call.has(1) ? call.string(1) : 'collect';

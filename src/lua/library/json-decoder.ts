@@ -90,7 +90,7 @@ export class JsonDecoder {
     return this.machine.numberOf(number);
   }
 
-  /** What the next number may look like. */
+  /** The pattern for the next number, which depends on the edition and the settings. */
   private numberForm(char: string): RegExp {
     const { decodesInvalidNumbers, edition } = this.settings;
     if (edition === 1) return NUMBER;

@@ -2,9 +2,9 @@ import type { Edition } from '../edition.ts';
 import type { LuaValues } from '../runtime/values.ts';
 import type { Native, NativeCall } from './native-call.ts';
 
-/** What the functions of `cjson` besides `encode` and `decode` set. */
+/** The settings of `cjson`, which functions such as `cjson.encode_max_depth` change. */
 export interface JsonSettings {
-  /** The first one has no settings. It reads hexadecimal numbers, and has other errors. */
+  /** In edition 1, scripts can't change the settings, and numbers and error texts differ. */
   readonly edition: Edition;
   /** A list with many gaps becomes an object, instead of an error. */
   convertsSparse: boolean;
@@ -13,7 +13,7 @@ export interface JsonSettings {
   sparseMin: number;
   encodeDepthMax: number;
   decodeDepthMax: number;
-  /** Significant digits. */
+  /** The significant digits of an encoded number. */
   precision: number;
   keepsBuffer: boolean;
   encodesInvalidNumbers: boolean | 'null';
@@ -36,7 +36,7 @@ export const newJsonSettings = (edition: Edition = 2): JsonSettings => ({
 export const PRECISION_MAX = 14;
 const INT_MAX = 2 ** 31 - 1;
 
-/** @param settingsOf those of the run, or of an object that `cjson.new` has made */
+/** @param settingsOf returns the settings of the run, or those of an object from `cjson.new` */
 export function jsonSettingFunctions(
   settingsOf: (call: NativeCall) => JsonSettings,
 ): Readonly<Record<string, Native>> {

@@ -31,7 +31,7 @@ const converters = (settingsOf: SettingsOf): Readonly<Record<string, Native>> =>
 
 const firstSettings = newJsonSettings(1);
 
-/** Those of each run. Unlike in Redis, a script doesn't change what the next one finds. */
+/** Each run has its own settings. Unlike in Redis, a script can't change those of the next script. */
 const settingsOfRuns = new WeakMap<Machine, JsonSettings>();
 
 function settingsOfRun({ machine }: NativeCall): JsonSettings {

@@ -6,7 +6,7 @@ const simple =
   (compute: (x: number) => number): Native =>
   (call) => [compute(call.number(1))];
 
-/** A function that takes long. */
+/** Wraps a function that costs many steps, such as a logarithm. */
 const elementary =
   (compute: (call: NativeCall) => number): Native =>
   (call) => {

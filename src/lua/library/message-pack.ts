@@ -29,7 +29,7 @@ function unpack(call: NativeCall, limit: number, offset: number): [MessagePackDe
 
 const unpackAll = (call: NativeCall): LuaValues => unpack(call, Number.POSITIVE_INFINITY, 0)[1];
 
-/** Where the next value starts precedes the values, or -1 after the last one. */
+/** Returns the offset of the next value, or -1 at the end of the input, and then the values. */
 function unpackSome(call: NativeCall, limit: number, offset: number): LuaValues {
   if (limit === 0 && offset === 0) return unpackAll(call);
   const [decoder, values] = unpack(call, limit, offset);

@@ -21,7 +21,7 @@ export class NativeCall {
     return this.args[position - 1] !== undefined;
   }
 
-  /** Any value, even nil, but not a missing one. */
+  /** An argument of any type. It may be nil, but not missing. */
   value(position: number): LuaValue {
     if (position > this.args.length) throw this.badArgument(position, 'value expected');
     return this.args[position - 1];
@@ -43,7 +43,7 @@ export class NativeCall {
     return this.integer(position) | 0;
   }
 
-  /** The default replaces nil too. */
+  /** An integer argument, or `missing` if it is nil or absent. */
   optionalInteger(position: number, missing: number): number {
     return this.has(position) ? this.integer(position) : missing;
   }
@@ -90,8 +90,8 @@ export function nativeFunction(name: string, run: Native): LuaFunction {
   };
 }
 
-/** A library in all editions.
- *  @param later what the second one has besides, or instead */
+/** Builds a library for each edition.
+ *  @param later the functions that edition 2 adds or replaces */
 export function libraries(
   functions: Readonly<Record<string, Native>>,
   constants: Readonly<Record<string, LuaValue>>,

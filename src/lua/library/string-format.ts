@@ -5,7 +5,7 @@ import type { NativeCall } from './native-call.ts';
 
 const DIRECTIVE = /^([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/s;
 const FLAGS_MAX = 5;
-/** More digits take longer. */
+/** Formatting a fraction costs its steps again for each this many digits. */
 const DIGITS_PER_ROUND = 10;
 const WORD = 2n ** 64n;
 

@@ -19,7 +19,7 @@ const PATTERN_CHARACTERS = /[\^$*+?.([%-]/;
 const absolute = (position: number, length: number): number =>
   position >= 0 ? position : Math.max(length + position + 1, 0);
 
-/** A result of the same length as a string that was read. */
+/** Runs a function whose result is as long as its argument, such as `upper`. */
 function converted(call: NativeCall, convert: (memory: Memory, text: string) => string): LuaValues {
   const text = call.string(1);
   call.machine.allocateString(text.length);
@@ -66,7 +66,8 @@ function repeated(call: NativeCall): LuaValues {
   return [result];
 }
 
-/** `find` returns the place of the match before its captures, and `match` only these. */
+/** `string.find` returns the position of the match and then its captures. `string.match` returns only
+ *  the captures. */
 function search(call: NativeCall, isFind: boolean): LuaValues {
   const [text, wanted] = [call.string(1), call.string(2)];
   const start = absolute(call.optionalInteger(3, 1), text.length);

@@ -6,7 +6,7 @@ import { TextBuilder } from '../text/text-builder.ts';
 import { library, type NativeCall } from './native-call.ts';
 
 const INT32_MAX = 2 ** 31 - 1;
-/** `!` without a number. */
+/** The alignment that `!` sets if no number follows it. */
 const DEFAULT_ALIGNMENT = 8;
 const INTEGERS = 'bBhHlLTiI';
 /** Bytes of the types whose size isn't in the format. */
@@ -20,7 +20,7 @@ interface Field {
   readonly letter: string;
   /** 0 if it depends on the value. */
   readonly size: number;
-  /** Zeros before it. */
+  /** The zero bytes that align the field. */
   readonly padding: number;
   readonly isBigEndian: boolean;
 }
@@ -97,7 +97,7 @@ class Format {
 const ordered = (text: string, { isBigEndian }: Field): string =>
   isBigEndian ? text : [...text].reverse().join('');
 
-/** The number of 64 bits that C on x86 makes of any other. */
+/** Converts a number to a 64-bit integer as C does on x86, also if it is out of range. */
 function word(value: number): number {
   if (value >= 2 ** 64) return 0;
   return value >= -(2 ** 63) ? Math.trunc(value) : -(2 ** 63);
@@ -129,7 +129,7 @@ function pack(call: NativeCall): LuaValues {
   return [text.finish()];
 }
 
-/** The values, then where the next one would start. */
+/** `struct.unpack` returns the values, and then the position after the last one. */
 function unpack(call: NativeCall): LuaValues {
   const format = new Format(call);
   const data = call.string(2);
@@ -188,5 +188,5 @@ function sizeOf(call: NativeCall): LuaValues {
   return [at];
 }
 
-/** Structures of C, as in Redis. */
+/** Redis's `struct` library, which packs values into the bytes of C structures. */
 export const structLibrary = library({ pack, unpack, size: sizeOf });

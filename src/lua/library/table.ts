@@ -68,7 +68,7 @@ const functions: Readonly<Record<string, Native>> = {
   },
 };
 
-/** Old functions, which end at the first result that isn't nil. */
+/** Deprecated functions, from edition 2 on. The loops end when the callback returns a value. */
 const later: Readonly<Record<string, Native>> = {
   foreach: (call) => {
     const [table, visit] = tableAndFunction(call);

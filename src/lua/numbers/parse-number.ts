@@ -6,7 +6,7 @@ const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const NAMED = /^([+-]?)(?:(inf(?:inity)?)|nan)$/i;
 /**
  * Reads a number as C's `strtod` does, with spaces around it.
- * @returns undefined if the text is none
+ * @returns undefined if the text isn't a number
  */
 export function parseNumber(text: string): number | undefined {
   const bare = withoutSpaces(text);

@@ -19,7 +19,7 @@ const VERSION = '7.0.15';
 const VERSION_NUMBER = 0x07000f;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 };
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
-/** Exact for every number, unlike the conversion in Lua. */
+/** A number in a command gets this many digits, which is exact. Lua's own conversion has only 14. */
 const ARGUMENT_DIGITS = 17;
 
 /** The table `redis` of scripts. */
@@ -89,13 +89,13 @@ const errorTable = (machine: Machine, text: string): LuaTable =>
 const failure = ({ machine }: NativeCall, error: LuaTable): LuaError =>
   new LuaError(error, machine.line);
 
-/** "-CODE text" and "CODE text" have a code. A single word is only a text. */
+/** Gives an error text the code ERR if it is a single word. Otherwise its first word is the code. */
 function withCode(text: string): string {
   const bare = text.startsWith('-') ? text.slice(1) : text;
   return bare.includes(' ') ? bare : `ERR ${bare}`;
 }
 
-/** A function of one string. Others get an error as result. */
+/** Runs a function that takes one string. With other arguments, it returns an error table. */
 function single({ args, machine }: NativeCall, create: (text: string) => LuaTable): LuaValues {
   const [text] = args;
   if (typeof text === 'string') machine.search(text);

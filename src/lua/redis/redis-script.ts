@@ -12,7 +12,7 @@ import { compile, type InvalidScript, type Outcome, run, type Script } from '../
 import { type CallCommand, redisLibrary } from './redis-library.ts';
 import { oneLine, ScriptReply } from './script-reply.ts';
 
-/** What an EVAL adds to a script. */
+/** The input of one run of a script. */
 export interface ScriptArguments {
   /** The SHA-1 of the source, for error messages. */
   readonly sha: string;
@@ -28,7 +28,7 @@ export interface ScriptResult {
   readonly reply: Reply;
   /** False: the script has failed or exceeded a limit. One that returns an error hasn't. */
   readonly hasReturned: boolean;
-  /** What it has cost. */
+  /** The steps that the script has taken. */
   readonly steps: number;
 }
 
@@ -77,7 +77,7 @@ export class ScriptRunner {
     this.whileBusy = whileBusy;
   }
 
-  /** The result can be kept, and run by any runner. */
+  /** A compiled script can be cached, and run by any runner of the same edition. */
   compile(source: string): Script | InvalidScript {
     return compile(source, this.edition, this.limits);
   }
@@ -132,7 +132,7 @@ export function invalidScriptReply({ reason }: InvalidScript): Reply {
   return { kind: 'error', text: oneLine(`ERR Error compiling script (new function): ${reason}`) };
 }
 
-/** Errors of commands have a code, and others get one. */
+/** The text of an uncaught error. A command's error has a code already; the others get ERR. */
 function errorText(machine: Machine, error: LuaValue, edition: Edition): string {
   const value = error instanceof LuaTable ? error.get('err') : error;
   const isShown = edition > 1 && !(error instanceof LuaTable);

@@ -23,7 +23,7 @@ import type { Box, LuaFunction, LuaValue, LuaValues } from './values.ts';
 /** The stack that a callback takes besides the function itself, in levels of nested source. */
 const CALLBACK_NESTING = 5;
 
-/** What scripts see besides their own variables. It outlives a run, so it must be read-only for them. */
+/** The global variables and libraries. All runs share them, so scripts must not change them. */
 export interface Environment {
   readonly globals: LuaTable;
   /** Gives strings their methods. */
@@ -33,11 +33,12 @@ export interface Environment {
 /** `f()`, `a:f()`, or a call by a library function. Error messages depend on it. */
 export type CallKind = 'function' | 'method' | 'callback';
 
-/** What one run of a script has used and remembers, except its variables. */
+/** The state of one run of a script, except its variables: the steps and memory that it has used, the
+ *  depth of its calls, and its position for error messages. */
 export class Machine {
   /** The line of the latest call or failed operation. */
   line = 1;
-  /** What the latest call looks like. */
+  /** How the latest call was written. */
   callKind: CallKind = 'function';
   readonly random = new Random();
   readonly memory: Memory;
@@ -72,7 +73,7 @@ export class Machine {
     return this.limits.stepsMax - this.stepsLeft - this.laterSteps;
   }
 
-  /** All that the script has allocated. */
+  /** The bytes that the script has allocated, including garbage. */
   get allocatedBytes(): number {
     return this.limits.allocatedBytesMax - this.bytesLeft;
   }
@@ -93,23 +94,23 @@ export class Machine {
     this.laterSteps = steps - this.stepsLeft;
   }
 
-  /** Reading a string that may be long. */
+  /** Counts the steps for reading a string. */
   read(text: string): void {
     const { length } = text;
     if (length >= STRING_BYTES_PER_STEP) this.step(Math.floor(length / STRING_BYTES_PER_STEP));
   }
 
-  /** The same in functions for which the first edition doesn't count it. */
+  /** As `read`, but free in the first edition. */
   search({ length }: string, bytesPerStep = STRING_BYTES_PER_STEP): void {
     if (this.limits.countsSearches) this.step(Math.floor(length / bytesPerStep));
   }
 
-  /** Steps that the first two editions don't count. */
+  /** Counts steps from the third edition on. Older editions must keep their counts. */
   work(steps: number): void {
     if (this.limits.countsAllWork) this.step(Math.floor(steps));
   }
 
-  /** Copying or assigning this many values. */
+  /** Counts the steps for copying or assigning this many values. */
   copyValues(count: number): void {
     if (count > SHORT_LIST_LENGTH) this.work(count / LIST_VALUES_PER_STEP);
   }
@@ -129,7 +130,7 @@ export class Machine {
     this.work((compared * key.length) / COMPARED_KEY_BYTES_PER_STEP);
   }
 
-  /** A table for the script. `allocate` has to precede it.
+  /** Creates a table of the script, and counts its memory. `allocate` has to precede it.
    *  @param items the table owns the array from now on, which must have no spare room */
   newTable(items?: LuaValue[]): LuaTable {
     const table = new LuaTable(items);
@@ -137,7 +138,7 @@ export class Machine {
     return table;
   }
 
-  /** The same with one key. */
+  /** Creates a table of the script that has one key. */
   newRecord(key: string, value: LuaValue): LuaTable {
     const table = this.newTable();
     this.put(table, key, value);
@@ -152,7 +153,7 @@ export class Machine {
     return run;
   }
 
-  /** @returns undefined if the text is no number */
+  /** @returns undefined if the text isn't a number */
   numberOf(text: string): number | undefined {
     const { length } = text;
     if (length > this.limits.numberBytesMax) return undefined;
@@ -215,7 +216,7 @@ export class Machine {
     this.depth -= nesting;
   }
 
-  /** Where the script is now. */
+  /** Records the script's position for error messages. */
   goTo(line: number, callKind: CallKind = 'function'): void {
     this.line = line;
     this.callKind = callKind;

@@ -23,7 +23,7 @@ import type { Box, Closure, LuaValue, LuaValues } from './values.ts';
 /** The variables of a running function. */
 export interface Variables {
   readonly locals: LuaValues;
-  /** Has gaps. */
+  /** Only the slots of captured variables have a box. */
   readonly boxes: readonly (Box | undefined)[];
   readonly upvalues: readonly Box[];
 }
@@ -42,7 +42,7 @@ export class Memory {
   private readonly bytesMax: number;
   private readonly whileBusy: () => void;
   private readonly held: Held[] = [];
-  /** Of tables and functions. */
+  /** The size of the script's tables and functions. */
   private objectBytes = 0;
   private stringBytes = 0;
   private reservedBytes = 0;
@@ -96,7 +96,7 @@ export class Memory {
     return this.isLimited && longest === length ? flatCopy(text) : text;
   }
 
-  /** What the host keeps because of the script, for example to undo it. */
+  /** Sets the memory that the state machine keeps for the script, for example to undo it. */
   setHostBytes(bytes: number): void {
     this.hostBytes = bytes;
     this.check();
@@ -115,7 +115,7 @@ export class Memory {
     return value;
   }
 
-  /** The same for all that is in a list or in variables, now or later. */
+  /** As `hold`, for the values that a list or a function's variables have when they are counted. */
   holdAll(values: LuaValues | Variables): void {
     this.held.push(values);
   }

@@ -12,7 +12,7 @@ export interface Site {
   readonly names: readonly string[];
 }
 
-/** An operation in a library. */
+/** The site of an operation that a library function performs. It has no line. */
 export const NO_SITE: Site = { line: 0, names: [] };
 
 /** Lua converts strings to numbers where it needs numbers. */
@@ -197,7 +197,7 @@ function comparisonError(machine: Machine, a: LuaValue, b: LuaValue, site: Site)
   return errorAt(machine, site, `attempt to compare ${what}`);
 }
 
-/** What a call calls: the value itself or its `__call`, which gets the value as first argument. */
+/** Makes a value that isn't a function callable through its `__call`, which gets it as first argument. */
 export function callHandlerOf(machine: Machine, value: LuaValue, site: Site): LuaFunction {
   const handler = metamethod(machine, value, '__call');
   if (typeof handler !== 'function') throw typeError(machine, 'call', value, site);

@@ -15,7 +15,8 @@ class Entry {
   }
 }
 
-/** Removed keys that are always allowed. Beyond that, at most half of the entries are removed ones. */
+/** A table drops its removed keys when they are more than this many, and more than half of its
+ *  entries. */
 const REMOVED_MIN = 8;
 /** Most tables are small. Up to these sizes they have no index of their entries and no room for more
  *  items, each of which would double their memory. */
@@ -30,7 +31,7 @@ export class LuaTable {
   metatable: LuaTable | undefined = undefined;
   /** Scripts can't change the global variables or the libraries, which outlive them. */
   isReadonly = false;
-  /** See memory.ts. */
+  /** The number of the last count of memory that has reached this table (memory.ts). */
   lastCount = 0;
   /** The keys outside of the array part, including removed ones. Only the table writes it. */
   entryCount = 0;
@@ -80,7 +81,7 @@ export class LuaTable {
     return this.setEntry(key, value);
   }
 
-  /** A border, as Lua calls it: the key n is present, and n + 1 isn't. */
+  /** Lua's `#`: a number n such that the key n is present, and n + 1 isn't. */
   get length(): number {
     const { items } = this;
     let high = items.length;

@@ -33,7 +33,7 @@ type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '^';
 type ComparisonOperator = '==' | '~=' | '<' | '<=' | '>' | '>=';
 export type UnaryOperator = '-' | 'not' | '#';
 
-/** Lines are those that errors name. */
+/** An expression. Its `line` is the one that error messages show. */
 export type Expression =
   | { readonly kind: 'constant'; readonly value: undefined | boolean | number | string }
   | { readonly kind: 'varargs' }
@@ -70,14 +70,14 @@ export type Assignable =
 
 export interface Call {
   readonly kind: 'call';
-  /** With a method, the object. */
+  /** The function, or in a method call the object. */
   readonly callee: Expression;
   readonly method: string | undefined;
   readonly args: readonly Expression[];
   readonly line: number;
 }
 
-/** Without a key, the next item of a list. */
+/** A field of a table constructor. Without a key, it is the next item of the list. */
 export interface Field {
   readonly key: Expression | undefined;
   readonly value: Expression;

@@ -140,7 +140,7 @@ export abstract class ExpressionParser {
     return { parameters, hasVarargs, arg, upvalues: scope.upvalues, body, nesting };
   }
 
-  /** Parses deeper in the tree. */
+  /** Runs `parse` at a deeper level of nesting, which is limited. */
   protected nested<T>(parse: () => T, levels = 1): T {
     const { nesting } = this;
     this.deepen(levels);

@@ -5,7 +5,7 @@ import { isAlphanumeric, isDigit, isNamePart, isSpace } from '../text/characters
 import { flatCopy } from '../text/flat-copy.ts';
 import { KEYWORDS, type Token } from './tokens.ts';
 
-/** The longest first. */
+/** Longer symbols come first, so that `...` isn't read as `..` and `.`. */
 const SYMBOLS = ['...', '..', '==', '~=', '<=', '>=', ...'+-*/%^#<>=(){}[];:,.'];
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\x07',

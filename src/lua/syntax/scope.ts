@@ -15,7 +15,7 @@ export class FunctionScope {
   readonly upvalues: Upvalue[] = [];
   /** Visible variables, the innermost last. Their slots are their places here. */
   private readonly visible: Variable[] = [];
-  /** Loops around the current statement. */
+  /** The number of loops around the current statement. */
   loops = 0;
   /** The deepest level of syntax within the function. */
   deepest = 0;

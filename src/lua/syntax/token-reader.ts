@@ -45,7 +45,7 @@ export class TokenReader {
     return this.advance();
   }
 
-  /** Expects what ends something that `opening` began. */
+  /** Expects the token that closes `opening`, such as the `end` of an `if`. */
   expectClosing(kind: string, opening: Token): void {
     if (this.accept(kind)) return;
     if (opening.line === this.current.line) throw this.error(`'${kind}' expected`);

@@ -23,7 +23,7 @@ export const KEYWORDS: ReadonlySet<string> = new Set([
   'while',
 ]);
 
-/** A keyword or a symbol stands for itself. */
+/** The kind of a keyword or a symbol is its text. */
 export type TokenKind = '<name>' | '<string>' | '<number>' | '<eof>' | (string & {});
 
 export interface Token {
@@ -32,6 +32,6 @@ export interface Token {
   readonly text: string;
   /** The line where it ends. */
   readonly line: number;
-  /** Of a name, a string or a number. */
+  /** The name, or the value of a string or number literal. */
   readonly value: string | number;
 }

@@ -72,7 +72,7 @@ export class Pattern {
     return this.captures.map((_, index) => this.owned(this.capture(index)));
   }
 
-  /** The first of them. */
+  /** The first capture of the last match, or all of it if the pattern has none. */
   first(start: number, end: number): LuaValue {
     return this.owned(this.captures.length === 0 ? this.part(start, end) : this.capture(0));
   }
@@ -85,7 +85,7 @@ export class Pattern {
     return this.captures.length;
   }
 
-  /** A position, or a `part`. */
+  /** One capture: a position, or a slice of the subject. */
   capture(index: number): LuaValue {
     const capture = this.captures[index];
     if (capture === undefined) throw this.machine.error('invalid capture index');
