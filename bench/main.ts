@@ -6,63 +6,68 @@ import { parseArguments } from '../src/cli/arguments/arguments.ts';
 import { CliError, usageError } from '../src/host/exit.ts';
 import type { OptionSpec } from '../src/host/settings/options.ts';
 import { resolveSettings, type Settings } from '../src/host/settings/settings.ts';
-import { catchUp } from './catch-up.ts';
 import { client } from './client/client.ts';
-import { collections } from './collections.ts';
 import { cost } from './cost.ts';
-import { expiry } from './expiry.ts';
 import { failover } from './failover/failover.ts';
+import { catchUp } from './follower/catch-up.ts';
+import { join as joinBenchmark } from './follower/join.ts';
+import { slowFollower } from './follower/slow.ts';
 import { guard } from './guard.ts';
 import { hostile } from './hostile/hostile.ts';
 import { jobs } from './jobs/jobs.ts';
-import { join as joinBenchmark } from './join.ts';
-import { journey } from './journey/journey.ts';
 import { latency } from './latency.ts';
-import { memory } from './memory.ts';
-import { neighbours } from './neighbours.ts';
+import { collections } from './memory/elements.ts';
+import { memory } from './memory/keys.ts';
+import { neighbours } from './neighbours/collections.ts';
+import { expiry } from './neighbours/expiry.ts';
 import { peers } from './peers/peers.ts';
-import { plannedRestart } from './planned-restart.ts';
 import { replication } from './replication.ts';
-import { restart } from './restart.ts';
+import { start } from './restart/empty.ts';
+import { plannedRestart } from './restart/rolling.ts';
+import { restart } from './restart/with-data.ts';
 import { type Benchmark, count, flag, text } from './runner/benchmark.ts';
 import { environmentLines, environmentOf } from './runner/environment.ts';
 import { benchmarkText, listText } from './runner/help.ts';
 import { type Report, resultFile } from './runner/report.ts';
 import { Undo } from './runner/undo.ts';
 import { security } from './security.ts';
-import { slowFollower } from './slow-follower.ts';
-import { start } from './start.ts';
 import { steady } from './steady.ts';
 import { throughput } from './throughput.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** In the order of the help. */
+/** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
   peers,
   throughput,
   latency,
-  journey,
   cost,
   client,
   jobs,
   replication,
-  memory,
-  collections,
-  neighbours,
+  ...[memory, collections],
+  ...[neighbours, expiry, hostile],
   steady,
-  expiry,
   failover,
-  slowFollower,
-  catchUp,
-  joinBenchmark,
-  start,
-  restart,
-  plannedRestart,
-  hostile,
+  ...[slowFollower, catchUp, joinBenchmark],
+  ...[restart, start, plannedRestart],
   security,
   guard,
 ];
+
+/** Saved results show these names in their commands. */
+const EARLIER_NAMES: ReadonlyMap<string, Benchmark> = new Map(
+  Object.entries({
+    collections,
+    expiry,
+    hostile,
+    'slow-follower': slowFollower,
+    'catch-up': catchUp,
+    join: joinBenchmark,
+    start,
+    'planned-restart': plannedRestart,
+  }),
+);
 
 const commonOptions: readonly OptionSpec[] = [
   count('port', 'PORT', 'first client port; nodes listen for peers 10000 higher', 17_101),
@@ -77,9 +82,10 @@ const commonOptions: readonly OptionSpec[] = [
   text('save', 'NAME', 'also write the output to bench/results/NAME.txt'),
 ];
 
-/** Runs `npm run bench -- NAME [OPTIONS]`. @returns the exit code. */
+/** Runs `npm run bench -- NAME [CASE] [OPTIONS]`. @returns the exit code. */
 export async function runBenchmark(argv: readonly string[]): Promise<number> {
-  const [name = '', ...rest] = argv;
+  const words = /^[a-z]/.test(argv[1] ?? '') ? 2 : 1;
+  const [name, rest] = [argv.slice(0, words).join(' '), argv.slice(words)];
   try {
     if (argv.includes('--help') || argv.includes('-h')) {
       process.stdout.write(helpOf(name));
@@ -98,16 +104,19 @@ export async function runBenchmark(argv: readonly string[]): Promise<number> {
   }
 }
 
+const named = (name: string): Benchmark | undefined =>
+  benchmarks.find((each) => `${each.name} `.startsWith(`${name} `)) ?? EARLIER_NAMES.get(name);
+
 /** The list, or the options of one benchmark. */
 function helpOf(name: string): string {
-  const found = benchmarks.find((each) => each.name === name);
+  const found = named(name);
   if (found === undefined) return listText(benchmarks, commonOptions);
   return benchmarkText(found, commonOptions);
 }
 
 /** @throws CliError */
 function find(name: string): Benchmark {
-  const found = benchmarks.find((each) => each.name === name);
+  const found = named(name);
   if (found !== undefined) return found;
   throw usageError(`unknown benchmark ${name}`, '`npm run bench -- --help` lists all');
 }
@@ -116,11 +125,14 @@ function find(name: string): Benchmark {
 async function runOne(benchmark: Benchmark, argv: readonly string[]): Promise<boolean> {
   const { name } = benchmark;
   const settings = settingsOf(benchmark, argv);
-  const directory = join(resolve(settings.text('data')), `${name}-${process.pid}`);
+  const directory = join(
+    resolve(settings.text('data')),
+    `${name.replace(' ', '-')}-${process.pid}`,
+  );
   mkdirSync(directory, { recursive: true });
   const environment = environmentOf(directory);
   const report = await runWithCleanup(benchmark, settings, directory);
-  const command = `npm run bench -- ${[name, ...withoutSave(argv)].map(quoted).join(' ')}`;
+  const command = `npm run bench -- ${[...name.split(' '), ...withoutSave(argv)].map(quoted).join(' ')}`;
   const { lines, results, failures } = report;
   const output = [`$ ${command}`, ...environmentLines(environment), '', ...lines].join('\n');
   const json = { benchmark: name, command, environment, results, failures };

@@ -19,7 +19,7 @@ const LOOK_MS = 50;
 const REST_MS = 2000;
 
 export const hostile: Benchmark = {
-  name: 'hostile',
+  name: 'neighbours hostile',
   summary: 'What do misbehaving clients cost the leader in memory, and other clients in time?',
   options: [
     count('seconds', 'S', 'duration of each attack', 4),

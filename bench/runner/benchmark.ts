@@ -15,6 +15,7 @@ export interface BenchContext {
 }
 
 export interface Benchmark {
+  /** One word, or two if the benchmark is one case of a larger question, as in `follower join`. */
   readonly name: string;
   /** The question that it answers, in one sentence. */
   readonly summary: string;

@@ -4,10 +4,10 @@ import type { Benchmark } from './benchmark.ts';
 /** All benchmarks, with the question that each answers. */
 export function listText(benchmarks: readonly Benchmark[], common: readonly OptionSpec[]): string {
   return [
-    'usage: npm run bench -- NAME [OPTIONS]',
-    '       npm run bench -- NAME --help    options and examples',
+    'usage: npm run bench -- NAME [CASE] [OPTIONS]',
+    '       npm run bench -- NAME [CASE] --help    options and examples',
     '',
-    ...benchmarks.map(({ name, summary }) => `  ${name.padEnd(14)} ${summary}`),
+    ...benchmarks.map(({ name, summary }) => `  ${name.padEnd(23)} ${summary}`),
     '',
     'options of all benchmarks:',
     ...common.map(optionLine),

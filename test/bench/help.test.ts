@@ -31,6 +31,11 @@ describe('the benchmarks', () => {
     }
   });
 
+  it('are found by their first word, and by their earlier names', () => {
+    assert.match(bench('restart', '--help').stdout, /^usage: npm run bench -- restart data /);
+    assert.match(bench('join', '--help').stdout, /^usage: npm run bench -- follower join /);
+  });
+
   it('have all options that --quick and their examples use', () => {
     for (const benchmark of benchmarks) {
       const names = benchmark.options.map(({ name }) => name);
@@ -49,6 +54,7 @@ describe('the benchmarks', () => {
   it('reject unknown names and options with exit code 2', () => {
     for (const [argv, said] of [
       [['nonsense'], /unknown benchmark nonsense/],
+      [['follower', 'nonsense'], /unknown benchmark follower nonsense/],
       [['steady', '--rond', '3'], /unknown flag --rond/],
       [['throughput', '--only', 'nothing like it'], /no case contains nothing like it/],
     ] as const) {
@@ -62,7 +68,7 @@ describe('the benchmarks', () => {
   it('are mentioned in the page about performance', () => {
     const document = readFileSync(join(ROOT, 'docs', 'reference', 'performance.md'), 'utf8');
     for (const { name } of benchmarks) {
-      assert.ok(document.includes(`npm run bench -- ${name}`), name);
+      assert.ok(document.includes(`npm run bench -- ${name.split(' ')[0]}`), name);
     }
   });
 });

@@ -1,20 +1,20 @@
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
-import { localMembers } from '../src/cli/local/local-ports.ts';
-import { Supervisor } from '../src/cli/local/supervisor.ts';
-import { cpuMs, parseChildren, processFigures } from './measure/processes.ts';
-import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
-import { ms, type Report, spread, table } from './runner/report.ts';
-import { type Checkout, checkOut, here } from './servers/checkout.ts';
-import { BenchCluster } from './servers/cluster.ts';
+import { localMembers } from '../../src/cli/local/local-ports.ts';
+import { Supervisor } from '../../src/cli/local/supervisor.ts';
+import { cpuMs, parseChildren, processFigures } from '../measure/processes.ts';
+import { median } from '../measure/statistics.ts';
+import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
+import { ms, type Report, spread, table } from '../runner/report.ts';
+import { type Checkout, checkOut, here } from '../servers/checkout.ts';
+import { BenchCluster } from '../servers/cluster.ts';
 
 /** Distance between the ports of the restarted nodes. */
 const NODE_PORTS = 10;
 
 export const start: Benchmark = {
-  name: 'start',
+  name: 'restart empty',
   summary: 'How long does a node take until it is ready, and a command until it has ended?',
   options: [
     text('against', 'COMMIT', 'also measure another commit'),

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, connect } from '../src/api/client.ts';
-import { UnavailableError, UnknownOutcomeError } from '../src/client/errors.ts';
-import { Histogram } from './load/histogram.ts';
-import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
-import { ms, perSecond, type Report, spread, table } from './runner/report.ts';
-import { BenchCluster } from './servers/cluster.ts';
+import { type Client, connect } from '../../src/api/client.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
+import { Histogram } from '../load/histogram.ts';
+import { median } from '../measure/statistics.ts';
+import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { ms, perSecond, type Report, spread, table } from '../runner/report.ts';
+import { BenchCluster } from '../servers/cluster.ts';
 
 const CLIENTS = 8;
 const VALUE = 'x'.repeat(256);
@@ -16,7 +16,7 @@ const TITLES = { none: 'no restart', follower: 'a follower', leader: 'the leader
 type Restarted = keyof typeof TITLES;
 
 export const plannedRestart: Benchmark = {
-  name: 'planned-restart',
+  name: 'restart rolling',
   summary: 'What do clients notice when each node is restarted, as for an upgrade?',
   options: [
     count('rounds', 'N', 'restarts of each of the three nodes', 5),

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LoadResult, runClean } from './load/load.ts';
-import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
-import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
-import { BenchCluster } from './servers/cluster.ts';
+import { type LoadResult, runClean } from '../load/load.ts';
+import { median } from '../measure/statistics.ts';
+import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { ms, perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
+import { BenchCluster } from '../servers/cluster.ts';
 
 const CLIENTS = 64;
 const KEYS = 100_000;
@@ -20,7 +20,7 @@ interface Run {
 }
 
 export const slowFollower: Benchmark = {
-  name: 'slow-follower',
+  name: 'follower slow',
   summary: 'Does one slow or frozen follower slow down the clients?',
   options: [
     count('rounds', 'N', 'measurements of each speed', 3),

@@ -1,10 +1,10 @@
-import { Histogram } from './load/histogram.ts';
-import { fill, runLoad } from './load/load.ts';
-import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
-import { ms, perSecond, type Report, spread, table } from './runner/report.ts';
-import { BenchCluster } from './servers/cluster.ts';
-import { NewNode } from './servers/new-node.ts';
+import { Histogram } from '../load/histogram.ts';
+import { fill, runLoad } from '../load/load.ts';
+import { median } from '../measure/statistics.ts';
+import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { ms, perSecond, type Report, spread, table } from '../runner/report.ts';
+import { BenchCluster } from '../servers/cluster.ts';
+import { NewNode } from '../servers/new-node.ts';
 
 const CLIENTS = 16;
 const VALUE_BYTES = 64 * 1024;
@@ -14,7 +14,7 @@ const PIECE_S = 5;
 const TARGET = 2;
 
 export const join: Benchmark = {
-  name: 'join',
+  name: 'follower join',
   summary: 'What do clients notice when a new node joins and copies all data?',
   options: [
     count('megabytes', 'N', 'data in the cluster', 1000),

@@ -1,15 +1,15 @@
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { UnavailableError, UnknownOutcomeError } from '../src/client/errors.ts';
-import { runClean, targetAt } from './load/load.ts';
-import { processFigures } from './measure/processes.ts';
-import { type BenchContext, type Benchmark, count, flag, text } from './runner/benchmark.ts';
-import { growing } from './runner/lists.ts';
-import { perSecond, type Report, spread, table } from './runner/report.ts';
-import { inScope } from './runner/undo.ts';
-import { BenchCluster } from './servers/cluster.ts';
-import { ended, missingRedisTools, type RedisProcess, spawnRedis } from './servers/redis.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
+import { runClean, targetAt } from '../load/load.ts';
+import { processFigures } from '../measure/processes.ts';
+import { type BenchContext, type Benchmark, count, flag, text } from '../runner/benchmark.ts';
+import { growing } from '../runner/lists.ts';
+import { perSecond, type Report, spread, table } from '../runner/report.ts';
+import { inScope } from '../runner/undo.ts';
+import { BenchCluster } from '../servers/cluster.ts';
+import { ended, missingRedisTools, type RedisProcess, spawnRedis } from '../servers/redis.ts';
 
 /** The longest restart of one node that is wanted after a million writes. */
 const TARGET_S = 2;
@@ -19,7 +19,7 @@ const FIRST_WRITE_MS = 60_000;
 const REDIS_START_MS = 120_000;
 
 export const restart: Benchmark = {
-  name: 'restart',
+  name: 'restart data',
   summary: 'How long do a node, the whole cluster and Redis take to restart with much data?',
   options: [
     text('writes', 'N,N,…', 'SETs before the restart, increasing', '1000000'),

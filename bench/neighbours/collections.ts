@@ -1,15 +1,15 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Histogram } from './load/histogram.ts';
-import { LoadRefused, runLoad } from './load/load.ts';
-import { Pipe } from './load/pipe.ts';
-import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
-import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
-import { BenchCluster } from './servers/cluster.ts';
-import { NewNode } from './servers/new-node.ts';
-import { missingRedisTools, startRedis } from './servers/redis.ts';
+import { Histogram } from '../load/histogram.ts';
+import { LoadRefused, runLoad } from '../load/load.ts';
+import { Pipe } from '../load/pipe.ts';
+import { median } from '../measure/statistics.ts';
+import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
+import { ms, perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
+import { BenchCluster } from '../servers/cluster.ts';
+import { NewNode } from '../servers/new-node.ts';
+import { missingRedisTools, startRedis } from '../servers/redis.ts';
 
 /** The others' SETs per second. */
 const RATE = 500;
@@ -47,7 +47,7 @@ const slow: readonly string[] = [
 ];
 
 export const neighbours: Benchmark = {
-  name: 'neighbours',
+  name: 'neighbours collections',
   summary: 'What do commands on a very large collection cost other clients?',
   options: [
     count('elements', 'N', 'elements of each collection', 1_000_000),

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fill, runClean, type Target, targetAt } from './load/load.ts';
-import { residentBytes } from './measure/processes.ts';
-import { median } from './measure/statistics.ts';
-import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
-import { growing } from './runner/lists.ts';
-import { perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
-import { BenchCluster } from './servers/cluster.ts';
-import { missingRedisTools, redisUsedBytes, startRedis } from './servers/redis.ts';
+import { fill, runClean, type Target, targetAt } from '../load/load.ts';
+import { residentBytes } from '../measure/processes.ts';
+import { median } from '../measure/statistics.ts';
+import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
+import { growing } from '../runner/lists.ts';
+import { perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
+import { BenchCluster } from '../servers/cluster.ts';
+import { missingRedisTools, redisUsedBytes, startRedis } from '../servers/redis.ts';
 
 const VALUE_BYTES = 64;
 const CLIENTS = 64;
@@ -43,7 +43,7 @@ interface Size {
 }
 
 export const memory: Benchmark = {
-  name: 'memory',
+  name: 'memory keys',
   summary: 'How much memory does a key take, and do many keys slow down commands?',
   options: [
     text('keys', 'N,N,…', 'numbers of keys, increasing', '1000,10000,100000,1000000'),

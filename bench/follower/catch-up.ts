@@ -1,11 +1,11 @@
-import { Histogram } from './load/histogram.ts';
-import { fill, runLoad } from './load/load.ts';
-import { NodeEvents } from './measure/node-events.ts';
-import { giveWay } from './measure/processes.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
-import { ms, perSecond, type Report, table } from './runner/report.ts';
-import { inScope } from './runner/undo.ts';
-import { BenchCluster } from './servers/cluster.ts';
+import { Histogram } from '../load/histogram.ts';
+import { fill, runLoad } from '../load/load.ts';
+import { NodeEvents } from '../measure/node-events.ts';
+import { giveWay } from '../measure/processes.ts';
+import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { ms, perSecond, type Report, table } from '../runner/report.ts';
+import { inScope } from '../runner/undo.ts';
+import { BenchCluster } from '../servers/cluster.ts';
 
 const CLIENTS = 64;
 const WINDOW_MS = 1000;
@@ -15,7 +15,7 @@ const RATE = 2000;
 const VALUES = { log: 1, snapshot: 256 } as const;
 
 export const catchUp: Benchmark = {
-  name: 'catch-up',
+  name: 'follower catch-up',
   summary: 'How fast does a follower catch up after missing writes, and what does it cost?',
   options: [
     count('writes', 'N', 'writes that the follower misses', 1_000_000),

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fill, type LoadResult, runClean } from './load/load.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
-import { ms, type Report, table } from './runner/report.ts';
-import { BenchCluster } from './servers/cluster.ts';
+import { fill, type LoadResult, runClean } from '../load/load.ts';
+import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { ms, type Report, table } from '../runner/report.ts';
+import { BenchCluster } from '../servers/cluster.ts';
 
 const CLIENTS = 64;
 /** The keys that the load writes. They don't expire. */
@@ -15,7 +15,7 @@ const TARGET = 2;
 const POLL_MS = 100;
 
 export const expiry: Benchmark = {
-  name: 'expiry',
+  name: 'neighbours expiry',
   summary: 'Do many keys that expire at the same moment slow down writes?',
   options: [
     count('keys', 'N', 'keys that expire in the same millisecond', 1_000_000),

@@ -2,16 +2,16 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { byteString } from '../src/base/bytes.ts';
-import { installNodeNative } from '../src/host/native.ts';
-import { BlockAge } from '../src/kv/collections/block-age.ts';
-import { Fields } from '../src/kv/collections/fields.ts';
-import { List } from '../src/kv/collections/list.ts';
-import { SortedSet } from '../src/kv/collections/sorted-set.ts';
-import { Pipe } from './load/pipe.ts';
-import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
-import { perSecond, table } from './runner/report.ts';
-import { missingRedisTools, redisUsedBytes, startRedis } from './servers/redis.ts';
+import { byteString } from '../../src/base/bytes.ts';
+import { installNodeNative } from '../../src/host/native.ts';
+import { BlockAge } from '../../src/kv/collections/block-age.ts';
+import { Fields } from '../../src/kv/collections/fields.ts';
+import { List } from '../../src/kv/collections/list.ts';
+import { SortedSet } from '../../src/kv/collections/sorted-set.ts';
+import { Pipe } from '../load/pipe.ts';
+import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { perSecond, table } from '../runner/report.ts';
+import { missingRedisTools, redisUsedBytes, startRedis } from '../servers/redis.ts';
 
 const NAME_BYTES = 20;
 /** Half of the bytes are the name of a field, half its value. */
@@ -94,7 +94,7 @@ function costOf(elements: number, action: (name: Uint8Array, i: number) => void)
 }
 
 export const collections: Benchmark = {
-  name: 'collections',
+  name: 'memory elements',
   summary: 'How much memory and time does an element of a large hash, set or list take?',
   options: [count('elements', 'N', 'elements of each collection', 1_000_000)],
   quick: { elements: '20000' },
