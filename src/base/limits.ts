@@ -52,7 +52,7 @@ export interface Limits extends CommandLimits {
   /** The same for entries that are read from the disk, because decoding them delays other requests. */
   readonly readBackBytesMax: number;
   /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
-   *  for it. It rises when the log grows faster (raft/catch-up.ts). */
+   *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). */
   readonly catchUpBytesPerSecond: number;
   /** Unanswered AppendEntries messages to one follower. */
   readonly inflightMessagesMax: number;

@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import { NodeClock } from './clock.ts';
 
 /** While a timer is pending, the clock looks this often whether the process was held up. Less than that
- *  counts, so it must be too little for any decision (`SLOW_MS` in client/nodes.ts). */
+ *  counts, so it must be too little for any decision (`SLOW_MS` in client/nodes/nodes.ts). */
 const LOOK_MS = 50;
 /** An idle process runs its timers with less delay. */
 const PUNCTUAL_MS = 10;

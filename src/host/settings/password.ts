@@ -7,8 +7,9 @@ import { invalidBytesOf } from './process-text.ts';
 import type { Settings } from './settings.ts';
 
 /**
- * The bytes that a file or an environment variable has for a password (client/login.ts); null: there are
- * none. As for other settings, a flag comes before the environment, and that before the --config file.
+ * The bytes that a file or an environment variable has for a password (client/nodes/login.ts); null:
+ * there are none. As for other settings, a flag comes before the environment, and that before the
+ * --config file.
  * @param option names the file
  */
 export function passwordOf(

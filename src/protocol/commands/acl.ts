@@ -2,7 +2,7 @@ import { defineConnectionCommands, helpAbout } from './connection-definition.ts'
 
 const acl = { flags: ['noscript'], group: 'server' } as const;
 
-/** Subcommands of ACL that need no log. The others are in kv/commands/access.ts. */
+/** Subcommands of ACL that need no log. The others are in kv/commands/cluster/access.ts. */
 export const aclCommands = defineConnectionCommands([
   {
     ...acl,

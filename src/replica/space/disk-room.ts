@@ -49,7 +49,7 @@ export const LOW_SHARE = 0.25;
  *   leader refuses commands that need more (growth-limit.ts).
  *
  * When the reserve would have to be touched, a snapshot is taken early (`needsSnapshot`), and old
- * files go (snapshots/snapshot-earlyCompaction.ts).
+ * files go (snapshots/early-compaction.ts).
  *
  * The data may outgrow the disk anyway, for example if other programs take the space. Then no snapshot
  * fits until keys are deleted, so the node keeps room for those deletes and for the snapshot after them

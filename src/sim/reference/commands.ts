@@ -191,7 +191,7 @@ export function hasChanged(words: readonly string[], reply: ReplyText): boolean 
 }
 
 /** The keys among the command's arguments. A session makes no difference to its own keys, so its
- *  commands are judged on their own (judges/clients/exactly-once.ts), and not with their keys. */
+ *  commands are judged on their own (judges/clients/replies.ts), and not with their keys. */
 export function keysOf(words: readonly string[]): readonly string[] {
   switch (inCapitals(words[0]!)) {
     case 'ONCE':

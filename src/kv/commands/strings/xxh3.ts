@@ -1,7 +1,7 @@
 import { readU32 } from '../../../base/bytes.ts';
 
 /**
- * XXH3, 64 bits, seed 0 (Yann Collet's xxHash, specified in its doc/xxhash_spec.md): what Redis 8.4
+ * XXH3, 64 bits, seed 0 (Yann Collet's xxHash, from its specification): what Redis 8.4
  * calls the DIGEST of a value. Short inputs, and the ends of long ones, are computed with bigints,
  * as the specification reads; the loop over a long input works on halves of 32 bits, because a
  * value may be a megabyte and its digest must not hold up the node.
