@@ -38,7 +38,8 @@ export function endless() {
 }
 export function grows(container) {
   const isList = Array.isArray(container);
-  const size = isList ? container.length : container instanceof Set || container instanceof Map ? container.size : 0;
+  const isKeyed = container instanceof Set || container instanceof Map;
+  const size = isList ? container.length : isKeyed ? container.size : 0;
   if (size > counters.elementsMax) counters.elementsMax = size;
   return container;
 }`;
