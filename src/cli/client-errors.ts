@@ -6,7 +6,7 @@ import { flushNotAllowed } from '../kv/commands/errors.ts';
 import { errorCode, isUsageError, reasonIn } from '../protocol/errors.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
-/** What to do about a missing login or right, by the code of the reply. */
+/** What to do about a missing login or permission, by the code of the reply. */
 const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
   ['NOAUTH', 'Log in with --user NAME, and --password-file FILE or the variable DKVS_PASSWORD.'],
   ['WRONGPASS', 'Check --user, and the password in --password-file or DKVS_PASSWORD.'],

@@ -232,7 +232,7 @@ function isNodesFault(error: unknown): error is Error {
   );
 }
 
-/** @throws NodeFailed; ReplyError if the user has no right to backups */
+/** @throws NodeFailed; ReplyError if the user has no permission for backups */
 function announcedIn(reply: RespValue): Announced {
   if (reply.kind === 'error' && isAccessError(reply.text)) throw new ReplyError(reply.text);
   if (reply.kind === 'error') throw new NodeFailed(reply.text);

@@ -24,9 +24,9 @@ import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
 
 const OUTPUT_CHARS = 64 * 1024;
-/** A line has about so much of a large collection. */
+/** A line has about this much of a large collection. */
 const LINE_BYTES = 64 * 1024;
-/** A line has at most so many commands about the groups of a stream. */
+/** A line has at most this many commands about the groups of a stream. */
 const STREAM_COMMANDS_MAX = 500;
 
 export const command: CliCommand = {

@@ -31,7 +31,7 @@ export const command: CliCommand = {
       ...option('from REVISION', 'begin with the changes of this revision (default: from now on)'),
       flagOnly: true,
     },
-    option('count N', 'end after so many changes'),
+    option('count N', 'exit after N changes'),
     jsonOption,
     ...nodeOptions,
   ],

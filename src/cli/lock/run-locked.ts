@@ -20,7 +20,7 @@ export const LOST = 125;
  */
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 750;
-/** How often the lease is checked. After a suspension, the command runs for so long at most. */
+/** How often the lease is checked. After a suspension, the command runs for this long at most. */
 const CHECK_MS = 100;
 const HOLDER_CHARS_MAX = 80;
 

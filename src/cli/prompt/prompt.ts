@@ -241,7 +241,7 @@ export class Prompt {
     const painted = (style: 'green' | 'yellow' | 'red', text: string) =>
       paint(this.io, this.io.stdout, style, text);
     if (seen === null) {
-      // A user without the right to STATUS can work all the same.
+      // A user without permission for STATUS can work all the same.
       const isSilent = !hasAsked || refusal === 'NOPERM';
       return isSilent ? 'dkvs> ' : `${painted('red', refusal ?? 'unreachable')}> `;
     }

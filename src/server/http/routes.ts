@@ -268,7 +268,7 @@ const isAction = (text: string): text is NodeAction => Object.hasOwn(ACTIONS, te
 
 const loginOf = ({ headers }: IncomingMessage): string => headers.authorization ?? '';
 
-/** Returns an error about the login or the rights of the visitor. @throws any other */
+/** Returns an error about the login or the permissions of the visitor. @throws any other */
 function refusalOnly(error: unknown): unknown {
   if (accessErrorOf(error) === null) throw error;
   return error;

@@ -152,8 +152,8 @@ const isMissingRight = (error: unknown): boolean =>
 
 const ACCESS_CODES: ReadonlySet<string> = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM']);
 
-/** For an error reply about the visitor's login or rights: the browser asks for another login. Null for
- *  any other error. */
+/** Makes the browser ask for another login after an error reply about the visitor's login or
+ *  permissions. Returns null for any other error. */
 export function accessErrorOf(error: unknown): HttpError | null {
   const isAccess = error instanceof ReplyError && ACCESS_CODES.has(error.replyCode);
   return isAccess ? needsLogin(error.message) : null;

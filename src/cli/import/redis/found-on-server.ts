@@ -9,7 +9,7 @@ import { ByteInput, MalformedInput } from './byte-input.ts';
 import type { ServerAddress } from './server-address.ts';
 import { ServerKeys } from './server-keys.ts';
 
-/** A server that says nothing for so long has failed. Reading a large value takes it some seconds. */
+/** A server that says nothing for this long has failed. Reading a large value takes it some seconds. */
 const SILENCE_MS = 60_000;
 
 /** The keys of a running server, or of all masters of a Redis Cluster.
