@@ -5,10 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { serveCommand } from '../../src/cli/commands/serve.ts';
 import { commandTable, tableOf } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
-import { backupOf } from './backup-file.ts';
+import { applyLines, words } from '../kv/entry-lines.ts';
+import { changeWithoutStoring } from '../kv/half-change.ts';
+import { machineOfLevel } from '../kv/snapshots.ts';
+import { backupOf, backupOfMachine } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-restore-'));
@@ -68,6 +72,15 @@ describe('a backup', () => {
       assert.match(err, /standard input is not an intact backup/);
       assert.equal(existsSync('never'), false);
     }
+  });
+
+  it('is refused if no node could load it, although its checksums are right', async () => {
+    const machine = machineOfLevel(FEATURE_LEVEL);
+    applyLines(machine, `RPUSH list ${words(130, (at) => `element-number-${at}`)}`);
+    changeWithoutStoring(machine, 'list', 'replace');
+    writeFileSync('unloadable', backupOfMachine(machine));
+    assert.match((await dkvs(['snapshot', 'verify', 'unloadable'])).out, /^damaged: .*"list"/);
+    assert.equal((await dkvs(['restore', 'unloadable', '--data', 'never', ...ALONE])).code, 1);
   });
 
   it('is not called corrupt if another program has compressed it', async () => {

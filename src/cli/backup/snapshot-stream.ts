@@ -1,6 +1,7 @@
 import type { ReadState } from '../../kv/snapshot/raised-state.ts';
 import { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { MalformedState, type StateHeader } from '../../kv/snapshot/state-stream.ts';
+import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { Snapshot, SnapshotShape } from '../../storage/snapshot/snapshot-file.ts';
 import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
 
@@ -35,10 +36,14 @@ export class SnapshotStream {
   private readonly verifier = new SnapshotVerifier();
   private readonly items = new StateItemReader();
   private readonly listener: SnapshotListener;
+  /** Checks that a node could load the state. Null for a reader of the items, such as an export,
+   *  which may still rescue them. */
+  private readonly contents: StateVerifier | null;
   private stateBytes = 0;
 
   constructor(listener: SnapshotListener = {}) {
     this.listener = listener;
+    this.contents = listener.onItem === undefined ? new StateVerifier() : null;
   }
 
   /** Where the next piece begins in the file. */
@@ -85,6 +90,8 @@ export class SnapshotStream {
     if (!items.ended || items.header === null) {
       throw new CorruptSnapshot('the state in it ends early', verifier.offset, null);
     }
+    const defect = this.contents?.defect ?? null;
+    if (defect !== null) throw new CorruptSnapshot(defect, verifier.offset, null);
     const { snapshot, shape, blocks } = verifier;
     const { header: state, digest } = items;
     return { snapshot, shape, blocks, state, digest, stateBytes: this.stateBytes };
@@ -96,6 +103,7 @@ export class SnapshotStream {
     listener.onPayload?.(payload);
     items.push(payload);
     while (items.next()) listener.onItem?.(items);
+    this.contents?.add(payload);
   }
 }
 

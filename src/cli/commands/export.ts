@@ -87,7 +87,7 @@ export const command: CliCommand = {
 /** Verifies the whole backup before it prints the first line. */
 async function readFrom(backup: BackupInput, lines: LineSink): Promise<void> {
   try {
-    await readSnapshotFile(backup);
+    await readSnapshotFile(backup, { onItem: () => {} });
     const onItem = (item: StateItemReader) => lines.item(item);
     await readSnapshotFile(backup, { onItem }, () => lines.flushed());
   } catch (error) {
