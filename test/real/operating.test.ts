@@ -48,6 +48,7 @@ describe('the page "Operating a cluster"', { skip: process.platform === 'win32' 
     await site.run(dryRun!);
     await site.run(remove!);
     assert.equal(await site.ended('n4'), 1);
+    await site.areVoters('n1 10.0.0.1', 'n2 10.0.0.2', 'n3 10.0.0.3');
   });
 
   task('replaces a lost member, without which no other can be removed', async () => {

@@ -21,7 +21,6 @@ export type CommonLanguage = (typeof COMMON_LANGUAGES)[number];
 /** These pages need several machines, other servers or visitors. Their tests run their `sh`, `mjs` and
  *  `json` blocks. */
 export const OWN_TESTS: Readonly<Record<string, string>> = {
-  'docs/building/change-feed.md': 'test/real/changes.test.ts',
   'docs/building/embedded.md': 'test/real/embedded.test.ts',
   'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
   'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
@@ -30,6 +29,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/operating/cluster.md': 'test/real/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
   'docs/operating/production.md': 'test/real/securing.test.ts',
+  'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
 };
 
 /** Commands that change the machine or the checkout, take hours, or need Kubernetes. */
