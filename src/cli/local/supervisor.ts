@@ -46,7 +46,8 @@ interface NodeProcess {
   isCutOff: boolean;
 }
 
-/** A node that runs this long without being ready hangs. A busy machine may need far longer than usual. */
+/** A node that runs this long without being ready hangs. A busy machine may need far longer than
+ *  usual. */
 const START_MS = 120_000;
 const STOP_MS = 5000;
 const LAST_LINES = 20;
