@@ -40,7 +40,7 @@ export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
   readonly tls?: boolean | ClientTls;
   /** Logs in as this user on every connection. It needs the password. */
   readonly user?: string;
-  /** Without a user, that of `default`. */
+  /** The password of `user`; without one, that of the user `default`. */
   readonly password?: string | Uint8Array;
 }
 

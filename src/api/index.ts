@@ -79,7 +79,7 @@ const unknownOptions = new UnknownOptions(warn);
 
 const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 const TIMEOUT = '10s';
-/** The longest that Node accepts. */
+/** The longest delay that Node's timers accept. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 const URL_FORM = /^(dkvs|redis)(s?):\/\/(?:([^:@/]*)(?::([^@/]*))?@)?([^/?#]+)\/?$/i;
 

@@ -86,8 +86,10 @@ export class EmbeddedNode {
     });
   }
 
-  /** A client of the whole cluster. It goes on if another node leads, or this one has
-   *  stopped. It uses TLS as the node does, unless the options say otherwise. */
+  /**
+   * Returns a client of the whole cluster, which keeps working if this node stops. It uses the
+   * node's TLS settings unless the options have their own.
+   */
   connect(options: DatabaseOptions = {}): Database {
     const { nodes, tls } = this.ready;
     return connect(nodes, { ...options, tls: options.tls ?? clientTls(tls) });

@@ -13,13 +13,13 @@ import {
 
 export type { ClusterOptions, NodeChoice } from '../sim/test-cluster/simulated-cluster.ts';
 
-/** A port of this machine. */
+/** A local address at which other Redis clients reach the test cluster. */
 export interface TestPort {
   readonly host: string;
   readonly port: number;
 }
 
-/** See `testCluster`. */
+/** A simulated cluster for unit tests. `testCluster` starts one. */
 export class TestCluster extends SimulatedCluster {
   private readonly whenClosed: (() => void)[] = [];
 

@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel';
 import type { Reports } from '../client/reports.ts';
 
-/** Programs follow all clients of their process here. */
+/** The diagnostics channels on which programs can observe all clients in their process. */
 export const reports: Reports = {
   command: channel('dkvs:command'),
   connection: channel('dkvs:connection'),

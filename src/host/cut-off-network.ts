@@ -2,8 +2,9 @@ import type { Accept, Address, Listener, Stream, StreamHandlers } from '../platf
 import { NodeNetwork, type NodeStream } from './network.ts';
 
 /**
- * A network that can lose the other members, as if a cable were unplugged: connections stay open, but
- * no byte passes. Clients still reach the node. People play such failures in a local cluster.
+ * A network that can simulate a partition from the other members, as if a cable were unplugged:
+ * connections stay open, but no byte passes. Clients still reach the node. The live page of a local
+ * cluster uses it to demonstrate failures.
  */
 export class CutOffNetwork extends NodeNetwork {
   private isCutOff = false;
@@ -16,7 +17,10 @@ export class CutOffNetwork extends NodeNetwork {
     this.peerPort = peerPort;
   }
 
-  /** Bytes were lost, so all connections must begin again afterwards. */
+  /**
+   * Begins or ends the partition. Its end closes the affected connections, because they have lost
+   * bytes.
+   */
   setCutOff(isCutOff: boolean): void {
     if (this.isCutOff === isCutOff) return;
     this.isCutOff = isCutOff;

@@ -11,7 +11,7 @@ export class NodeDisk implements Disk {
   private readonly directory: string;
   private readonly flags: 'r' | 'r+';
   private readonly mayChange: MayChange;
-  /** Of the directory itself, to sync its names. */
+  /** The file descriptor of the directory, for syncing its entries. */
   private readonly descriptor: number;
   /** The unit of free space; null until it is needed. */
   private blockBytes: number | null = null;
@@ -75,7 +75,7 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** Some network file systems don't know, and say that they have no blocks at all. */
+  /** Infinite if the file system doesn't know. Some network file systems report no blocks at all. */
   freeBytes(): number {
     try {
       const figures = fs.statfsSync(this.directory);

@@ -35,7 +35,7 @@ export class NodeListener implements Listener {
     });
   }
 
-  /** The first one, if the name has several. */
+  /** The address that it listens at; the first one, if the host name has several. */
   get address(): Address {
     const bound = this.servers[0]?.address() ?? null;
     if (bound === null || typeof bound === 'string') return this.asked;

@@ -25,7 +25,7 @@ export const nodeNative: Native = {
   },
   isZero(bytes, from, to) {
     if (to - from < NATIVE_ZERO_BYTES_MIN) return portableNative.isZero(bytes, from, to);
-    // Each byte equals the one after it.
+    // All bytes are the same if the range equals itself, shifted by one.
     const isSame = Buffer.compare(bytes.subarray(from, to - 1), bytes.subarray(from + 1, to)) === 0;
     return bytes[from] === 0 && isSame;
   },

@@ -25,8 +25,10 @@ const JOIN_BYTES_MAX = 64 * 1024;
  */
 const KEEP_ALIVE_AFTER_MS = 120_000;
 
-/** Half-open streams are the contract's (`onEnd`); small writes leave at once, since they are
- *  joined here already; keep-alive ends the connection of a client that has vanished. */
+/**
+ * `allowHalfOpen`, because a `Stream` can still be written after `onEnd`. `noDelay`, because small
+ * writes are already joined here. Keep-alive closes the connection of a client that has vanished.
+ */
 const socketOptions = {
   allowHalfOpen: true,
   noDelay: true,
@@ -34,7 +36,7 @@ const socketOptions = {
   keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS,
 };
 
-/** As Node has it. */
+/** Node's default for the time until it tries the next address of a host name. */
 const ADDRESS_MS_MIN = 250;
 
 /** A connection that this side ends before the other has sent anything is closed after this time. */
@@ -177,26 +179,29 @@ export class NodeNetwork implements Network {
 }
 
 export class NodeStream implements Stream {
-  /** All bytes are lost (cut-off-network.ts). */
+  /** True while a simulated partition drops all bytes of this stream (cut-off-network.ts). */
   isMute = false;
   /** Set by the network before the first event. */
   handlers: StreamHandlers | null = null;
   private readonly network: NodeNetwork;
   /** Why the network could not secure the connection. */
   tlsTrouble: TlsTrouble | null = null;
-  /** Set by the network before the first event. With TLS, another one follows it. */
+  /**
+   * The socket that carries the bytes. The network sets it before the first event, and replaces it
+   * after a TLS handshake.
+   */
   private socket!: net.Socket;
-  /** The same, or the one below TLS. */
+  /** The TCP socket: `socket` itself, or the one underneath TLS. */
   private tcp!: net.Socket;
   /** Whether it isn't known yet which socket will carry the bytes. */
   private isHeld = false;
   /** Whether this side has dialed and the handshake may fail, so that written bytes must wait. */
   private isSecuring = false;
   private isPaused = false;
-  /** For each step until the connection is open. */
+  /** The timeout of each step of connecting, until the connection is open. */
   private stepMs = 0;
   private stepTimer: Timer | null = null;
-  /** Written in the current callback. */
+  /** The bytes that were written during the current callback, and are not flushed yet. */
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
   private opened: boolean;
@@ -212,7 +217,10 @@ export class NodeStream implements Stream {
     this.opened = opened;
   }
 
-  /** Gives up unless another step begins in time, or the connection opens. */
+  /**
+   * Restarts the connect timeout. The attempt fails unless the next step begins or the connection
+   * opens in time.
+   */
   beginStep(timeoutMs: number = this.stepMs): void {
     this.stepMs = timeoutMs;
     this.stepTimer?.cancel();
@@ -225,7 +233,7 @@ export class NodeStream implements Stream {
     return { autoSelectFamilyAttemptTimeout: Math.max(ADDRESS_MS_MIN, Math.ceil(this.stepMs / 4)) };
   }
 
-  /** For a connection whose bytes another socket will carry. What is written until then waits. */
+  /** Holds back writes until `attach` names the socket that will carry them. */
   hold(socket: net.Socket): void {
     this.socket = socket;
     this.tcp = socket;
@@ -276,7 +284,10 @@ export class NodeStream implements Stream {
     return this.broken;
   }
 
-  /** The same lookup, watched: a stream may end because there is no answer, or none in time. */
+  /**
+   * Wraps a DNS lookup, so that a stream that fails meanwhile can report the host name as the
+   * cause.
+   */
   whileResolving(lookup: SharedLookup['lookup']): SharedLookup['lookup'] {
     return (hostname, options, done) => {
       this.isNameUnknown = true;
@@ -361,13 +372,13 @@ export class NodeStream implements Stream {
     this.handlers?.onOpen();
   }
 
-  /** Only without the shared buffer. */
+  /** Receives data from a socket that doesn't read into the shared buffer. */
   private onData(chunk: Buffer): void {
     // A plain Uint8Array over the same memory: `slice` of a Buffer would not copy.
     this.onLent(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
   }
 
-  /** The next read overwrites these bytes. */
+  /** Receives data in a buffer that the next read will overwrite. */
   onLent(bytes: Uint8Array): void {
     if (!this.broken && !this.isMute) this.handlers?.onBytes(bytes);
   }

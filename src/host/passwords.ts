@@ -3,7 +3,7 @@ import type { Passwords } from '../platform/passwords.ts';
 
 /** 32 MiB and about 0.1 s: N = 2^15, r = 8, p = 1. */
 const COST = 15;
-/** Of hashes that another build has made, or a client has sent. */
+/** The highest cost that is accepted in a hash from another build or from a client. */
 const COST_MAX = 17;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;

@@ -1,8 +1,10 @@
 import type { Clock, Timer } from '../platform/clock.ts';
 import { NodeClock } from './clock.ts';
 
-/** While a timer is pending, the clock looks this often whether the process was held up. Less than that
- *  counts, so it must be too little for any decision (`SLOW_MS` in client/nodes/nodes.ts). */
+/**
+ * While a timer is pending, the clock checks at this interval whether the process was paused.
+ * Shorter pauses go unnoticed, so the interval must be well below every timeout of the client.
+ */
 const LOOK_MS = 50;
 /** An idle process runs its timers with less delay. */
 const PUNCTUAL_MS = 10;
@@ -10,8 +12,8 @@ const PUNCTUAL_MS = 10;
 const HELD_UP_MS_MAX = 60_000;
 
 /**
- * A clock for deadlines. It stands still while this process is held up, by its own work or by a busy
- * machine. So no command fails because its reply had to wait in a socket.
+ * A clock for timeouts. Time during which this process is paused, by its own work or by a busy
+ * machine, doesn't count. So no command times out while its reply is waiting in a socket.
  */
 export class PatientClock implements Clock {
   private readonly real: NodeClock;
@@ -68,7 +70,7 @@ export class PatientClock implements Clock {
     };
   }
 
-  /** For how long the process has been held up just now. */
+  /** The length of the pause that has just ended; 0 if there was none. */
   private delayOf(realMs: number): number {
     const delayMs = realMs - this.lookAtMs - PUNCTUAL_MS;
     return delayMs > 0 && delayMs < HELD_UP_MS_MAX ? delayMs : 0;
@@ -86,8 +88,8 @@ export class PatientClock implements Clock {
   }
 }
 
-/** That of this process. */
+/** The clock that all clients in this process share. */
 export const patientClock: PatientClock = new PatientClock();
 
-/** The same for background work. The process may end before its timers are due. */
+/** A clock for background work. Its timers don't keep the process running. */
 export const idleClock: PatientClock = new PatientClock(false);

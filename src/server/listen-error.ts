@@ -4,7 +4,7 @@ import type { Member } from '../raft/configuration.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { Audience } from '../replica/replica.ts';
 
-/** What keeps a port from being listened on; `unknown` where the system does not say. */
+/** What occupies a port that the node needs; `unknown` if the system doesn't say. */
 export type PortUser = 'listener' | 'connection' | 'unknown';
 
 const TCP_LISTEN = '0A';
@@ -34,7 +34,7 @@ export function listenFailure(
   return { code: 'address', message: `${what}: ${error}`, remedy };
 }
 
-/** Exported for its tests. */
+/** Tells the operator how to free the port, or to choose another one. */
 export function portRemedy(
   { name, host, port: clientPort }: Member,
   audience: Audience,

@@ -39,7 +39,10 @@ const ON_WINDOWS: Failure = {
   remedy: 'Platforms: Linux; macOS untested; on Windows, WSL.',
 };
 
-/** What a node is told and what it may be told. The rest of its options comes from this process. */
+/**
+ * The options of a node that the caller must give, and those that it may give. This file supplies
+ * the rest.
+ */
 type Given = Pick<
   NodeOptions,
   'name' | 'members' | 'place' | 'listenClients' | 'listenPeers' | 'log'
@@ -50,7 +53,7 @@ type Optional = Pick<
   | ('raftTiming' | 'reads' | 'requestTiming' | 'trace')
 >;
 
-/** The settings of `dkvs serve`. */
+/** The settings of `openServer`. */
 export interface ServerSettings extends Given, Partial<Optional> {
   /** Adds the node to a running cluster and returns the configuration. Called if the directory is new,
    *  or its node has left (left-mark.ts). */
@@ -72,7 +75,7 @@ export interface ServerSettings extends Given, Partial<Optional> {
 export interface LeaderContact {
   readonly leader: Member;
   readonly isConnected: boolean;
-  /** Why not (protocol/dial-trouble.ts); null: unknown. */
+  /** Why the leader can't be reached (protocol/dial-trouble.ts); null: unknown. */
   readonly trouble: string | null;
 }
 
@@ -124,7 +127,8 @@ export class StartError extends Error {
 }
 
 /**
- * Starts one node on real files, sockets and time.
+ * Locks the data directory, opens the node on real files, sockets and time, and listens.
+ * start-server.ts adds TLS, HTTP and joining.
  * @throws StartError when the directory, the settings or the addresses don't allow it.
  */
 export async function openServer(settings: ServerSettings): Promise<RunningServer> {

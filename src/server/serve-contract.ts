@@ -14,7 +14,7 @@ import type { PeerSecrets } from './settings/peer-secret.ts';
 export const CUT_OFF = 'cut-off';
 export const CONNECT = 'connect';
 
-/** The settings that `dkvs serve` passes to the server. */
+/** The checked settings of a node, from `dkvs serve` or from `startNode`. */
 export interface ServeSettings extends PeerSecrets {
   /** This node, at the address by which the others can reach it. */
   readonly self: MemberAddress;
@@ -29,7 +29,10 @@ export interface ServeSettings extends PeerSecrets {
   readonly listenPeers: Address;
   /** Where to listen for browsers and monitoring; null: nowhere. */
   readonly http: Address | null;
-  /** The user with which a new cluster begins, and this node changes its cluster; null: without users. */
+  /**
+   * The first user of a new cluster, as whom this node also joins or leaves; null: no password was
+   * given.
+   */
   readonly administrator: Administrator | null;
   /** Other machines can reach this node, and --insecure doesn't allow a lack of protection. */
   readonly isExposed: boolean;
@@ -50,7 +53,7 @@ export interface ServeTiming {
   readonly electionTimeoutMs: number;
 }
 
-/** What `dkvs serve` needs of a running node. */
+/** What `runNode` and its callers need of a running node. */
 export interface RunningServer
   extends Pick<NodeServer, 'address' | 'joined' | 'waitingFor' | 'setCutOff' | 'stop'> {
   members(): readonly MemberAddress[];

@@ -6,7 +6,7 @@ import { machineOfLevel } from './snapshots.ts';
 import { Told } from './told.ts';
 
 /* A worker of script-heap.test.ts, with a small heap. It applies requests, and posts how each has
-/* ended. */
+ * ended. */
 
 export interface Task {
   readonly level: number;

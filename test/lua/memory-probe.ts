@@ -3,8 +3,7 @@ import { installNodeNative } from '../../src/host/native.ts';
 import { ScriptRunner } from '../../src/lua/redis/redis-script.ts';
 
 /* A program for memory.test.ts, which needs `--expose-gc` and a heap that nothing else uses. It
-/* prints what
- * each script keeps: the bytes that are counted, and the real ones. */
+ * prints what each script keeps: the bytes that are counted, and the real ones. */
 
 export interface Probe {
   readonly name: string;

@@ -32,7 +32,7 @@ export interface ReadyNode {
 export type FromNode =
   | { readonly kind: 'log'; readonly line: NodeLogLine }
   | { readonly kind: 'ready'; readonly node: ReadyNode }
-  /** It was asked to leave, but is still a member and goes on. */
+  /** The node was asked to leave, but is still a member and keeps running. */
   | { readonly kind: 'stays'; readonly reason: string }
   /** One of these two is the last message. `stopped` follows a request to stop or to leave. */
   | { readonly kind: 'stopped'; readonly hasLeft: boolean }

@@ -7,7 +7,10 @@ import { bootId, isRunning, type ProcessIdentity, processNamespace } from './pro
 
 /** File systems that one kernel at a time can use: ext2 to ext4, XFS, Btrfs, F2FS, ZFS. */
 const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12fc1];
-/** Of a socket's address: 108 bytes on Linux, 104 elsewhere, with a zero at the end. */
+/**
+ * The longest path of a Unix socket. Its address has 108 bytes on Linux and 104 elsewhere,
+ * including a final zero.
+ */
 const SOCKET_PATH_BYTES_MAX = 103;
 const HOST_CHARACTERS_MAX = 32;
 
@@ -22,7 +25,7 @@ const BEACON_NAME =
  */
 export interface Beacon {
   readonly name: string;
-  /** Of the lock that it belongs to. */
+  /** The number of the lock that this beacon belongs to. */
   readonly number: number;
   /** The device number of the directory, as the owner sees it. */
   readonly device: string;
@@ -150,7 +153,10 @@ function withSocketPath(directory: string, name: string, use: (address: string) 
   }
 }
 
-/** What a beacon that is no socket points to. A symbolic link can't be empty. */
+/**
+ * The target of the symbolic link that stands in for a beacon where sockets are impossible. It
+ * can't be empty.
+ */
 const namespaceLabel = (): string => processNamespace() || 'none';
 
 function isThisHost({ host }: Beacon): boolean {

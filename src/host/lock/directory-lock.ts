@@ -16,7 +16,10 @@ const RENEW_MS = 4000;
 /** How long the owner relies on a renewal. Other machines wait longer before they take the lock. */
 export const TRUST_MS = 10_000;
 
-/** On both clocks: the monotonic one stops while the machine sleeps, the other one can be set. */
+/**
+ * A time, read from both clocks: the monotonic one stops while the machine sleeps, and the wall
+ * clock can be set.
+ */
 interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
@@ -24,7 +27,9 @@ interface Moment {
 
 const now = (): Moment => ({ monotonicMs: performance.now(), wallMs: Date.now() });
 
-/** At least as long as it really was, unless a clock was set while the machine slept. */
+/**
+ * The time since a moment. It is never too short, unless the clock was set while the machine slept.
+ */
 const msSince = ({ monotonicMs, wallMs }: Moment): number =>
   Math.max(performance.now() - monotonicMs, Math.abs(Date.now() - wallMs));
 

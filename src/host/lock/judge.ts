@@ -13,9 +13,9 @@ const OPENING_MS = 100;
 export interface LockHeld {
   /** A sentence: which process has the directory. */
   readonly heldBy: string;
-  /** As the owner's own process namespace numbers it. */
+  /** The owner's process id, in its own PID namespace. */
   readonly pid: number;
-  /** What to do about it. */
+  /** A sentence that tells the operator what to do. */
   readonly remedy: string;
 }
 
@@ -31,7 +31,10 @@ export interface WatchedLock {
   readonly renewal: string;
 }
 
-/** No process uses the directory. `watched`: the locks for which only watching them could tell. */
+/**
+ * No process uses the directory. `watched` lists the locks that count as free only because they
+ * were not renewed.
+ */
 interface Free {
   readonly watched: readonly WatchedLock[];
 }
@@ -113,8 +116,11 @@ function heldBy(directory: string, owner: ProcessIdentity, host: string): LockHe
   };
 }
 
-/** True as soon as the lock is renewed or removed. False after a while without: then its owner has ended,
- *  or it will verify the lock before it does anything else. */
+/**
+ * Watches a lock whose owner can't be probed. Returns true as soon as the lock is renewed or
+ * removed, and false after a timeout: then the owner has ended, or will verify the lock before it
+ * does anything else.
+ */
 async function watch(
   directory: string,
   lock: WatchedLock,

@@ -7,7 +7,7 @@ const LOCK_NAME = /^lock\.(\d{1,15})$/;
 
 /** The locks in a data directory, and the beacons that belong to them. */
 export interface LockFiles {
-  /** Descending. */
+  /** The numbers of the locks, highest first. */
   readonly numbers: readonly number[];
   readonly beacons: readonly Beacon[];
 }
@@ -28,7 +28,7 @@ export function lockPath(directory: string, number: number): string {
   return path.join(directory, `lock.${number}`);
 }
 
-/** False when the number is taken. */
+/** Creates a lock. Returns false if its number is taken. */
 export function makeLock(directory: string, number: number, owner: string): boolean {
   return isMade(() => fs.symlinkSync(owner, lockPath(directory, number)));
 }

@@ -1,11 +1,14 @@
 import fs from 'node:fs';
 
-/** Identifies a process for good: process ids repeat (in a container it is always 1). */
+/**
+ * Identifies a process uniquely. Its id alone doesn't, because ids are reused; in a container it is
+ * always 1.
+ */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** In clock ticks since the boot, as /proc says; '' where there is no /proc. */
+  /** When the process started, in clock ticks since the boot; '' without /proc. */
   readonly startTime: string;
-  /** Of the running kernel; '' where there is no /proc. */
+  /** The boot id of the running kernel; '' without /proc. */
   readonly bootId: string;
 }
 

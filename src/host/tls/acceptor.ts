@@ -14,18 +14,18 @@ export interface TlsPolicyOptions {
   /** Clients need a certificate from an authority that this node trusts. */
   readonly needsClientCertificate?: boolean;
   readonly onNotice?: (notice: TlsNotice) => void;
-  /** Hosts that are dialed at another address than the one in their certificate. */
+  /** Maps an address that is dialed to the host name that its certificate must have. */
   readonly names?: ReadonlyMap<string, string>;
 }
 
 /**
- * Tells connections with TLS from plain ones by their first bytes. Both can so use the same port while a
- * cluster changes from one to the other.
+ * Distinguishes TLS connections from plain ones by their first bytes. So both can use the same port
+ * while a cluster switches to TLS.
  */
 export class TlsAcceptor {
   private readonly options: TlsPolicyOptions;
   private readonly server: Server;
-  /** Sockets in the handshake, by both of their ends. */
+  /** Sockets that are in the TLS handshake, keyed by their local and remote address. */
   private readonly pending = new Map<string, (socket: TLSSocket) => void>();
 
   constructor(options: TlsPolicyOptions) {

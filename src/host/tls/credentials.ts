@@ -11,8 +11,8 @@ const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 const JOINED_BLOCKS = /(-----END [A-Z0-9 ]+-----)[^\r\n-]*(?=-----BEGIN )/g;
 
 /**
- * What a process shows to others, and which authorities it trusts. The files can change while it runs:
- * open connections stay, and later ones use the new certificates.
+ * The certificate that a process presents, and the authorities that it trusts. The files can change
+ * while it runs: open connections stay, and later ones use the new certificates.
  */
 export class Credentials {
   private current: SecureContextOptions;
@@ -25,7 +25,7 @@ export class Credentials {
     this.context = createSecureContext(this.current);
   }
 
-  /** For connections to others. */
+  /** The TLS context for outgoing connections. */
   get secureContext(): SecureContext {
     return this.context;
   }

@@ -73,7 +73,7 @@ export function issueCertificate(authority: Issued, options: LeafOptions): Issue
     throw new Error("the authority's key doesn't belong to its certificate");
   }
   const { hosts } = options;
-  // Members are clients of each other.
+  // A server's certificate is also valid for a client, because the members dial each other.
   const purposes = [...(hosts.length > 0 ? [SERVER_AUTHENTICATION] : []), CLIENT_AUTHENTICATION];
   const extensions = [
     extension('2.5.29.19', sequence(), true),

@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3650;
 export const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 export const LOCAL_DAYS = 825;
-/** Clocks may differ. */
+/** Certificates are backdated by this much, because the clocks of machines may differ. */
 const EARLIER_MS = DAY_MS;
 
 export interface LocalCertificates {
@@ -107,12 +107,12 @@ function replaceFile(path: string, text: string, mode: number): void {
 export interface LocalTls {
   /** The file with its authority; null: without TLS. */
   readonly authority: string | null;
-  /** For `dkvs serve`. */
+  /** The TLS flags for `dkvs serve`. */
   readonly flags: readonly string[];
   readonly client: ClientTls | false;
 }
 
-/** The environment may have settings for TLS, which are meant for another cluster. */
+/** Switches TLS off explicitly, because the environment may have TLS settings for another cluster. */
 export const NO_TLS: LocalTls = { authority: null, flags: ['--tls=off'], client: false };
 
 /** Renews the certificates at every start. */

@@ -24,9 +24,9 @@ export class CertificateReloader {
   private readonly host: string;
   private readonly log: Log;
   private used: TlsIdentity;
-  /** What the files had when they were last tried. */
+  /** The contents of the files at the last attempt to load them. */
   private tried: TlsIdentity;
-  /** What they had at the last look. */
+  /** The contents of the files when they were last read. */
   private seen: TlsIdentity;
   private readonly timer: NodeJS.Timeout;
   private readonly onSignal = (): void => void this.look(true);
@@ -77,7 +77,7 @@ export class CertificateReloader {
     try {
       if (!this.isNamedIn(found) && this.isNamedIn(this.used) && isValid(ownIn(this.used))) {
         this.warnOfName('The new TLS certificate', 'The old one stays in use until it expires');
-        // Even the new one is better than an expired one.
+        // Try these files again later: they are better than the old certificate once that has expired.
         this.tried = this.used;
         return;
       }

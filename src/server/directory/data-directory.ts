@@ -6,11 +6,11 @@ import type { Failure } from '../../replica/failure.ts';
 import type { DirectoryClaim } from '../../replica/start/directory-claim.ts';
 import { errorRemedy } from '../../storage/recovery/refusal.ts';
 
-/** A data directory that is this process's alone. */
+/** A data directory that this process has locked. */
 export interface OpenDirectory {
   readonly disk: NodeDisk;
   readonly claim: DirectoryClaim;
-  /** Lets other processes in. */
+  /** Releases the lock. */
   release(): void;
 }
 

@@ -1,9 +1,9 @@
 /** The limits of the HTTP server. Each protects the node that it runs in. */
 export const httpLimits = {
   connectionsMax: 64,
-  /** Open pages. */
+  /** The most live pages that can be open at a time. */
   pagesMax: 32,
-  /** Different logins within `loginMs`. */
+  /** The most different logins within `loginMs`. */
   loginsMax: 32,
   headerBytesMax: 8 * 1024,
   headersMax: 64,
@@ -14,10 +14,12 @@ export const httpLimits = {
   /** How long connections with the login of a visitor are used for new requests. After a password has
    *  changed, the old one is valid for this time at most. */
   loginMs: 60_000,
-  /** How long a node may take to answer a question. */
+  /** The timeout of a request to a node. */
   askMs: 500,
-  /** The same for the live page, which shows other nodes meanwhile. With TLS, the first answer of a
-   *  distant node takes five round trips. */
+  /**
+   * The timeout of such a request for the live page, which shows the other nodes meanwhile. With
+   * TLS, the first reply of a distant node takes five round trips.
+   */
   distantMs: 2500,
   /** Before the first answer, the page says nothing about a node for this time. */
   firstAnswerMs: 2000,

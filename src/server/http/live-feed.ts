@@ -5,11 +5,13 @@ import { appliedBy, isAnswering, NodeWatch } from './node-watch.ts';
 import type { LocalCondition, Site } from './site.ts';
 import type { Visit } from './visitors.ts';
 
-/** Between two rounds of questions. */
+/** The interval at which the nodes are polled for their status. */
 const ROUND_MS = 40;
-/** The same while all nodes agree on the leader. A question costs a node as much as a write. */
+/**
+ * The polling interval while all nodes agree on the leader. A poll costs a node as much as a write.
+ */
 const CALM_ROUND_MS = 80;
-/** A state isn't held back for longer because one node is slow. */
+/** The longest time that an update waits for a slow node. */
 const LATE_MS = 20;
 
 const CONDITION_TEXTS: Record<Exclude<LocalCondition, 'cut-off'>, string> = {
@@ -17,18 +19,21 @@ const CONDITION_TEXTS: Record<Exclude<LocalCondition, 'cut-off'>, string> = {
   stopped: 'Its process has ended.',
 };
 
-/** Follows the nodes for all pages of one login, while at least one is open. */
+/**
+ * Polls the nodes and sends their state to all open live pages of one login. It runs while at least
+ * one page is open.
+ */
 export class LiveFeed {
   private readonly site: Site;
   private readonly visit: Visit;
   /** Whether each page may act on the nodes. */
   private readonly pages = new Map<LivePage, boolean>();
-  /** By the address of the node. */
+  /** One poller for each node, by its address. */
   private readonly watches = new Map<string, NodeWatch>();
   private members: readonly NamedMember[];
   private round: NodeJS.Timeout | null = null;
   private late: NodeJS.Timeout | null = null;
-  /** The nodes as JSON, as all pages have them. */
+  /** The JSON of the nodes that was last sent to the pages. */
   private sent = '';
 
   constructor(site: Site, visit: Visit) {
@@ -62,7 +67,10 @@ export class LiveFeed {
     this.round = setTimeout(() => this.ask(), isCalm ? CALM_ROUND_MS : ROUND_MS);
   }
 
-  /** Something may have changed. One state has the answers of a whole round, if they come soon. */
+  /**
+   * Called when a node's status may have changed. One update combines the replies of a whole
+   * polling round, if they come soon.
+   */
   look(): void {
     if (this.pages.size === 0) return;
     if ([...this.watches.values()].every(({ isAsking }) => !isAsking)) this.update();

@@ -1,9 +1,11 @@
 import type { ServerResponse } from 'node:http';
 
-/** So often, a connection without news shows that it is alive. */
+/** The interval of keep-alive messages on an idle connection. */
 const ALIVE_MS = 10_000;
 
-/** An open page. If it reads slowly, it gets the newest state next, and never those between. */
+/**
+ * The event stream to one open live page. A slow reader skips states, and gets the newest one next.
+ */
 export class LivePage {
   private readonly response: ServerResponse;
   private readonly timer: NodeJS.Timeout;

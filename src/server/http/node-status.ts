@@ -15,7 +15,7 @@ export async function askStatus(
 
 /** A member of a cluster, as another one names it. */
 export interface NamedMember extends SiteNode {
-  /** Null: older builds don't say it. */
+  /** Whether the member is a voter; null for older builds, which don't report it. */
   readonly vote: boolean | null;
 }
 
@@ -25,7 +25,7 @@ export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
     return name === null || address === null ? [] : { name, address, vote: member.flag('vote') };
   });
 
-/** Of a node that says nothing. */
+/** What the page shows for a node that doesn't answer. */
 export const unknownNode = {
   trouble: null,
   role: null,

@@ -7,7 +7,7 @@ import { RecentTraffic } from './recent-traffic.ts';
 
 type Facts = ReturnType<typeof liveFacts>;
 
-/** Asks one node for its status, one question at a time. */
+/** Polls one node for its status, with at most one request in flight. */
 export class NodeWatch {
   /** Null: there was no answer yet. */
   facts: Facts | null = null;
@@ -18,7 +18,7 @@ export class NodeWatch {
   private readonly address: string;
   private readonly onAnswer: () => void;
   private readonly traffic = new RecentTraffic();
-  /** What the last answer took; null: there was none. */
+  /** The latency of the last reply; null before the first one. */
   private usualMs: number | null = null;
 
   constructor(client: Client, address: string, onAnswer: () => void) {
@@ -27,7 +27,7 @@ export class NodeWatch {
     this.onAnswer = onAnswer;
   }
 
-  /** Does nothing while a question is pending. */
+  /** Sends a request, unless one is in flight. */
   look(): void {
     if (!this.isAsking) void this.ask();
   }
@@ -54,7 +54,7 @@ export class NodeWatch {
     this.onAnswer();
   }
 
-  /** The last trouble explains it better. */
+  /** Called when a reply is overdue. An earlier connection error is kept, because it says more. */
   private isLate(): void {
     if (this.facts !== null && this.facts.trouble !== null) return;
     this.facts = { ...unknownNode, trouble: 'no answer yet.' };

@@ -2,7 +2,7 @@ import type { NodeStatus } from '../../client/nodes/node-status.ts';
 import type { LiveTraffic } from '../../page/live-cluster.ts';
 
 const WINDOW_MS = 1000;
-/** Rates over a shorter time would jump. */
+/** The shortest interval for a rate. Shorter ones would fluctuate too much. */
 const SHORTEST_MS = 200;
 
 /** The counters of a node at one time. */
@@ -15,7 +15,7 @@ interface Sample {
 
 /** What a node did in the last second, by the difference of its counters. */
 export class RecentTraffic {
-  /** The first one is the last that is at least a second old, if there is one. */
+  /** Oldest first. Only one sample that is at least a second old is kept. */
   private samples: Sample[] = [];
 
   /** @returns null if it isn't known yet, and for older builds, which don't count commands */

@@ -46,7 +46,7 @@ export class Routes {
   private readonly needsCertificate: boolean;
   private readonly visitors: Visitors;
   private readonly files: ReadonlyMap<string, LoadedFile> = loadPageFiles();
-  /** By the login of the pages. */
+  /** One feed for each login that has open pages. */
   private readonly feeds = new Map<string, LiveFeed>();
   private pages = 0;
   private readonly routes: ReadonlyMap<string, Route>;
@@ -129,7 +129,10 @@ export class Routes {
     return this.routes.get(path) ?? (local === null ? null : this.actionAt(path, local));
   }
 
-  /** It runs in the browser, and learns nothing from this server. */
+  /**
+   * The route of a file of the playground, which runs in the browser and gets no data from this
+   * server.
+   */
   private playgroundAt(path: string): Route | null {
     const found = loadPlaygroundFile(path);
     if (found === null) return null;
@@ -260,7 +263,7 @@ export class Routes {
   }
 }
 
-/** Also of a request for a whole URL, as proxies send it. */
+/** The path of a request, also if it has an absolute URL, as proxies send it. */
 const pathOf = ({ url = '' }: IncomingMessage): string =>
   url.replace(/^https?:\/\/[^/?]*/i, '').replace(/\?.*$/s, '') || '/';
 

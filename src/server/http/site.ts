@@ -4,9 +4,9 @@ import type { LiveCondition, NodeAction } from '../../page/live-cluster.ts';
 
 /** What an HTTP server shows: one node and its cluster, or a local cluster. */
 export interface Site {
-  /** How it reaches the nodes. The visitor's login is added. */
+  /** The transport to the nodes. Each request adds the visitor's login. */
   readonly transport: Transport;
-  /** The nodes that this server speaks for. They name the other members. */
+  /** The nodes that this server reports on. It learns the other members from them. */
   readonly nodes: readonly SiteNode[];
   /** The host names under which visitors may reach it, besides `localhost` and IP addresses. */
   readonly hostNames: readonly string[];

@@ -22,12 +22,13 @@ interface Entry {
 }
 
 /**
- * The clients that ask the nodes, one for each login. So the nodes themselves check what a visitor may
- * see. After a while, the next request logs in again.
+ * Caches one client for each login of HTTP visitors. Requests go to the nodes with the visitor's
+ * login, so the nodes check the permissions. Entries expire, and the next request then logs in
+ * again.
  */
 export class Visitors {
   private readonly site: Site;
-  /** By the header Authorization; empty: without a login. */
+  /** Keyed by the Authorization header, which is empty without a login. */
   private readonly entries = new Map<string, Entry>();
 
   constructor(site: Site) {
@@ -51,7 +52,7 @@ export class Visitors {
     }
   }
 
-  /** The nodes have refused this login. */
+  /** Drops a login from the cache, because the nodes have refused it. */
   forget(authorization: string): void {
     const entry = this.entries.get(authorization);
     if (entry === undefined) return;

@@ -11,9 +11,9 @@ const ATTEMPT_MS = 5000;
 const PAUSE_MS = 1000;
 
 /**
- * Tells the cluster that this member has another address. Repeats it until a leader has committed it: the
- * cluster may have none, or may have to be upgraded first.
- * @param nodes of the cluster, as `host:port`
+ * Tells the cluster that this member has a new address. Retries until a leader has committed it:
+ * the cluster may have no leader, or may have to be upgraded first.
+ * @param nodes members of the cluster, as `host:port`
  */
 export async function announceAddress(
   self: MemberAddress,

@@ -9,7 +9,7 @@ import { type MemberAddress, othersThan } from '../settings/member-addresses.ts'
 import { AdministratorClient } from './administrator-client.ts';
 
 const LOOK_MS = 50;
-/** An operator learns after this time why the node isn't ready. */
+/** After this time, the node logs why it isn't ready. */
 const SILENT_MS = 3000;
 const ASK_EVERY_MS = 2000;
 const ASK_MS = 1000;
@@ -78,7 +78,7 @@ const remedyOf = (trouble: string, { host, peerPort }: MemberAddress): string =>
   return `Check --address, and that the other members can reach port ${peerPort}`;
 };
 
-/** What a node says about this one, if it leads. */
+/** What `node` reports about its connection to this node; null unless it is the leader. */
 async function leaderView(
   client: AdministratorClient,
   node: string,

@@ -26,7 +26,7 @@ export interface JoinSettings {
 
 const ATTEMPT_MS = 5000;
 const PAUSE_MS = 500;
-/** An operator learns after this time what the node waits for. */
+/** After this time, the node logs that it is waiting. */
 const SILENT_MS = 1000;
 
 /**
@@ -101,7 +101,7 @@ async function isMember(
   return members.some(({ name }) => name === settings.self.name);
 }
 
-/** Repeats the command until the cluster has done or refused it. Every command here can be repeated. */
+/** Retries a command until the cluster has done or refused it. All commands here are safe to retry. */
 async function answered(
   client: AdministratorClient,
   command: readonly Argument[],
@@ -126,7 +126,10 @@ async function answered(
   }
 }
 
-/** A member has voted and acknowledged writes, which an empty directory lacks. */
+/**
+ * The failure of a member whose directory is empty: it lacks the votes and writes that the member
+ * has acknowledged.
+ */
 const lost = (self: string): Failure => ({
   code: 'emptied',
   message: `${self} is a member already, and this data directory is new or was emptied`,

@@ -14,7 +14,10 @@ export interface NewNode {
   readonly others: readonly string[] | Settings;
 }
 
-/** What the command says itself. A supervisor is the parent of the process that ends now. */
+/**
+ * The flags that `joinCommand` writes itself, and `supervised`, which only applied to the process
+ * that ends now.
+ */
 const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised'];
 
 /** The command that starts the node, for a POSIX shell. */

@@ -6,7 +6,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 
 /** A line of MEMBER LIST. */
 export interface ListedMember {
-  /** Never used again, even if the name is. */
+  /** The member's id. It is never reused, even if the name is. */
   readonly id: number;
   readonly name: string;
   /** `host:port@peerport` */

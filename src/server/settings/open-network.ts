@@ -25,14 +25,14 @@ export function refuseOpenNetwork(endpoint: Endpoint, hasSecret: boolean): void 
 }
 
 export interface NewCluster {
-  /** Where other machines can reach it. */
+  /** The address at which other machines can reach the node. */
   readonly endpoint: Address;
   readonly self: MemberAddress;
   readonly dataDirectory: string;
   readonly members: readonly MemberAddress[];
   readonly has: { readonly secret: boolean; readonly password: boolean };
   readonly settings: Settings;
-  /** It begins with a backup, which has its users. */
+  /** The cluster was restored from a backup, so it has its users already. */
   readonly isRestored: boolean;
 }
 
@@ -102,7 +102,10 @@ export function refuseOpenCluster(cluster: NewCluster): void {
   );
 }
 
-/** An existing cluster needs none of this. A node that has lost its directory looks as if it were new. */
+/**
+ * Advice for a member that has lost its data directory, and so only looks like the node of a new
+ * cluster.
+ */
 function waysBack({ dataDirectory, members, self, settings }: NewCluster): readonly string[] {
   const join = othersThan(self.name, members);
   if (join.length === 0) return [];

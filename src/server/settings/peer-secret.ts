@@ -106,7 +106,10 @@ function oddityOf(text: string): string | null {
   return null;
 }
 
-/** The environment may have secrets that are meant for another cluster than a local one. */
+/**
+ * Flags that clear other secrets for a local cluster, because the environment may have those of
+ * another one.
+ */
 export const NO_OTHER_SECRETS: readonly string[] = [
   '--old-peer-secret-file=',
   '--admin-password-file=',
