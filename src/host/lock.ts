@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { createBeacon } from './lock/beacon.ts';
 import { DirectoryLock, TRUST_MS } from './lock/directory-lock.ts';
-import { judgeLocks, type LockHeld, type LockOptions, wasRenewed } from './lock/judge.ts';
+import { findHolder, type LockHeld, type LockOptions, wasRenewed } from './lock/find-holder.ts';
 import {
   listLocks,
   lockPath,
@@ -51,7 +51,7 @@ export async function acquireDirectoryLock(
   for (;;) {
     refreshListing(directory);
     const { numbers } = listLocks(directory);
-    const judgement = await judgeLocks(directory, numbers, options);
+    const judgement = await findHolder(directory, numbers, options);
     if (judgement === 'changed') continue;
     if ('heldBy' in judgement) return judgement;
     const mine = (numbers[0] ?? 0) + 1;
@@ -75,7 +75,7 @@ export async function acquireDirectoryLock(
 export async function lockHolder(directory: string): Promise<number | null> {
   for (;;) {
     const { numbers } = listLocks(directory);
-    const judgement = await judgeLocks(directory, numbers, { watchMs: 0 });
+    const judgement = await findHolder(directory, numbers, { watchMs: 0 });
     if (judgement === 'changed') continue;
     if ('heldBy' in judgement) return judgement.pid;
     const recent = numbers.find((number) => {

@@ -40,7 +40,7 @@ interface Free {
 }
 
 /** Finds out whether a living process holds one of these locks. `changed`: list the directory again. */
-export async function judgeLocks(
+export async function findHolder(
   directory: string,
   numbers: readonly number[],
   options: LockOptions,
@@ -51,7 +51,7 @@ export async function judgeLocks(
     if (owner === null) continue;
     const beacons = listLocks(directory).beacons.filter((beacon) => beacon.number === number);
     if (beacons.length === 0) {
-      const held = await judgeByProcess(directory, owner);
+      const held = await findHolderByProcess(directory, owner);
       if (held !== null) return held;
       continue;
     }
@@ -80,7 +80,10 @@ async function probeAny(
 }
 
 /** For a lock without a beacon: a released build created it, or it was copied with its directory. */
-async function judgeByProcess(directory: string, owner: ProcessIdentity): Promise<LockHeld | null> {
+async function findHolderByProcess(
+  directory: string,
+  owner: ProcessIdentity,
+): Promise<LockHeld | null> {
   if (!isRunning(owner)) return null;
   if (hasOpen(owner.pid, directory) === false) {
     await sleep(OPENING_MS);
