@@ -97,12 +97,13 @@ describe('a limit', () => {
     }
   });
 
-  it('counts long lists of values and long keys, from the third edition on', () => {
+  it('counts long lists, long keys and iterators, from the third edition on', () => {
     for (const source of [
       "local function f(...) for i = 1, 300 do type(...) end end f(('x'):rep(7000):byte(1, -1))",
       `local a for i = 1, 1000 do ${'a, '.repeat(2000)} a = 1 end`,
       "local s, t = ('x'):rep(17000), {} for i = 100, 300 do t[s .. i] = 1 end",
       "local s = ('%%'):rep(2e5):format()",
+      "for i = 1, 5000 do local _ = ('a'):gmatch('a') end",
     ]) {
       const textIn = (edition: Edition) =>
         replyText(evaluate(source, { edition, limits: { stepsMax: 100_000 } }));

@@ -1,5 +1,5 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
-import { HEAP, VALUES_MAX } from '../limits.ts';
+import { ALLOCATED_BYTES_PER_STEP, HEAP, VALUES_MAX } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
 import type { Memory } from '../runtime/memory.ts';
 import { index, NO_SITE, toText } from '../runtime/operations.ts';
@@ -99,6 +99,7 @@ function matches(call: NativeCall): LuaValues {
     from = match.end === match.start ? match.end + 1 : match.end;
     return pattern.values(match.start, match.end);
   };
+  call.machine.work(HEAP.libraryFunction / ALLOCATED_BYTES_PER_STEP);
   const kept = [{ value: text }, { value: source }];
   return [call.machine.newFunction(next, HEAP.libraryFunction, kept)];
 }

@@ -8,7 +8,7 @@ import { definitionOf } from '../../../src/kv/commands/definitions.ts';
 import { replyBytes } from '../../../src/kv/commands/reply-size.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
-import { StateMachine } from '../../../src/kv/state-machine.ts';
+import { removalsAfter, StateMachine } from '../../../src/kv/state-machine.ts';
 import { REPLY_BYTES_MAX as SCRIPT_REPLY_BYTES_MAX } from '../../../src/lua/limits.ts';
 import { OTHER_HASH_KEY, restoreState, takeAll } from '../snapshots.ts';
 import type { Build, Counters } from './build.ts';
@@ -18,7 +18,8 @@ import { type Scenario, SMALL_LIMITS, type Step } from './scenario.ts';
 
 /** A unit of counted work stands for this many rounds of loops at most, which take a few microseconds. */
 const ROUNDS_PER_UNIT = 1000;
-/** Any command may search a few blocks, and read its own record. */
+/** Any command may search a few blocks, and read its own record. Its entry may also remove a limited
+ *  number of expired keys and fields. */
 const FREE_ROUNDS = 8000;
 const ROUNDS_PER_RECORD_BYTE = 4;
 /** A command may keep this many objects, besides one for each argument. */
@@ -94,6 +95,7 @@ export class Checks {
   private apply(entry: Entry, { request }: Step, runsScript: boolean): Reply {
     const { busy, counters, plain } = this;
     const workBefore = [plain.work, busy.work] as const;
+    const removesDueKeys = plain.earliestDeadlineMs <= this.log.clockMs;
     Object.assign(counters, { rounds: 0, elementsMax: 0 });
     const reply = plain.apply(entry);
     const { rounds, elementsMax } = counters;
@@ -106,7 +108,9 @@ export class Checks {
     const difference = runsScript ? 0 : Math.abs(busy.work - workBefore[1] - work);
     assert.ok(difference < 1e-3, `the machines count different work\n${difference} units`);
 
-    const free = FREE_ROUNDS + ROUNDS_PER_RECORD_BYTE * entry.record.length;
+    const removals = removesDueKeys ? removalsAfter(Number.POSITIVE_INFINITY) : 0;
+    const free =
+      FREE_ROUNDS + ROUNDS_PER_RECORD_BYTE * entry.record.length + ROUNDS_PER_UNIT * removals;
     assert.ok(
       rounds <= free + ROUNDS_PER_UNIT * work,
       `work isn't counted\n${rounds} rounds of loops for ${work} units`,
