@@ -136,6 +136,8 @@ export const MUST_HAPPEN = [
   'set changed',
   'sorted set changed',
   'list changed',
+  'blocking pop took an element',
+  'blocking pop timed out',
   'large collection read',
   'right to write lost',
   'transaction applied',
@@ -287,6 +289,9 @@ export class Coverage extends Observer {
     if (what !== undefined) this.count(what);
     if (READS_OF_ALL.has(args[0]!) && lengthOf(outcome.value) > PACKED_BYTES_MAX) {
       this.count('large collection read');
+    }
+    if (args[2]?.startsWith('taken.') === true) {
+      this.count(`blocking pop ${outcome.value.kind === 'null' ? 'timed out' : 'took an element'}`);
     }
     if (args[0] !== 'TRANSACTION') return;
     const hasChanged = outcome.value.kind === 'null';

@@ -129,6 +129,8 @@ export interface WorkloadPlan {
   readonly collectors: number;
   /** Whether clients sometimes delete all keys. */
   readonly flushes: boolean;
+  /** How many clients use blocking pops, or push for them. */
+  readonly waiters: number;
 }
 
 /** @param features a random generator of its own if the run has new features; null if not. */
@@ -148,6 +150,7 @@ export function drawWorkload(
     listeners: features === null ? 0 : pick(features, [0, 0, 6]),
     collectors: features === null ? 0 : pick(features, [0, 1, 4]),
     flushes: features?.chance(0.3) === true,
+    waiters: features === null ? 0 : pick(random, [0, 0, 0, 4]),
   };
 }
 

@@ -14,6 +14,7 @@ import { OPERATION_KINDS, OPERATIONS, type WorkloadPlan } from './operations.ts'
 import { Operator } from './operator.ts';
 import { READERS, Reader } from './reader.ts';
 import { type ClientWorld, SimClient } from './sim-client.ts';
+import { WAITING_ERRANDS } from './waiting-errands.ts';
 
 const CLIENTS_MAX = 64;
 /** The operator's number among the clients. */
@@ -26,6 +27,8 @@ const APPLICATIONS = 100;
 const LISTENERS = 400;
 /** And those that use collections. */
 const COLLECTORS = 500;
+/** And those that use blocking pops. */
+const WAITERS = 600;
 /** Fewer applications work faster, so that their load stays the same. */
 const APPLICATION_PAUSE_MS = 200;
 
@@ -58,6 +61,7 @@ export class Workload {
       ...this.makeReaders(),
       ...this.makeListeners(),
       ...this.makeApplications(COLLECTORS, plan.collectors, COLLECTION_ERRANDS),
+      ...this.makeApplications(WAITERS, plan.waiters, WAITING_ERRANDS),
     ];
   }
 

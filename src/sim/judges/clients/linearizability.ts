@@ -15,6 +15,7 @@ import { isRead, keysWithNewDeadline } from '../../reference/commands.ts';
 import { respText } from '../../reference/words.ts';
 import type { Chronicle } from '../chronicle/chronicle.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
+import { findsNothing } from './attempts.ts';
 
 type KeyOperation = Operation<readonly string[], string>;
 
@@ -156,6 +157,8 @@ export class LinearizabilityJudge extends Observer {
   private add({ client, args }: SimOperation, invokedAt: number, output: string | null): void {
     // A read without a reply constrains nothing.
     if (output === null && isRead(args)) return;
+    // Its place among the attempts in the log is unknown. replies.ts judges it.
+    if (findsNothing(args, output)) return;
     for (const key of keysWithNewDeadline(args)) {
       const input = [EXPIRED, key];
       const returnedAt = Number.POSITIVE_INFINITY;
@@ -199,14 +202,16 @@ const flushedKeys = (history: readonly KeyOperation[]): ReadonlySet<string> =>
 /** All commands of the ledger in their order, with the expiries between them.
  *  @param flushed the keys for which FLUSHALL is an operation of its own */
 function* ledgerOf(
-  { commands, expired }: Chronicle,
+  { commands, expired, replies }: Chronicle,
   flushed: ReadonlySet<string>,
 ): Generator<LedgerEntry> {
   for (const [index, command] of commands.entries()) {
     for (const key of expired[index]!) yield { input: [EXPIRED, key], index };
     if (command?.words[0] === 'FLUSHALL') {
       for (const key of flushed) yield { input: [FLUSHED, key], index };
-    } else if (command !== null) yield { input: command.words, index };
+    } else if (command !== null && !findsNothing(command.words, replies[index]!)) {
+      yield { input: command.words, index };
+    }
   }
 }
 

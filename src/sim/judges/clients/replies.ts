@@ -3,6 +3,7 @@ import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
 import { NIL } from '../../reference/store.ts';
 import { respText } from '../../reference/words.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
+import { findsNothing } from './attempts.ts';
 import { CommandJudge } from './command-judge.ts';
 
 /** Counts for all operations with the same words. */
@@ -16,6 +17,8 @@ interface Account {
   applied: number;
   /** Replies of those entries that no client has received yet. */
   readonly undelivered: string[];
+  /** When an attempt of a blocking pop with these words last found nothing. */
+  foundNothingAtMs: number;
 }
 
 /**
@@ -25,7 +28,8 @@ interface Account {
  *
  * Evidence: the log's entries with their replies, and what clients were told. Equal commands can't
  * be told apart in the log, so they are counted together. Reads are exempt, because clients retry
- * them freely (clients/read-index.ts judges them).
+ * them freely (clients/read-index.ts judges them). A blocking pop that times out has taken nothing,
+ * so it counts as not applied, and one of its attempts must have found nothing.
  */
 export class ReplyJudge extends CommandJudge {
   /** By the number of an interned command. */
@@ -45,6 +49,10 @@ export class ReplyJudge extends CommandJudge {
       return;
     }
     const account = this.of(command);
+    if (findsNothing(command.words, this.chronicle.replies[index]!)) {
+      account.foundNothingAtMs = this.chronicle.world.nowMs;
+      return;
+    }
     account.undelivered.push(this.chronicle.replies[index]!);
     // Clients and followers may send a command of a session again. Only the first copy has an effect.
     if (this.chronicle.commandRunsAgain) return;
@@ -52,13 +60,15 @@ export class ReplyJudge extends CommandJudge {
     if (!isCovered(account)) reportExcess(account, `${node.name} applies entry ${index}`);
   }
 
-  override returned({ args, id }: SimOperation, outcome: Outcome): void {
+  override returned(operation: SimOperation, outcome: Outcome): void {
+    const { args, id } = operation;
     const command = this.chronicle.interner.internOperation(args);
     if (command.isRead) return;
     const account = this.of(command);
     switch (outcome.kind) {
       case 'reply':
-        if (isAbandoned(account, respText(outcome.value))) account.denied++;
+        if (findsNothing(args, respText(outcome.value))) judgeTimeout(account, operation);
+        else if (isAbandoned(account, respText(outcome.value))) account.denied++;
         else this.judgeReply(account, respText(outcome.value), id);
         if (!isCovered(account)) reportExcess(account, `operation ${id} got the reply (nil)`);
         return;
@@ -91,11 +101,18 @@ export class ReplyJudge extends CommandJudge {
   private of({ number, words }: InternedCommand): Account {
     let account = this.accounts[number];
     if (account === undefined) {
-      account = { words, asked: 0, denied: 0, applied: 0, undelivered: [] };
+      account = { words, asked: 0, denied: 0, applied: 0, undelivered: [], foundNothingAtMs: -1 };
       this.accounts[number] = account;
     }
     return account;
   }
+}
+
+function judgeTimeout(account: Account, { id, invokedAtMs }: SimOperation): void {
+  account.denied++;
+  if (account.foundNothingAtMs >= invokedAtMs) return;
+  const what = `operation ${id}, ${account.words.join(' ')}`;
+  throw new Violation('R5', `${what}, timed out, but no attempt has found the lists empty`);
 }
 
 /**

@@ -1,0 +1,37 @@
+import { pick } from '../pick.ts';
+import type { Errand } from './errands.ts';
+import type { Operator } from './operator.ts';
+
+// Clients that wait for the elements that others push. Their timeouts are about as long as the time
+// between two pushes, so that some end while an attempt is in flight (service/waiting/).
+
+/** How long they use the same keys. */
+const LIFE_MS = 5000;
+const COMMANDS = 4;
+/** In seconds. */
+const TIMEOUTS = ['0.002', '0.01', '0.03', '0.1', '0.5'] as const;
+const PUSH_PAUSE_MAX_MS = 100;
+
+/** All equally likely. More clients wait than push, so the lists are mostly empty. */
+export const WAITING_ERRANDS: readonly ((operator: Operator) => Errand)[] = [push, wait, wait];
+
+const keysOf = ({ nowMs }: Operator): readonly string[] =>
+  ['urgent', 'normal'].map((name) => `${name}.${Math.floor(nowMs / LIFE_MS)}`);
+
+function* push(operator: Operator): Errand {
+  const { random } = operator;
+  for (let i = 0; i < COMMANDS; i++) {
+    yield* operator.call(['RPUSH', pick(random, keysOf(operator)), operator.uniqueName('element')]);
+    yield { pauseMs: PUSH_PAUSE_MAX_MS * random.float() };
+  }
+}
+
+function* wait(operator: Operator): Errand {
+  const { random } = operator;
+  for (let i = 0; i < COMMANDS; i++) {
+    const key = pick(random, keysOf(operator));
+    const operands = [key, `taken.${key}`, 'LEFT', 'RIGHT'];
+    // The log has the attempts, which have no timeout.
+    yield* operator.call(['BLMOVE', ...operands, pick(random, TIMEOUTS)], ['LMOVE', ...operands]);
+  }
+}
