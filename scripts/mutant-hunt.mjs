@@ -20,8 +20,8 @@ const MEMORY_MAX_MB = 1024;
  * Runs seeds until a judge reports the bug, at most `seedsMax`, and until `untilMs` of
  * `performance.now()`.
  * @param {{mutant: string, sound: string, from: number, seedsMax: number, judges: string, isCore:
- *   boolean, plot?: string | null}} what the builds with and without the bug, and the seeds. With a
- *   `plot`, only seeds that have it are run.
+ *   boolean, scenario?: string | null}} what the builds with and without the bug, and the seeds. With a
+ *   `scenario`, only seeds that have it are run.
  * @param {{untilMs: number, onSeed: (seeds: number) => void, signal: AbortSignal, memoryMaxMb?:
  *   number}} how
  * @returns {Promise<Catch>} rejects if the hunt itself fails: its thread dies (of a syntax error or

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parentPort, workerData } from 'node:worker_threads';
 
-const { mutant, sound, from, seedsMax, judges, isCore, plot } = workerData;
+const { mutant, sound, from, seedsMax, judges, isCore, scenario } = workerData;
 
 /**
- * @returns what runs a seed of this build, and whether the seed has the plot that the patch names.
+ * @returns what runs a seed of this build, and whether the seed has the scenario that the patch names.
  */
 async function load(build) {
   const module = (path) => import(pathToFileURL(join(build, 'src', path)).href);
@@ -16,18 +16,18 @@ async function load(build) {
   installNodeNative();
   if (isCore) {
     const { runCores } = await module('sim/core/run.js');
-    return { run: (seed) => runCores({ seed }).failure, hasPlot: () => true };
+    return { run: (seed) => runCores({ seed }).failure, hasScenario: () => true };
   }
   const { runSeed } = await module('sim/run.js');
   const { defaultSettings } = await module('sim/plan.js');
   const { drawPlan } = await module('sim/draw-plan.js');
   const run = (seed) => runSeed({ ...defaultSettings, seed, judges }).failure;
-  const hasPlot = (seed) => {
+  const hasScenario = (seed) => {
     const plan = drawPlan({ ...defaultSettings, seed });
     const drawn = { ...plan, ...plan.workload };
-    return Boolean(drawn[plot]) || plan.faults.some(({ kind }) => kind === plot);
+    return Boolean(drawn[scenario]) || plan.faults.some(({ kind }) => kind === scenario);
   };
-  return { run, hasPlot: plot == null ? () => true : hasPlot };
+  return { run, hasScenario: scenario == null ? () => true : hasScenario };
 }
 
 const withBug = await load(mutant);
@@ -37,7 +37,7 @@ let judge = null;
 let crash = null;
 let seeds = 0;
 for (let seed = from; judge === null && seeds < seedsMax; seed++) {
-  if (!withBug.hasPlot(seed)) continue;
+  if (!withBug.hasScenario(seed)) continue;
   parentPort.postMessage({ seeds });
   seeds++;
   const failure = withBug.run(seed);

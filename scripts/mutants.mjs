@@ -49,7 +49,7 @@ export function readMutants(directory = PATCHES) {
       text,
       id: field('Source') ?? '',
       suite: field('Suite'),
-      plot: field('Plot'),
+      scenario: field('Scenario'),
       alone,
       isCore,
     };
@@ -181,14 +181,14 @@ class Run {
     row.without = [await this.#lab.runSuite(copy, row.suite)];
   }
 
-  async #runSeeds({ name, isCore, plot }, copy, judges, untilMs) {
+  async #runSeeds({ name, isCore, scenario }, copy, judges, untilMs) {
     const { repetitions, seedsMax } = this.#options;
     const { signal } = this.#lab.abort;
     const builds = { mutant: join(copy, 'build'), sound: join(this.#lab.sound, 'build') };
     const catches = [];
     for (let i = 1; i <= repetitions; i++) {
       const onSeed = (seeds) => this.#now.set(name, `${i}/${repetitions}, ${seeds} seeds`);
-      const what = { ...builds, from: i * SEEDS_APART + 1, seedsMax, judges, isCore, plot };
+      const what = { ...builds, from: i * SEEDS_APART + 1, seedsMax, judges, isCore, scenario };
       const { seeds, judge } = await huntSeeds(what, { untilMs, onSeed, signal });
       catches.push({ seeds, judge: isCore && judge !== null ? `core ${judge}` : judge });
       // One failed hunt is enough to call the bug not caught.

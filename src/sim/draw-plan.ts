@@ -14,7 +14,7 @@ import {
 import { drawFaults, withSlowTimes } from './faults/schedule.ts';
 import {
   ADDED_SERIES,
-  drawPlots,
+  drawScenarios,
   drawSeries,
   EARLY_SERIES,
   HIDDEN_SERIES,
@@ -106,7 +106,7 @@ export function drawPlan(settings: RunSettings): Plan {
   const faults =
     series === null
       ? withSlowTimes(slow, drawnFaults, healAtMs)
-      : drawPlots(random.fork(), series, healAtMs);
+      : drawScenarios(random.fork(), series, healAtMs);
   const only = settings.onlyFaults;
   const general: Plan = {
     seed: settings.seed,
@@ -116,7 +116,7 @@ export function drawPlan(settings: RunSettings): Plan {
     requestTiming: defaultRequestTiming,
     pipe,
     diskDelay,
-    // A plot strikes between a message and the turn that handles it.
+    // A scenario strikes between a message and the turn that handles it.
     turns: series !== null || hasSeparateTurns ? 'separate' : 'immediate',
     clockRates,
     workload,

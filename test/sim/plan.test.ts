@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawPlan } from '../../src/sim/draw-plan.ts';
 import {
-  DISK_PLOT_KINDS,
-  ELECTION_PLOT_KINDS,
+  DISK_SCENARIO_KINDS,
+  ELECTION_SCENARIO_KINDS,
   FAULT_KINDS,
-  HIDDEN_PLOT_KINDS,
-  LOADING_PLOT_KINDS,
-  READ_PLOT_KINDS,
+  HIDDEN_SCENARIO_KINDS,
+  LOADING_SCENARIO_KINDS,
+  READ_SCENARIO_KINDS,
   SLOW_FAULT_KINDS,
-  SLOW_PLOT_KINDS,
-  SNAPSHOT_PLOT_KINDS,
-  SNAPSHOT_SOURCE_PLOT_KINDS,
-  SPACE_PLOT_KINDS,
+  SLOW_SCENARIO_KINDS,
+  SNAPSHOT_SCENARIO_KINDS,
+  SNAPSHOT_SOURCE_SCENARIO_KINDS,
+  SPACE_SCENARIO_KINDS,
 } from '../../src/sim/faults/kinds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 
@@ -37,16 +37,16 @@ test('200 seeds have clusters of every size and every kind of fault, and at leas
   assert.deepEqual([...sizes].sort(), [1, 2, 3, 4, 5, 7]);
   const all = [
     ...FAULT_KINDS,
-    ...ELECTION_PLOT_KINDS,
-    ...DISK_PLOT_KINDS,
-    ...SNAPSHOT_PLOT_KINDS,
-    ...SNAPSHOT_SOURCE_PLOT_KINDS,
-    ...LOADING_PLOT_KINDS,
-    ...READ_PLOT_KINDS,
-    ...SPACE_PLOT_KINDS,
-    ...HIDDEN_PLOT_KINDS,
+    ...ELECTION_SCENARIO_KINDS,
+    ...DISK_SCENARIO_KINDS,
+    ...SNAPSHOT_SCENARIO_KINDS,
+    ...SNAPSHOT_SOURCE_SCENARIO_KINDS,
+    ...LOADING_SCENARIO_KINDS,
+    ...READ_SCENARIO_KINDS,
+    ...SPACE_SCENARIO_KINDS,
+    ...HIDDEN_SCENARIO_KINDS,
     ...SLOW_FAULT_KINDS,
-    ...SLOW_PLOT_KINDS,
+    ...SLOW_SCENARIO_KINDS,
   ];
   assert.deepEqual([...kinds].sort(), all.sort());
 });

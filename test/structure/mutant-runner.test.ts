@@ -50,12 +50,12 @@ let builds = 0;
 interface HuntOptions {
   readonly sound?: string;
   readonly isCore?: boolean;
-  readonly plot?: string;
+  readonly scenario?: string;
   readonly mostMs?: number;
 }
 
 function hunt(mutant: string, options: HuntOptions = {}) {
-  const { sound = '() => null', isCore = false, plot = null, mostMs = 60_000 } = options;
+  const { sound = '() => null', isCore = false, scenario = null, mostMs = 60_000 } = options;
   builds++;
   const what = {
     mutant: build(`mutant-${builds}`, mutant),
@@ -64,7 +64,7 @@ function hunt(mutant: string, options: HuntOptions = {}) {
     seedsMax: 20,
     judges: 'all',
     isCore,
-    plot,
+    scenario,
   };
   const untilMs = performance.now() + mostMs;
   const { signal } = new AbortController();
@@ -81,9 +81,9 @@ describe('a hunt', () => {
     });
   });
 
-  it('runs and counts only seeds with the plot that the patch names', async () => {
+  it('runs and counts only seeds with the scenario that the patch names', async () => {
     const caught = await hunt(`(seed) => seed < 18 ? null : ${failure('correctness', 'S7')}`, {
-      plot: 'figure-8',
+      scenario: 'figure-8',
     });
     assert.deepEqual(caught, { seeds: 3, judge: 'S7' });
   });

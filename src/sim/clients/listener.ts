@@ -8,7 +8,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Observer, SimSubscription } from '../observer.ts';
 import { pick } from '../pick.ts';
 import type { SimClock } from '../platform/clock.ts';
-import { CHANNELS, loginOf, SHARD_CHANNELS } from './message-errands.ts';
+import { CHANNELS, loginOf, SHARD_CHANNELS } from './message-scenarios.ts';
 
 const PAUSE_MAX_MS = 400;
 const REPLY_MS = 2000;

@@ -18,7 +18,7 @@ interface OperationRow {
 
 /**
  * What clients do. To test another command, add a row at the end: then the plans of all seeds keep
- * their other draws. Commands that need several replies in a row are errands (errands.ts).
+ * their other draws. Commands that need several replies in a row are scenarios (client-scenarios.ts).
  */
 export const OPERATIONS = {
   set: {

@@ -7,7 +7,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Observer, SimOperation } from '../observer.ts';
 import { pick } from '../pick.ts';
 import type { SimClock } from '../platform/clock.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { judgedOutcome } from './judged-outcome.ts';
 import { placeOf } from './redis-client.ts';
 import { type Answer, RedisConnection } from './redis-connection.ts';
@@ -27,15 +27,15 @@ export interface OperatorWorld {
   readonly observer: Observer;
   /** Unique among the operators. */
   readonly name: string;
-  /** What it does, one errand at a time, all equally likely. */
-  readonly errands: readonly ((operator: Operator) => Errand)[];
-  /** The longest time between two errands. */
+  /** What it does, one scenario at a time, all equally likely. */
+  readonly scenarios: readonly ((operator: Operator) => ClientScenario)[];
+  /** The longest time between two scenarios. */
   readonly pauseMaxMs: number;
   /** Tells the judges about a command that is about to be sent. */
   invoke(args: readonly string[], deadlineMs: number): SimOperation;
 }
 
-/** Ends an errand that can't continue: a node is down, or there is no leader. */
+/** Ends a scenario that can't continue: a node is down, or there is no leader. */
 class GaveUp extends Error {
   override readonly name = 'GaveUp';
 }
@@ -56,8 +56,8 @@ export interface Pause {
 }
 
 /**
- * Runs errands (errands.ts) over ordinary Redis connections: what applications do less often, such
- * as scans and backups. It reports the results, and the judges compare them with the truth.
+ * Runs scenarios (client-scenarios.ts) over ordinary Redis connections: what applications do less often,
+ * such as scans and backups. It reports the results, and the judges compare them with the truth.
  */
 export class Operator {
   private readonly world: OperatorWorld;
@@ -70,8 +70,8 @@ export class Operator {
   connected = 0;
   private written = 0;
   private isStopped = false;
-  private isLastErrand = false;
-  /** Whether it has ended its last errand. */
+  private isLastScenario = false;
+  /** Whether it has ended its last scenario. */
   isDone = false;
 
   constructor(world: OperatorWorld) {
@@ -100,14 +100,14 @@ export class Operator {
   }
 
   start(): void {
-    if (this.isLastErrand) {
+    if (this.isLastScenario) {
       this.isDone = true;
       return;
     }
-    const { clock, errands, pauseMaxMs, random } = this.world;
+    const { clock, scenarios, pauseMaxMs, random } = this.world;
     clock.timer(clock.now() + pauseMaxMs * random.float(), () => {
-      if (this.isLastErrand) this.isDone = true;
-      else if (!this.isStopped) this.continue(pick(random, errands)(this), null);
+      if (this.isLastScenario) this.isDone = true;
+      else if (!this.isStopped) this.continue(pick(random, scenarios)(this), null);
     });
   }
 
@@ -115,15 +115,15 @@ export class Operator {
     this.isStopped = true;
   }
 
-  /** Ends the current errand, and begins no other. */
+  /** Ends the current scenario, and begins no other. */
   finish(): void {
-    this.isLastErrand = true;
+    this.isLastScenario = true;
   }
 
-  private continue(errand: Errand, reply: RespValue | null): void {
+  private continue(scenario: ClientScenario, reply: RespValue | null): void {
     let next: IteratorResult<Command | Pause, void>;
     try {
-      next = reply === null ? errand.next() : errand.next(reply);
+      next = reply === null ? scenario.next() : scenario.next(reply);
     } catch (thrown) {
       if (!(thrown instanceof GaveUp)) throw thrown;
       next = { done: true, value: undefined };
@@ -136,12 +136,12 @@ export class Operator {
     } else if ('pauseMs' in next.value) {
       const { clock } = this.world;
       const nothing: RespValue = { kind: 'null' };
-      clock.timer(clock.now() + next.value.pauseMs, () => this.continue(errand, nothing));
+      clock.timer(clock.now() + next.value.pauseMs, () => this.continue(scenario, nothing));
     } else {
       this.ask(next.value, (answer) => {
         const heard: RespValue =
           typeof answer === 'string' ? { kind: 'error', text: `LOST ${answer}` } : answer;
-        this.continue(errand, heard);
+        this.continue(scenario, heard);
       });
     }
   }
@@ -217,7 +217,7 @@ export class Operator {
     return outcome;
   }
 
-  /** Sends a command that no log entry holds. It ends the errand if the command fails. */
+  /** Sends a command that no log entry holds. It ends the scenario if the command fails. */
   *local(...args: string[]): Generator<Command, RespValue, RespValue> {
     const reply = yield { node: this.leader, args, withinMs: REPLY_MS };
     if (reply.kind !== 'error') return reply;

@@ -3,23 +3,23 @@ import type { Outcome } from '../../client/outcome.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
-import { COLLECTION_ERRANDS } from './collection-errands.ts';
-import { ERRANDS, type Errand } from './errands.ts';
-import { FEATURE_ERRANDS, flush } from './feature-errands.ts';
+import { type ClientScenario, SCENARIOS } from './client-scenarios.ts';
+import { COLLECTION_SCENARIOS } from './collection-scenarios.ts';
+import { FEATURE_SCENARIOS, flush } from './feature-scenarios.ts';
 import { judgedOutcome } from './judged-outcome.ts';
 import { Keyspace } from './keyspace.ts';
 import { Listener } from './listener.ts';
-import { LISTENING_USERS } from './message-errands.ts';
+import { LISTENING_USERS } from './message-scenarios.ts';
 import { OPERATION_KINDS, OPERATIONS, type WorkloadPlan } from './operations.ts';
 import { Operator } from './operator.ts';
 import { READERS, Reader } from './reader.ts';
 import { type ClientWorld, SimClient } from './sim-client.ts';
-import { WAITING_ERRANDS } from './waiting-errands.ts';
+import { WAITING_SCENARIOS } from './waiting-scenarios.ts';
 
 const CLIENTS_MAX = 64;
 /** The operator's number among the clients. */
 const OPERATOR = 0;
-/** The longest time between two of its errands. */
+/** The longest time between two of its scenarios. */
 const OPERATOR_PAUSE_MS = 6000;
 /** Applications have numbers from here on. */
 const APPLICATIONS = 100;
@@ -54,14 +54,14 @@ export class Workload {
     this.random = world.scheduler.random.fork();
     this.keys = new Keyspace(world.scheduler, this.random, plan);
     this.totalWeight = OPERATION_KINDS.reduce((sum, kind) => sum + plan.weights[kind], 0);
-    const errands = plan.flushes ? [...FEATURE_ERRANDS, flush] : FEATURE_ERRANDS;
+    const scenarios = plan.flushes ? [...FEATURE_SCENARIOS, flush] : FEATURE_SCENARIOS;
     this.operators = [
       this.makeOperator(),
-      ...this.makeApplications(APPLICATIONS, plan.applications, errands),
+      ...this.makeApplications(APPLICATIONS, plan.applications, scenarios),
       ...this.makeReaders(),
       ...this.makeListeners(),
-      ...this.makeApplications(COLLECTORS, plan.collectors, COLLECTION_ERRANDS),
-      ...this.makeApplications(WAITERS, plan.waiters, WAITING_ERRANDS),
+      ...this.makeApplications(COLLECTORS, plan.collectors, COLLECTION_SCENARIOS),
+      ...this.makeApplications(WAITERS, plan.waiters, WAITING_SCENARIOS),
     ];
   }
 
@@ -154,17 +154,17 @@ export class Workload {
       random: scheduler.random.fork(),
       nodes,
       observer,
-      errands: ERRANDS,
+      scenarios: SCENARIOS,
       pauseMaxMs: OPERATOR_PAUSE_MS,
       invoke: (args, deadlineMs) => this.invoke(OPERATOR, args, deadlineMs),
     });
   }
 
-  /** Clients that do one errand after the other. @param first the number of the first one */
+  /** Clients that do one scenario after the other. @param first the number of the first one */
   private makeApplications(
     first: number,
     count: number,
-    errands: readonly ((operator: Operator) => Errand)[],
+    scenarios: readonly ((operator: Operator) => ClientScenario)[],
   ): Operator[] {
     const { scheduler, network, nodes, observer, seed, turns } = this.world;
     return Array.from({ length: count }, (_, at) => {
@@ -177,7 +177,7 @@ export class Workload {
         random: new Prng(seed + number),
         nodes,
         observer,
-        errands,
+        scenarios,
         pauseMaxMs: count * APPLICATION_PAUSE_MS,
         invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
       });

@@ -1,17 +1,21 @@
 import { DAMAGE_FAULTS } from './damage-faults.ts';
 import { DISK_FAULTS } from './disk-faults.ts';
-import { DISK_PLOTS } from './disk-plots.ts';
-import { ELECTION_PLOTS } from './election-plots.ts';
+import { DISK_SCENARIOS } from './disk-scenarios.ts';
+import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
-import { HIDDEN_PLOTS } from './hidden-plots.ts';
+import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { PROCESS_FAULTS } from './process-faults.ts';
-import { READ_PLOTS } from './read-plots.ts';
-import { SLOW_FAULTS, SLOW_PLOTS } from './slow-plots.ts';
-import { LOADING_PLOTS, SNAPSHOT_PLOTS, SNAPSHOT_SOURCE_PLOTS } from './snapshot-plots.ts';
-import { SPACE_PLOTS } from './space-plots.ts';
+import { READ_SCENARIOS } from './read-scenarios.ts';
+import { SLOW_FAULTS, SLOW_SCENARIOS } from './slow-scenarios.ts';
+import {
+  LOADING_SCENARIOS,
+  SNAPSHOT_SCENARIOS,
+  SNAPSHOT_SOURCE_SCENARIOS,
+} from './snapshot-scenarios.ts';
+import { SPACE_SCENARIOS } from './space-scenarios.ts';
 
-// Everything that can go wrong in a run. A new fault or plot is a row in one of these tables.
+// Everything that can go wrong in a run. A new fault or scenario is a row in one of these tables.
 
 /** One event each, at random times (schedule.ts). */
 const SINGLE_FAULTS = {
@@ -21,39 +25,39 @@ const SINGLE_FAULTS = {
   ...DAMAGE_FAULTS,
 };
 /** Several steps each, in runs of their own (series.ts). */
-const PLOTS = {
-  ...ELECTION_PLOTS,
-  ...DISK_PLOTS,
-  ...SNAPSHOT_PLOTS,
-  ...SNAPSHOT_SOURCE_PLOTS,
-  ...LOADING_PLOTS,
-  ...READ_PLOTS,
-  ...SPACE_PLOTS,
-  ...HIDDEN_PLOTS,
-  ...SLOW_PLOTS,
+const SCENARIOS = {
+  ...ELECTION_SCENARIOS,
+  ...DISK_SCENARIOS,
+  ...SNAPSHOT_SCENARIOS,
+  ...SNAPSHOT_SOURCE_SCENARIOS,
+  ...LOADING_SCENARIOS,
+  ...READ_SCENARIOS,
+  ...SPACE_SCENARIOS,
+  ...HIDDEN_SCENARIOS,
+  ...SLOW_SCENARIOS,
 };
 
-export type PlotKind = keyof typeof PLOTS;
-export type FaultKind = keyof typeof SINGLE_FAULTS | keyof typeof SLOW_FAULTS | PlotKind;
+export type ScenarioKind = keyof typeof SCENARIOS;
+export type FaultKind = keyof typeof SINGLE_FAULTS | keyof typeof SLOW_FAULTS | ScenarioKind;
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
   ...SINGLE_FAULTS,
   ...SLOW_FAULTS,
-  ...PLOTS,
+  ...SCENARIOS,
 };
 
 export const FAULT_KINDS = kindsOf(SINGLE_FAULTS);
 /** Some runs have these in addition (schedule.ts). */
 export const SLOW_FAULT_KINDS = kindsOf(SLOW_FAULTS);
-export const ELECTION_PLOT_KINDS = kindsOf(ELECTION_PLOTS);
-export const DISK_PLOT_KINDS = kindsOf(DISK_PLOTS);
-export const SNAPSHOT_PLOT_KINDS = kindsOf(SNAPSHOT_PLOTS);
-export const SNAPSHOT_SOURCE_PLOT_KINDS = kindsOf(SNAPSHOT_SOURCE_PLOTS);
-export const LOADING_PLOT_KINDS = kindsOf(LOADING_PLOTS);
-export const READ_PLOT_KINDS = kindsOf(READ_PLOTS);
-export const SPACE_PLOT_KINDS = kindsOf(SPACE_PLOTS);
-export const HIDDEN_PLOT_KINDS = kindsOf(HIDDEN_PLOTS);
-export const SLOW_PLOT_KINDS = kindsOf(SLOW_PLOTS);
+export const ELECTION_SCENARIO_KINDS = kindsOf(ELECTION_SCENARIOS);
+export const DISK_SCENARIO_KINDS = kindsOf(DISK_SCENARIOS);
+export const SNAPSHOT_SCENARIO_KINDS = kindsOf(SNAPSHOT_SCENARIOS);
+export const SNAPSHOT_SOURCE_SCENARIO_KINDS = kindsOf(SNAPSHOT_SOURCE_SCENARIOS);
+export const LOADING_SCENARIO_KINDS = kindsOf(LOADING_SCENARIOS);
+export const READ_SCENARIO_KINDS = kindsOf(READ_SCENARIOS);
+export const SPACE_SCENARIO_KINDS = kindsOf(SPACE_SCENARIOS);
+export const HIDDEN_SCENARIO_KINDS = kindsOf(HIDDEN_SCENARIOS);
+export const SLOW_SCENARIO_KINDS = kindsOf(SLOW_SCENARIOS);
 
 function kindsOf<Kind extends FaultKind>(table: Readonly<Record<Kind, Fault>>): readonly Kind[] {
   return Object.keys(table) as Kind[];

@@ -3,113 +3,113 @@ import { defaultTiming } from '../../raft/timing.ts';
 import { pick } from '../pick.ts';
 import type { Plan, PlannedFault } from '../plan.ts';
 import {
-  DISK_PLOT_KINDS,
-  ELECTION_PLOT_KINDS,
-  HIDDEN_PLOT_KINDS,
-  LOADING_PLOT_KINDS,
-  type PlotKind,
-  READ_PLOT_KINDS,
-  SLOW_PLOT_KINDS,
-  SNAPSHOT_PLOT_KINDS,
-  SNAPSHOT_SOURCE_PLOT_KINDS,
-  SPACE_PLOT_KINDS,
+  DISK_SCENARIO_KINDS,
+  ELECTION_SCENARIO_KINDS,
+  HIDDEN_SCENARIO_KINDS,
+  LOADING_SCENARIO_KINDS,
+  READ_SCENARIO_KINDS,
+  type ScenarioKind,
+  SLOW_SCENARIO_KINDS,
+  SNAPSHOT_SCENARIO_KINDS,
+  SNAPSHOT_SOURCE_SCENARIO_KINDS,
+  SPACE_SCENARIO_KINDS,
 } from './kinds.ts';
-import { SLOW_PLOT_MAX_MS } from './slow-plots.ts';
+import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 
-/** Some runs have plots of one kind instead of single faults, and an environment in which the plots
- *  succeed. */
-export interface PlotSeries {
+/** Some runs have scenarios of one kind instead of single faults, and an environment in which the
+ *  scenarios succeed. */
+export interface ScenarioSeries {
   /** How many of the runs are such a series. */
   readonly chance: number;
-  /** The time from one plot to the next. */
+  /** The time from one scenario to the next. */
   readonly everyMs: number;
   /** Those that need the most luck are listed twice. */
-  readonly kinds: readonly PlotKind[];
+  readonly kinds: readonly ScenarioKind[];
   readonly environment: (plan: Plan) => Partial<Plan>;
 }
 
 const KIB = 1024;
-const ELECTION_SERIES: PlotSeries = {
+const ELECTION_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 5000,
-  kinds: ELECTION_PLOT_KINDS,
+  kinds: ELECTION_SCENARIO_KINDS,
   environment: fast,
 };
-const DISK_SERIES: PlotSeries = {
+const DISK_SERIES: ScenarioSeries = {
   chance: 0.15,
   everyMs: 5000,
-  kinds: [...DISK_PLOT_KINDS, 'torn-batch', 'suspect-needed', 'corrupt-source'],
+  kinds: [...DISK_SCENARIO_KINDS, 'torn-batch', 'suspect-needed', 'corrupt-source'],
   environment: withLargeBatches,
 };
-const SNAPSHOT_SERIES: PlotSeries = {
+const SNAPSHOT_SERIES: ScenarioSeries = {
   chance: 0.08,
   // Long enough for a follower to need two snapshots.
   everyMs: 8000,
-  kinds: [...SNAPSHOT_PLOT_KINDS, 'install-cut-short', 'transfer-cut-short'],
+  kinds: [...SNAPSHOT_SCENARIO_KINDS, 'install-cut-short', 'transfer-cut-short'],
   environment: withShortLogs,
 };
 
-const SNAPSHOT_SOURCE_SERIES: PlotSeries = {
+const SNAPSHOT_SOURCE_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 5000,
-  kinds: SNAPSHOT_SOURCE_PLOT_KINDS,
+  kinds: SNAPSHOT_SOURCE_SCENARIO_KINDS,
   environment: withShortLogs,
 };
 
-const LOADING_SERIES: PlotSeries = {
+const LOADING_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 8000,
-  kinds: LOADING_PLOT_KINDS,
+  kinds: LOADING_SCENARIO_KINDS,
   environment: withShortLogs,
 };
 
 /** Drawn from a generator of its own. */
-export const SPACE_SERIES: PlotSeries = {
+export const SPACE_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 6000,
-  kinds: SPACE_PLOT_KINDS,
+  kinds: SPACE_SCENARIO_KINDS,
   environment: withShortLogs,
 };
 
 /** Only for runs whose builds compare their data. */
-export const HIDDEN_SERIES: PlotSeries = {
+export const HIDDEN_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 10_000,
-  kinds: HIDDEN_PLOT_KINDS,
+  kinds: HIDDEN_SCENARIO_KINDS,
   environment: withFrequentChecks,
 };
 
 /** Only for runs with reads that need no log entry. */
-export const READ_SERIES: PlotSeries = {
+export const READ_SERIES: ScenarioSeries = {
   chance: 0.15,
   everyMs: 5000,
-  kinds: READ_PLOT_KINDS,
+  kinds: READ_SCENARIO_KINDS,
   environment: withManyReads,
 };
 
 /** Drawn from a generator of its own. */
-export const SLOW_SERIES: PlotSeries = {
+export const SLOW_SERIES: ScenarioSeries = {
   chance: 0.06,
   // The lost leader has time to return.
-  everyMs: SLOW_PLOT_MAX_MS + 2000,
-  kinds: SLOW_PLOT_KINDS,
+  everyMs: SLOW_SCENARIO_MAX_MS + 2000,
+  kinds: SLOW_SCENARIO_KINDS,
   environment: withUsualWrites,
 };
 
 // Drawn one after the other. `drawPlan` draws `ADDED_SERIES` from a generator of its own: a series at
 // its end changes only the runs that it takes over.
-export const EARLY_SERIES: readonly PlotSeries[] = [ELECTION_SERIES, DISK_SERIES];
-export const LATE_SERIES: readonly PlotSeries[] = [SNAPSHOT_SERIES];
-export const ADDED_SERIES: readonly PlotSeries[] = [SNAPSHOT_SOURCE_SERIES, LOADING_SERIES];
+export const EARLY_SERIES: readonly ScenarioSeries[] = [ELECTION_SERIES, DISK_SERIES];
+export const LATE_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SERIES];
+export const ADDED_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SOURCE_SERIES, LOADING_SERIES];
 
 /** Null: this run is none of these series. */
-export function drawSeries(random: Prng, from: readonly PlotSeries[]): PlotSeries | null {
+export function drawSeries(random: Prng, from: readonly ScenarioSeries[]): ScenarioSeries | null {
   return from.find(({ chance }) => random.chance(chance)) ?? null;
 }
 
-export function drawPlots(
+export function drawScenarios(
   random: Prng,
-  { kinds, everyMs }: PlotSeries,
+  { kinds, everyMs }: ScenarioSeries,
   untilMs: number,
 ): readonly PlannedFault[] {
   const faults: PlannedFault[] = [];
@@ -121,7 +121,7 @@ export function drawPlots(
   return faults;
 }
 
-/** A plot ends while clients still wait for replies. Messages have one entry each, so that the next
+/** A scenario ends while clients still wait for replies. Messages have one entry each, so that the next
  *  step can come between two entries. */
 function fast({ limits, pipe }: Plan): Partial<Plan> {
   return {
@@ -137,7 +137,7 @@ function fast({ limits, pipe }: Plan): Partial<Plan> {
   };
 }
 
-/** Only the plot delays anything. As on real nodes, one batch takes everything that waits and
+/** Only the scenario delays anything. As on real nodes, one batch takes everything that waits and
  *  segments last, so a vote doesn't queue behind many writes. */
 function withUsualWrites(plan: Plan): Partial<Plan> {
   return {
@@ -171,7 +171,7 @@ function withLargeBatches(plan: Plan): Partial<Plan> {
   };
 }
 
-/** The nodes compare their data and verify their files so often that a plot sees the result. */
+/** The nodes compare their data and verify their files so often that a scenario sees the result. */
 function withFrequentChecks(plan: Plan): Partial<Plan> {
   const { limits } = plan;
   return {

@@ -18,7 +18,7 @@ import { LeaderCompletenessJudge } from './consensus/leader-completeness.ts';
 import { LogTimeJudge } from './consensus/log-times.ts';
 import { LogJudge } from './consensus/logs.ts';
 import { MatchIndexJudge } from './consensus/match-index.ts';
-import { MemberJudge } from './consensus/members.ts';
+import { MemberJudge } from './consensus/member-changes.ts';
 import { StateMachineJudge } from './consensus/state-machines.ts';
 import { TermJudge } from './consensus/terms.ts';
 import { LeadershipTransferJudge } from './liveness/leadership-transfer.ts';

@@ -7,7 +7,7 @@ import { SimClock } from '../platform/clock.ts';
 import type { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
-import { fleetErrands } from './errands.ts';
+import { fleetScenarios } from './change-scenarios.ts';
 import type { Fleet } from './fleet.ts';
 
 interface OperatedWorld {
@@ -59,7 +59,7 @@ function makeOperator(world: OperatedWorld, fleet: Fleet, host: string, random: 
     random,
     nodes: addresses,
     observer,
-    errands: fleetErrands(fleet),
+    scenarios: fleetScenarios(fleet),
     pauseMaxMs: PAUSE_MAX_MS,
     invoke: () => {
       throw new Error('changes of the members are no operations of clients');

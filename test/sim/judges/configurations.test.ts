@@ -11,7 +11,7 @@ import {
   withVote,
 } from '../../../src/raft/configuration-change.ts';
 import { ConfigurationJudge } from '../../../src/sim/judges/consensus/configurations.ts';
-import { MemberJudge } from '../../../src/sim/judges/consensus/members.ts';
+import { MemberJudge } from '../../../src/sim/judges/consensus/member-changes.ts';
 import { CommitDurabilityJudge } from '../../../src/sim/judges/storage/commit-durability.ts';
 import { catches, Stage } from './stage.ts';
 

@@ -6,7 +6,7 @@ import type { SimServer } from '../server.ts';
 import { corruptOldFile, inflict } from './damage.ts';
 import { anyUp, type Fault, type FaultWorld } from './fault.ts';
 import { flipValue, readValue } from './memory-flip.ts';
-import { PLOT_MAX_MS, restart } from './plot.ts';
+import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 
 // Damage that nothing needs at the moment, so that only a search can find it.
 
@@ -47,7 +47,7 @@ function flipMemory(world: FaultWorld, random: Prng): void {
   coverage.count('flipped memory');
   keepFromLeading(world, victim);
   const { run } = victim;
-  world.later(PLOT_MAX_MS, () => {
+  world.later(SCENARIO_MAX_MS, () => {
     const right = world.leader?.machine;
     const { machine } = victim;
     if (victim.run !== run || machine === null || right?.lastApplied !== machine.lastApplied)
@@ -55,7 +55,7 @@ function flipMemory(world: FaultWorld, random: Prng): void {
     if (readValue(machine, key) === readValue(right, key)) return;
     throw new Violation(
       'S25',
-      `${victim.name} has had a wrong value of ${key} for ${PLOT_MAX_MS} ms, and still runs`,
+      `${victim.name} has had a wrong value of ${key} for ${SCENARIO_MAX_MS} ms, and still runs`,
     );
   });
 }
@@ -85,7 +85,7 @@ function rotAtRest(world: FaultWorld, random: Prng): void {
   expectRepair(applied());
 }
 
-export const HIDDEN_PLOTS = {
+export const HIDDEN_SCENARIOS = {
   'flip-memory': flipMemory,
   'rot-at-rest': rotAtRest,
 } satisfies Record<string, Fault>;

@@ -1,6 +1,6 @@
 import { pick } from '../pick.ts';
 import { respText } from '../reference/words.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';
 
@@ -11,7 +11,7 @@ const ATTEMPTS_MAX = 5;
 
 /** Adds jobs to a stream, and takes some as a consumer of a group that others share. Each command is
  *  sent in a session, so a repeated one returns the same jobs. */
-export function* shareJobs(operator: Operator): Errand {
+export function* shareJobs(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const session = respText(yield* operator.local('ONCE', 'OPEN')).slice(1);
   const queue = `queue.${random.below(QUEUES)}`;

@@ -1,8 +1,8 @@
 import type { Login } from '../../client/transport.ts';
 import { pick } from '../pick.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import type { Operator } from './operator.ts';
-import { hashOf } from './user-errand.ts';
+import { hashOf } from './user-scenario.ts';
 
 // What clients publish, and what listeners may hear (listener.ts).
 
@@ -14,7 +14,7 @@ const RULES: readonly (readonly string[])[] = [['&*'], ['&news.*', '&shard.0'], 
 export const loginOf = (user: string): Login => ({ user, password: `password of ${user}` });
 
 /** In a transaction, PUBLISH doesn't return how many clients one node has. */
-export function* publish(operator: Operator): Errand {
+export function* publish(operator: Operator): ClientScenario {
   const { random } = operator;
   for (let i = 0; i < 3; i++) {
     const isSharded = random.chance(0.5);
@@ -25,7 +25,7 @@ export function* publish(operator: Operator): Errand {
 }
 
 /** An administrator changes what a listener may hear. */
-export function* changeChannels(operator: Operator): Errand {
+export function* changeChannels(operator: Operator): ClientScenario {
   const { random } = operator;
   const user = pick(random, LISTENING_USERS);
   const hash = hashOf(`password of ${user}`);

@@ -1,22 +1,22 @@
 import { pick } from '../pick.ts';
 import { NIL } from '../reference/store.ts';
-import { followChanges } from './change-errand.ts';
-import type { Errand } from './errands.ts';
+import { followChanges } from './change-scenario.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import { ACCOUNTS, accountsOf, LOCKS, reportLock } from './locks-and-accounts.ts';
-import { changeChannels, publish } from './message-errands.ts';
+import { changeChannels, publish } from './message-scenarios.ts';
 import type { Operator } from './operator.ts';
-import { countRequests, forgetScripts, lockByScript, pay } from './script-errands.ts';
-import { countOnce, repeatLate } from './session-errands.ts';
-import { shareJobs } from './stream-errand.ts';
-import { changeUsers, loseRight } from './user-errand.ts';
-import { watchAgain } from './watch-errand.ts';
+import { countRequests, forgetScripts, lockByScript, pay } from './script-scenarios.ts';
+import { countOnce, repeatLate } from './session-scenarios.ts';
+import { shareJobs } from './stream-scenario.ts';
+import { changeUsers, loseRight } from './user-scenario.ts';
+import { watchAgain } from './watch-scenario.ts';
 
 // What clients do with locks, sessions, transactions and scripts. Only runs with new features have them
 // (plan.ts).
 
 /** All equally likely. */
-export const FEATURE_ERRANDS: readonly ((operator: Operator) => Errand)[] = [
+export const FEATURE_SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [
   lock,
   countOnce,
   repeatLate,
@@ -36,7 +36,7 @@ export const FEATURE_ERRANDS: readonly ((operator: Operator) => Errand)[] = [
 ];
 
 /** As `dkvs lock`: takes a lock, reads its fencing token, renews it, and releases it or forgets to. */
-function* lock(operator: Operator): Errand {
+function* lock(operator: Operator): ClientScenario {
   const { random } = operator;
   const name = `lock.${random.below(LOCKS)}`;
   const holder = operator.uniqueName('holder');
@@ -53,7 +53,7 @@ function* lock(operator: Operator): Errand {
 }
 
 /** Moves an amount between two accounts, or reads all of them at once. */
-function* transfer(operator: Operator): Errand {
+function* transfer(operator: Operator): ClientScenario {
   const { random } = operator;
   const accounts = accountsOf(operator);
   const [from, to] = [random.below(ACCOUNTS), random.below(ACCOUNTS)];
@@ -65,13 +65,13 @@ function* transfer(operator: Operator): Errand {
   yield* operator.call(['TRANSACTION', `${1 + ACCOUNTS}`, 'MGET', ...accounts]);
 }
 
-/** Deletes all keys, but rarely. Only some runs have this errand. */
-export function* flush(operator: Operator): Errand {
+/** Deletes all keys, but rarely. Only some runs have this scenario. */
+export function* flush(operator: Operator): ClientScenario {
   if (operator.random.chance(0.1)) yield* operator.call(['FLUSHALL']);
 }
 
 /** WATCH, a read, and MULTI … EXEC. */
-function* watch(operator: Operator): Errand {
+function* watch(operator: Operator): ClientScenario {
   const [watched, other] = accountsOf(operator) as [string, string];
   const value = `${operator.random.below(1000)}`;
   yield* operator.local('WATCH', watched);

@@ -2,9 +2,17 @@ import type { Prng } from '../../base/prng.ts';
 import { pick } from '../pick.ts';
 import type { SimServer } from '../server.ts';
 import type { Fault, FaultWorld } from './fault.ts';
-import { cutOff, healServers, isLeaderBut, isThis, once, PLOT_MAX_MS, restart } from './plot.ts';
+import {
+  cutOff,
+  healServers,
+  isLeaderBut,
+  isThis,
+  once,
+  restart,
+  SCENARIO_MAX_MS,
+} from './scenario-steps.ts';
 
-// Plots around reads without a log entry: a leader answers clients that another one has deposed.
+// Scenarios around reads without a log entry: a leader answers clients that another one has deposed.
 
 /** How long both nodes believe that they lead, at most. */
 const DEPOSED_MS = 600;
@@ -37,7 +45,7 @@ function deposedLeader(world: FaultWorld, random: Prng): void {
     process?.resume();
     world.later(DEPOSED_MS, end);
   });
-  world.later(PLOT_MAX_MS, end);
+  world.later(SCENARIO_MAX_MS, end);
 }
 
 function setRate(server: SimServer, rate: number): void {
@@ -66,8 +74,8 @@ function lateReadIndex(world: FaultWorld, random: Prng): void {
 }
 
 /**
- * The leader dies right after a commit, of which the others haven't heard. Their next leader can send, but
- * hears nothing at first, so it doesn't know for a while what was committed before its term.
+ * The leader dies right after a commit, of which the others haven't heard. Their next leader can send,
+ * but hears nothing at first, so it doesn't know for a while what was committed before its term.
  */
 function unsettledLeader(world: FaultWorld): void {
   const { leader: first, network, scheduler } = world;
@@ -84,7 +92,7 @@ function unsettledLeader(world: FaultWorld): void {
   });
 }
 
-export const READ_PLOTS = {
+export const READ_SCENARIOS = {
   'unsettled-leader': unsettledLeader,
   'deposed-leader': deposedLeader,
   'late-read-index': lateReadIndex,

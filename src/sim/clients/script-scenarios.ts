@@ -1,7 +1,7 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { pick } from '../pick.ts';
 import { SCRIPTS } from '../reference/scripts.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import { accountsOf, LOCKS, reportLock } from './locks-and-accounts.ts';
 import type { Command, Operator } from './operator.ts';
@@ -24,7 +24,7 @@ export function* run(
 }
 
 /** Takes a lock and releases it, as Redlock does. */
-export function* lockByScript(operator: Operator): Errand {
+export function* lockByScript(operator: Operator): ClientScenario {
   const { random } = operator;
   const name = `lock.${random.below(LOCKS)}`;
   const holder = operator.uniqueName('holder');
@@ -41,14 +41,14 @@ export function* lockByScript(operator: Operator): Errand {
 }
 
 /** Counts requests per second, as a rate limiter does. */
-export function* countRequests(operator: Operator): Errand {
+export function* countRequests(operator: Operator): ClientScenario {
   const counter = `rate.${Math.floor(operator.nowMs / PERIOD_MS)}`;
   const lifeMs = pick(operator.random, ['50', '1000']);
   for (let i = 0; i < 3; i++) yield* run(operator, SCRIPTS.countRequest, [counter], lifeMs);
 }
 
 /** Pays from one account to another. The script fails if there isn't enough money. */
-export function* pay(operator: Operator): Errand {
+export function* pay(operator: Operator): ClientScenario {
   const { random } = operator;
   const accounts = accountsOf(operator);
   const first = random.below(accounts.length);
@@ -60,6 +60,6 @@ export function* pay(operator: Operator): Errand {
 }
 
 /** The cluster forgets its scripts, so that clients have to send them again. */
-export function* forgetScripts(operator: Operator): Errand {
+export function* forgetScripts(operator: Operator): ClientScenario {
   yield* operator.call(['SCRIPT', 'FLUSH']);
 }

@@ -3,13 +3,13 @@ import { Violation } from '../observer.ts';
 import type { SimServer } from '../server.ts';
 import type { FaultWorld } from './fault.ts';
 
-// The steps of plots: faults in a row, each at the transition of the core where it does the most
+// The steps of scenarios: faults in a row, each at the transition of the core where it does the most
 // harm.
 
-/** How long a plot waits for its next step. */
+/** How long a scenario waits for its next step. */
 const STEP_MAX_MS = 2500;
-/** After this time the network is repaired, however far the plot has got. */
-export const PLOT_MAX_MS = 4500;
+/** After this time the network is repaired, however far the scenario has got. */
+export const SCENARIO_MAX_MS = 4500;
 
 /**
  * Calls `act` after the next such transition of a node for which `holds`, unless it takes too long.

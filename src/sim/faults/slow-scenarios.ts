@@ -1,7 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import { pick } from '../pick.ts';
 import type { Fault, FaultWorld } from './fault.ts';
-import { cutOff, demandSuccessor, healServers } from './plot.ts';
+import { cutOff, demandSuccessor, healServers } from './scenario-steps.ts';
 
 // All disks and links are slow at once, so no fast majority can help: shared cloud volumes that have
 // used up their credits, or members on different continents. Every sync stays below `storageStallMs`.
@@ -17,7 +17,7 @@ const MESSAGES_MAX = 14;
 const BEFORE_MAX_MS = 1000;
 const SLOW_MAX_MS = 15_000;
 
-export const SLOW_PLOT_MAX_MS: number =
+export const SLOW_SCENARIO_MAX_MS: number =
   BEFORE_MAX_MS + SYNCS_MAX * SYNC_MS[3] + SLACK_MS + MESSAGES_MAX * ONE_WAY_MS[3];
 
 /** @returns the longest sync, and the delay of a message */
@@ -69,4 +69,4 @@ function slowFailover(world: FaultWorld, random: Prng): void {
 }
 
 export const SLOW_FAULTS = { 'slow-everywhere': slowEverywhere } satisfies Record<string, Fault>;
-export const SLOW_PLOTS = { 'slow-failover': slowFailover } satisfies Record<string, Fault>;
+export const SLOW_SCENARIOS = { 'slow-failover': slowFailover } satisfies Record<string, Fault>;

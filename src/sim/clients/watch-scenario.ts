@@ -1,6 +1,6 @@
 import { pick } from '../pick.ts';
 import { NIL } from '../reference/store.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';
 
@@ -10,7 +10,7 @@ const STEPS = 14;
  * Watches two keys again and again, changes them on another connection, and runs transactions. No other
  * client uses the keys, so it knows which transactions must not run.
  */
-export function* watchAgain(operator: Operator): Errand {
+export function* watchAgain(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const name = operator.uniqueName('watched');
   const keys = [`${name}.0`, `${name}.1`];

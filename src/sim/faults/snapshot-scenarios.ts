@@ -11,9 +11,17 @@ import type { DiskOperation } from '../platform/disk.ts';
 import type { SimServer } from '../server.ts';
 import { corruptLog, corruptSnapshotFile, inflict } from './damage.ts';
 import type { Fault, FaultWorld } from './fault.ts';
-import { cutOff, demandServingLeader, isLeaderBut, isThis, once, rejoin, restart } from './plot.ts';
+import {
+  cutOff,
+  demandServingLeader,
+  isLeaderBut,
+  isThis,
+  once,
+  rejoin,
+  restart,
+} from './scenario-steps.ts';
 
-// Plots around snapshots: something happens while a follower receives or installs one.
+// Scenarios around snapshots: something happens while a follower receives or installs one.
 
 /** Enough for the leader to take two snapshots and truncate its log. */
 const AWAY_MS = 3000;
@@ -260,11 +268,11 @@ function leaderGoesDuringLoad(world: FaultWorld, random: Prng): void {
   });
 }
 
-export const LOADING_PLOTS = {
+export const LOADING_SCENARIOS = {
   'leader-goes-during-load': leaderGoesDuringLoad,
 } satisfies Record<string, Fault>;
 
-export const SNAPSHOT_PLOTS = {
+export const SNAPSHOT_SCENARIOS = {
   'install-cut-short': installCutShort,
   'transfer-cut-short': transferCutShort,
   'install-without-room': installWithoutRoom,
@@ -273,6 +281,6 @@ export const SNAPSHOT_PLOTS = {
   'elections-during-install': electionsDuringInstall,
 } satisfies Record<string, Fault>;
 
-export const SNAPSHOT_SOURCE_PLOTS = {
+export const SNAPSHOT_SOURCE_SCENARIOS = {
   'corrupt-snapshot-source': corruptSnapshotSource,
 } satisfies Record<string, Fault>;

@@ -1,12 +1,12 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import type { Errand } from '../clients/errands.ts';
+import type { ClientScenario } from '../clients/client-scenarios.ts';
 import type { Command, Operator, Pause } from '../clients/operator.ts';
 import { pick } from '../pick.ts';
 import type { SimServer } from '../server.ts';
 import { type Fleet, idOf } from './fleet.ts';
 
 type Asking<Result> = Generator<Command | Pause, Result, RespValue>;
-type FleetErrand = (fleet: Fleet, operator: Operator) => Errand;
+type FleetScenario = (fleet: Fleet, operator: Operator) => ClientScenario;
 
 const VOTERS_MAX = 7;
 const PORTS = '7001@17001';
@@ -15,16 +15,16 @@ const PORTS = '7001@17001';
  * What an operator does with the members of a cluster (src/cli/member,
  * src/server/joining/join-cluster.ts).
  */
-export const fleetErrands = (fleet: Fleet): readonly ((operator: Operator) => Errand)[] =>
-  ERRANDS.map((errand) => (operator: Operator) => {
-    return fleet.canChange ? errand(fleet, operator) : nothing();
+export const fleetScenarios = (fleet: Fleet): readonly ((operator: Operator) => ClientScenario)[] =>
+  SCENARIOS.map((scenario) => (operator: Operator) => {
+    return fleet.canChange ? scenario(fleet, operator) : nothing();
   });
 
-function* nothing(): Errand {
+function* nothing(): ClientScenario {
   yield { pauseMs: 1 };
 }
 
-const ERRANDS: readonly FleetErrand[] = [
+const SCENARIOS: readonly FleetScenario[] = [
   grow,
   replace,
   replaceLost,
@@ -36,14 +36,14 @@ const ERRANDS: readonly FleetErrand[] = [
 ];
 
 /** A new machine joins. */
-function* grow(fleet: Fleet, operator: Operator): Errand {
+function* grow(fleet: Fleet, operator: Operator): ClientScenario {
   if (fleet.members.length >= VOTERS_MAX) return;
   const name = fleet.newName();
   if (yield* add(fleet, operator, name, name)) fleet.count('member added');
 }
 
 /** A new machine takes the place of another one, which still runs. */
-function* replace(fleet: Fleet, operator: Operator): Errand {
+function* replace(fleet: Fleet, operator: Operator): ClientScenario {
   const old = pick(operator.random, fleet.members);
   const name = fleet.newName();
   const isReplaced = yield* add(fleet, operator, name, name, 'REPLACE', old.name);
@@ -54,7 +54,7 @@ function* replace(fleet: Fleet, operator: Operator): Errand {
  * A machine is lost, or its directory already was. A new one takes its place, under the old name and
  * address or under new ones.
  */
-function* replaceLost(fleet: Fleet, operator: Operator): Errand {
+function* replaceLost(fleet: Fleet, operator: Operator): ClientScenario {
   const lost = fleet.members.filter(({ abandoned }) => abandoned);
   const old = pick(operator.random, lost.length > 0 ? lost : fleet.members);
   if (!fleet.occupy(old)) return;
@@ -62,7 +62,7 @@ function* replaceLost(fleet: Fleet, operator: Operator): Errand {
   fleet.leave(old);
 }
 
-function* rebuild(fleet: Fleet, operator: Operator, old: SimServer): Errand {
+function* rebuild(fleet: Fleet, operator: Operator, old: SimServer): ClientScenario {
   if (!old.abandoned) {
     // The cluster gives the id of a machine that it has never heard to the next one. Here, each id has
     // one machine.
@@ -86,14 +86,14 @@ function* rebuild(fleet: Fleet, operator: Operator, old: SimServer): Errand {
     fleet.count('lost machine replaced in its place');
 }
 
-function* shrink(fleet: Fleet, operator: Operator): Errand {
+function* shrink(fleet: Fleet, operator: Operator): ClientScenario {
   const old = pick(operator.random, fleet.members);
   if (!fleet.mayRemove(old)) return;
   const reply = yield* operator.changeMembers('REMOVE', old.name);
   if (reply.kind === 'array') fleet.count('member removed');
 }
 
-function* transfer(fleet: Fleet, operator: Operator): Errand {
+function* transfer(fleet: Fleet, operator: Operator): ClientScenario {
   const { random } = operator;
   const to = random.chance(0.3) ? [] : [pick(random, fleet.members).name];
   const reply = yield* operator.read('TRANSFER', ...to);
@@ -102,7 +102,7 @@ function* transfer(fleet: Fleet, operator: Operator): Errand {
 
 /** A machine gets another address. The cluster hears of it once the machine is back. Until then, no other
  *  one may move: two that have moved can't find each other. */
-function* move(fleet: Fleet, operator: Operator): Errand {
+function* move(fleet: Fleet, operator: Operator): ClientScenario {
   const { random } = operator;
   const server = pick(random, fleet.members);
   if (server.abandoned || server.damage.lost || fleet.isMoving || !fleet.occupy(server)) return;
@@ -116,14 +116,14 @@ function* move(fleet: Fleet, operator: Operator): Errand {
 }
 
 /** A machine gets a newer build, with a restart. */
-function* upgrade(fleet: Fleet, { random }: Operator): Errand {
+function* upgrade(fleet: Fleet, { random }: Operator): ClientScenario {
   const server = pick(random, fleet.members);
   if (!server.isPaused) server.stop();
   yield { pauseMs: 1 };
 }
 
 /** Someone starts a removed machine again. */
-function* goBack(fleet: Fleet, { random }: Operator): Errand {
+function* goBack(fleet: Fleet, { random }: Operator): ClientScenario {
   const removed = fleet.servers.filter(({ hasLeft, member }) => {
     const isTaken = fleet.members.some((other) => other.member.host === member.host);
     return hasLeft && !isTaken;

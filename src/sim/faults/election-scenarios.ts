@@ -9,12 +9,12 @@ import {
   isLeaderBut,
   isThis,
   once,
-  PLOT_MAX_MS,
   rejoin,
   restart,
-} from './plot.ts';
+  SCENARIO_MAX_MS,
+} from './scenario-steps.ts';
 
-// Plots around elections, which random faults would cause once in many thousands of runs.
+// Scenarios around elections, which random faults would cause once in many thousands of runs.
 
 /** Enough for an isolated leader to step down, with the timing of these runs. */
 const STEP_DOWN_MS = 500;
@@ -42,7 +42,7 @@ function figure8(world: FaultWorld): void {
       });
     });
   });
-  world.later(PLOT_MAX_MS, () => healServers(world));
+  world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
 /**
@@ -64,7 +64,7 @@ function forgottenVote(world: FaultWorld, random: Prng): void {
     const isAnother = (server: SimServer) => server !== elected;
     once(world, 'commit', isAnother, () => healServers(world));
   });
-  world.later(PLOT_MAX_MS, () => healServers(world));
+  world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
 /**
@@ -76,7 +76,7 @@ function forgottenVote(world: FaultWorld, random: Prng): void {
 function termsAhead(world: FaultWorld): void {
   const { leader: first, scheduler } = world;
   if (first === null) return;
-  const endMs = scheduler.nowMs + PLOT_MAX_MS;
+  const endMs = scheduler.nowMs + SCENARIO_MAX_MS;
   once(world, 'append', isThis(first), () => {
     cutOff(world, first);
     once(world, 'role', isLeaderBut(first), (second) => {
@@ -87,11 +87,11 @@ function termsAhead(world: FaultWorld): void {
       });
     });
   });
-  world.later(PLOT_MAX_MS, () => healServers(world));
+  world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
 /**
- * `first` and just enough others for a majority must elect a leader before the next plot begins.
+ * `first` and just enough others for a majority must elect a leader before the next scenario begins.
  */
 function returnWithOldTerm(
   world: FaultWorld,
@@ -119,7 +119,7 @@ function returnWithOldTerm(
   world.later(ELECTION_MS, end);
 }
 
-export const ELECTION_PLOTS = {
+export const ELECTION_SCENARIOS = {
   'figure-8': figure8,
   'forgotten-vote': forgottenVote,
   'terms-ahead': termsAhead,

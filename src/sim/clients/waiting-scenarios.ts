@@ -1,5 +1,5 @@
 import { pick } from '../pick.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import type { Operator } from './operator.ts';
 
 // Clients that wait for the elements that others push. Their timeouts are about as long as the time
@@ -13,12 +13,16 @@ const TIMEOUTS = ['0.002', '0.01', '0.03', '0.1', '0.5'] as const;
 const PUSH_PAUSE_MAX_MS = 100;
 
 /** All equally likely. More clients wait than push, so the lists are mostly empty. */
-export const WAITING_ERRANDS: readonly ((operator: Operator) => Errand)[] = [push, wait, wait];
+export const WAITING_SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [
+  push,
+  wait,
+  wait,
+];
 
 const keysOf = ({ nowMs }: Operator): readonly string[] =>
   ['urgent', 'normal'].map((name) => `${name}.${Math.floor(nowMs / LIFE_MS)}`);
 
-function* push(operator: Operator): Errand {
+function* push(operator: Operator): ClientScenario {
   const { random } = operator;
   for (let i = 0; i < COMMANDS; i++) {
     yield* operator.call(['RPUSH', pick(random, keysOf(operator)), operator.uniqueName('element')]);
@@ -26,7 +30,7 @@ function* push(operator: Operator): Errand {
   }
 }
 
-function* wait(operator: Operator): Errand {
+function* wait(operator: Operator): ClientScenario {
   const { random } = operator;
   for (let i = 0; i < COMMANDS; i++) {
     const key = pick(random, keysOf(operator));

@@ -2,9 +2,9 @@ import type { Prng } from '../../base/prng.ts';
 import { pick } from '../pick.ts';
 import { SCRIPTS } from '../reference/scripts.ts';
 import { joinTransaction } from '../reference/transactions.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import type { Operator } from './operator.ts';
-import { run } from './script-errands.ts';
+import { run } from './script-scenarios.ts';
 
 // What clients do with hashes, sets, sorted sets and lists. They share a few keys, and return to them.
 
@@ -20,7 +20,7 @@ const SCORES = ['1', '2', '-3.5', '1e9'] as const;
 const ENDS = ['LEFT', 'RIGHT'] as const;
 
 /** All equally likely. */
-export const COLLECTION_ERRANDS: readonly ((operator: Operator) => Errand)[] = [
+export const COLLECTION_SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [
   useHashes,
   useSets,
   useSortedSets,
@@ -65,7 +65,7 @@ class Drawer {
 }
 
 /** Sends commands one by one, or two in a transaction. */
-function* send(operator: Operator, draw: () => readonly string[]): Errand {
+function* send(operator: Operator, draw: () => readonly string[]): ClientScenario {
   for (let i = 0; i < COMMANDS; i++) {
     const command = draw();
     const transaction = joinTransaction({ guards: [], commands: [command, draw()] });
@@ -115,28 +115,28 @@ const listCommand = (one: Drawer, random: Prng) =>
     () => ['LRANGE', one.key(), '0', '-1'],
   );
 
-function* useHashes(operator: Operator): Errand {
+function* useHashes(operator: Operator): ClientScenario {
   const one = new Drawer(operator, 'hash');
   yield* send(operator, () => hashCommand(one));
 }
 
-function* useSets(operator: Operator): Errand {
+function* useSets(operator: Operator): ClientScenario {
   const one = new Drawer(operator, 'set');
   yield* send(operator, () => setCommand(one));
 }
 
-function* useSortedSets(operator: Operator): Errand {
+function* useSortedSets(operator: Operator): ClientScenario {
   const one = new Drawer(operator, 'zset');
   yield* send(operator, () => sortedSetCommand(one, operator.random));
 }
 
-function* useLists(operator: Operator): Errand {
+function* useLists(operator: Operator): ClientScenario {
   const one = new Drawer(operator, 'list');
   yield* send(operator, () => listCommand(one, operator.random));
 }
 
 /** Keys that are copied, renamed, deleted, and created again with another type. */
-function* useAnyType(operator: Operator): Errand {
+function* useAnyType(operator: Operator): ClientScenario {
   const { random } = operator;
   const one = new Drawer(operator, 'any');
   yield* send(operator, () =>
@@ -155,7 +155,7 @@ function* useAnyType(operator: Operator): Errand {
 }
 
 /** A script moves jobs from one type to the others. When it fails, nothing may have changed. */
-function* takeJobs(operator: Operator): Errand {
+function* takeJobs(operator: Operator): ClientScenario {
   const keys = ['list', 'hash', 'zset', 'set'].map((type) => new Drawer(operator, type).key());
   yield* operator.call(['RPUSH', keys[0]!, ...new Drawer(operator, 'list').some()]);
   for (let i = 0; i < 3; i++) yield* run(operator, SCRIPTS.takeJob, keys, `${i}`);

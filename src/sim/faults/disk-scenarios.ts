@@ -3,19 +3,19 @@ import { pick } from '../pick.ts';
 import type { SimServer } from '../server.ts';
 import { corruptLog, corruptRecent, inflict } from './damage.ts';
 import type { Fault, FaultWorld } from './fault.ts';
+import { cutPower, whileWriting } from './power.ts';
 import {
   cutOff,
   healServers,
   isLeaderBut,
   isThis,
   once,
-  PLOT_MAX_MS,
   rejoin,
   restart,
-} from './plot.ts';
-import { cutPower, whileWriting } from './power.ts';
+  SCENARIO_MAX_MS,
+} from './scenario-steps.ts';
 
-// Plots around disks: corruption, torn writes and hangs where they matter.
+// Scenarios around disks: corruption, torn writes and hangs where they matter.
 
 /** A batch of this many entries is longer than a sector, so it can tear. */
 const TORN_ENTRIES_MIN = 3;
@@ -84,7 +84,7 @@ function termWithEntries(world: FaultWorld, random: Prng): void {
       disk.cutPowerAt = disk.operations + 1 + random.below(ROUND_OPERATIONS);
     });
   });
-  world.later(PLOT_MAX_MS, () => healServers(world));
+  world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
 /** A follower's log becomes corrupt. When it returns as a suspect, the leader has just appended an
@@ -107,7 +107,7 @@ function suspectNeeded(world: FaultWorld, random: Prng): void {
     for (const other of others) if (!kept.includes(other)) cutOff(world, other);
     suspect.startLater(1);
   });
-  world.later(PLOT_MAX_MS, () => {
+  world.later(SCENARIO_MAX_MS, () => {
     healServers(world);
     suspect.startLater(1);
   });
@@ -162,10 +162,10 @@ function failedTransfer(world: FaultWorld, random: Prng): void {
   };
   if (random.chance(0.5)) transfer();
   else once(world, 'append', isThis(leader), transfer);
-  world.later(PLOT_MAX_MS, () => healServers(world));
+  world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
-export const DISK_PLOTS = {
+export const DISK_SCENARIOS = {
   'torn-batch': tornBatch,
   'torn-twice': tornTwice,
   'term-with-entries': termWithEntries,

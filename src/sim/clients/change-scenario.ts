@@ -3,7 +3,7 @@ import { revision } from '../../base/ids.ts';
 import type { Change, ChangeKind } from '../../kv/changes/history.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { pick } from '../pick.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import type { Operator } from './operator.ts';
 
 const REPLIES = 12;
@@ -11,7 +11,7 @@ const BLOCK_MS = 200;
 const REPLY_MS = 1000;
 
 /** Follows the changes of all keys with a prefix. It often continues on another node. */
-export function* followChanges(operator: Operator): Errand {
+export function* followChanges(operator: Operator): ClientScenario {
   const { nodes, observer, random } = operator;
   const prefix = pick(random, ['', 'r', 's', '{account.']);
   const count = pick(random, ['1', '5', '100']);

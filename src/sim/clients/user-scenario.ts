@@ -4,7 +4,7 @@ import { utf8Encode } from '../../base/utf8.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Login } from '../../client/transport.ts';
 import { pick } from '../pick.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';
 
@@ -18,7 +18,7 @@ const RULES: readonly (readonly string[])[] = [
 const LIMITS: readonly (readonly string[])[] = [['-@write'], ['resetkeys'], ['off']];
 
 /** An administrator changes users. Clients that haven't logged in don't notice. */
-export function* changeUsers(operator: Operator): Errand {
+export function* changeUsers(operator: Operator): ClientScenario {
   const { random } = operator;
   const name = `user.${random.below(USERS)}`;
   yield* operator.call(['ACL', 'SETUSER', name, ...pick(random, RULES)]);
@@ -26,7 +26,7 @@ export function* changeUsers(operator: Operator): Errand {
 }
 
 /** A user logs in and writes. Then an administrator takes this right away, and the user tries again. */
-export function* loseRight(operator: Operator): Errand {
+export function* loseRight(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const user = operator.uniqueName('user');
   const login: Login = { user, password: `password of ${user}` };

@@ -1,7 +1,7 @@
 import { pick } from '../pick.ts';
 import { SCRIPTS } from '../reference/scripts.ts';
 import { respText } from '../reference/words.ts';
-import type { Errand } from './errands.ts';
+import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';
 
@@ -16,7 +16,7 @@ const ATTEMPTS_MAX = 8;
  * Counts to four in a session. It repeats each command until it has a reply, and sometimes
  * afterwards, as a client does that has lost the reply.
  */
-export function* countOnce(operator: Operator): Errand {
+export function* countOnce(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const session = respText(yield* operator.local('ONCE', 'OPEN')).slice(1);
   const counter = operator.uniqueName('once');
@@ -59,7 +59,7 @@ export function* countOnce(operator: Operator): Errand {
 }
 
 /** Repeats a command much later. The session may have expired, but the command never runs again. */
-export function* repeatLate(operator: Operator): Errand {
+export function* repeatLate(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const session = respText(yield* operator.local('ONCE', 'OPEN')).slice(1);
   const counter = operator.uniqueName('late');

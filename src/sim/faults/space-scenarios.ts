@@ -1,9 +1,9 @@
 import type { Prng } from '../../base/prng.ts';
 import type { SimServer } from '../server.ts';
 import type { Fault, FaultWorld } from './fault.ts';
-import { PLOT_MAX_MS, restart } from './plot.ts';
+import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 
-// Plots around disks that fill up together, so that no node can help the others.
+// Scenarios around disks that fill up together, so that no node can help the others.
 
 /** All files but the log and the snapshots. */
 const OTHER_BYTES = 8 * 1024;
@@ -27,10 +27,10 @@ function fullTogether(world: FaultWorld, random: Prng): void {
   }
   world.coverage.count('all disks full');
   const restarting = servers[random.below(servers.length)]!;
-  if (random.chance(0.5)) world.later(0.3 * PLOT_MAX_MS, () => restart(restarting));
-  world.later(PLOT_MAX_MS, () => {
+  if (random.chance(0.5)) world.later(0.3 * SCENARIO_MAX_MS, () => restart(restarting));
+  world.later(SCENARIO_MAX_MS, () => {
     for (const { disk } of servers) disk.capacityBytes = Number.POSITIVE_INFINITY;
   });
 }
 
-export const SPACE_PLOTS = { 'full-together': fullTogether } satisfies Record<string, Fault>;
+export const SPACE_SCENARIOS = { 'full-together': fullTogether } satisfies Record<string, Fault>;

@@ -3,13 +3,13 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Command, Operator, Pause } from './operator.ts';
 
 /** Several commands in a row. It yields each command, and continues with the reply. */
-export type Errand = Generator<Command | Pause, void, RespValue>;
+export type ClientScenario = Generator<Command | Pause, void, RespValue>;
 
 /**
  * What the operator of a cluster does. A row changes the runs of all seeds. What applications do
- * with new features is in feature-errands.ts.
+ * with new features is in feature-scenarios.ts.
  */
-export const ERRANDS: readonly ((operator: Operator) => Errand)[] = [scan, wait, backup];
+export const SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [scan, wait, backup];
 
 /** Keys that exist before a scan begins, and that no client deletes. */
 const ANCHORS = 3;
@@ -18,7 +18,7 @@ const BACKUP_REPLY_MS = 15_000;
 const REPLY_MS = 2000;
 
 /** SCAN from the first page to the last, across changes of leader. */
-function* scan(operator: Operator): Errand {
+function* scan(operator: Operator): ClientScenario {
   const sinceMs = operator.nowMs;
   const anchors: string[] = [];
   for (let i = 0; i < ANCHORS; i++) anchors.push((yield* operator.write('anchor'))[1]!);
@@ -35,7 +35,7 @@ function* scan(operator: Operator): Errand {
 }
 
 /** WAIT, for one other node or for all of them. */
-function* wait(operator: Operator): Errand {
+function* wait(operator: Operator): ClientScenario {
   const args = yield* operator.write('waited');
   const node = operator.leader;
   const wanted = operator.random.chance(0.5) ? 1 : operator.nodes.length - 1;
@@ -48,7 +48,7 @@ function* wait(operator: Operator): Errand {
  * The commands of `dkvs backup`: the leader names a point in the log, and any node sends a snapshot
  * that covers it.
  */
-function* backup(operator: Operator): Errand {
+function* backup(operator: Operator): ClientScenario {
   const args = yield* operator.write('backed-up');
   const point = yield { node: operator.leader, args: ['BACKUP', 'POINT'], withinMs: REPLY_MS };
   if (point.kind !== 'integer') return;
