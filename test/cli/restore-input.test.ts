@@ -52,6 +52,7 @@ describe('a backup', () => {
     writeFileSync('large.gz', gzipSync(large, { level: 1 }));
     assert.ok((await restored('large.gz', 4)).equals(await restored('large', 4)));
     assert.match((await dkvs(['snapshot', 'verify', 'large.gz'])).out, /^ok: .*4 keys/);
+    assert.match((await dkvs(['snapshot', 'inspect', 'large.gz'])).out, /state +4 keys/);
     const { out } = await dkvs(['export', '--from', 'large.gz']);
     assert.equal(out.split('\n').length, 5);
   });

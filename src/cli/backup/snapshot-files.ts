@@ -97,21 +97,18 @@ export interface SnapshotOutline {
 }
 
 /**
- * Reads only the header, the first block and the footer.
+ * Reads only the header, the first block and the footer, unless the file is compressed.
  * @throws CorruptSnapshot if one of them is corrupt; CliError if the file can't be read.
  */
-export function outlineOf(path: string): SnapshotOutline {
+export async function outlineOf(path: string): Promise<SnapshotOutline> {
   const descriptor = openFile(path);
   try {
     const start = new Uint8Array(READ_BYTES);
     const length = readSync(descriptor, start, 0, READ_BYTES, 0);
-    const program = compressorOf(start);
-    if (program !== null) {
-      throw new CliError(
-        ExitCode.Other,
-        `${path} is compressed with ${program}`,
-        'decompress it first',
-      );
+    if (compressorOf(start) !== null) {
+      const { blocks, snapshot, state } = await readSnapshotFile(path);
+      const { revision, count: keys, featureLevel } = state;
+      return { snapshot, blocks, keys, revision, featureLevel, ...configurationOf(snapshot) };
     }
     const read = peek(path);
     if (typeof read === 'string') throw new CorruptSnapshot(read, 0, null);
@@ -135,7 +132,7 @@ export function outlineOf(path: string): SnapshotOutline {
   }
 }
 
-/** How many keys have a deadline. Reads the whole file, unless the first release could have written it.
+/** Counts the keys with a TTL. Reads the whole file, unless the first release could have written it.
  *  @returns null if the file is corrupt. */
 export async function countExpiring(path: string, featureLevel: number): Promise<number | null> {
   if (featureLevel === FIRST_FEATURE_LEVEL) return 0;

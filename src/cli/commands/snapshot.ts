@@ -23,7 +23,7 @@ export const command: CliCommand = {
   usage: 'inspect FILE|DIR | verify FILE|DIR',
   description: [
     'inspect prints the log entry, revision and feature level of a snapshot, its cluster, its number of',
-    'keys, and how many of them have a deadline ("expiring": null if the file is corrupt).',
+    'keys, and how many of them have a TTL ("expiring": null if the file is corrupt).',
     'verify reads the whole file and checks every checksum, every item, and the hash of the state. It',
     'exits with 0 if the snapshot is intact. Otherwise it exits with 1 and says which block is corrupt.',
     'For a data directory DIR, both read all its snapshots, newest first.',
@@ -54,7 +54,7 @@ export const command: CliCommand = {
 
 async function inspect(file: string, io: Io, isJson: boolean): Promise<boolean> {
   try {
-    const { snapshot, ...more } = outlineOf(file);
+    const { snapshot, ...more } = await outlineOf(file);
     const { index, term, id, bytes } = snapshot;
     const expiring = await countExpiring(file, more.featureLevel);
     if (isJson) {
