@@ -1,4 +1,4 @@
-/** A piece that is longer than this part of a block gets its own allocation. */
+/** A piece that is longer than this fraction of a block gets its own allocation. */
 const SHARE_MAX = 1 / 4;
 /** The length of the first block. Each block is twice as long as the previous one, because most
  *  streams never need the second. */

@@ -11,7 +11,7 @@ import { readU32, readU64, writeU64 } from './bytes.ts';
  *     with a ceiling      time, 48 bits · mantissa, 10 bits · exponent, 5 bits · 1
  */
 export const VERSION_WITH_TIME = 2;
-/** As version 2, with a user. */
+/** The payload version that has a user besides the time. */
 export const VERSION_WITH_USER = 5;
 const TIME_AT = 2;
 const CEILING_AT = TIME_AT + 6;
@@ -29,7 +29,8 @@ export function timeOf(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + TIME_AT) + high * 2 ** 32;
 }
 
-/** Also removes a ceiling. @param at where the payload starts. In version 1 it stays as it is. */
+/** Writes the leader's time, and removes any ceiling. @param at where the payload starts. In version 1 it
+ *  stays as it is. */
 export function writeTime(bytes: Uint8Array, at: number, timeMs: number): void {
   if (hasTime(bytes[at])) writeU64(bytes, at + TIME_AT, timeMs);
 }

@@ -24,7 +24,7 @@ export function crc32Shift(length: number): number {
   return power;
 }
 
-/** The product of both modulo the polynomial, as an unsigned 32-bit number. */
+/** Multiplies a CRC by a shift, modulo the polynomial, as an unsigned 32-bit number. */
 export function crc32Shifted(crc: number, shift: number): number {
   let product = 0;
   let factor = shift;

@@ -2,7 +2,7 @@
 const INTEGER_MAX = 2 ** 62;
 
 /**
- * A floating-point number as Redis writes a score: as few digits as tell it from all others, "3", "0.1",
+ * A floating-point number as Redis writes a score: the fewest digits that identify it, as in "3", "0.1",
  * "1e+30", "inf", "-0".
  */
 export function formatDouble(value: number): string {
@@ -35,7 +35,7 @@ function place(digits: string, exponent: number): string {
  *  with a score, because V8 would first have to move the array out of its heap. */
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** As 8 bytes, big-endian. */
+/** Encodes a double as 8 bytes, big-endian. */
 export function doubleBytes(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
   scratch.setFloat64(0, value);

@@ -115,12 +115,12 @@ export class LevelHistory {
     if (level !== null && level > this.current) this.rises.push({ from, level });
   }
 
-  /** The log has lost every entry from `from` on. */
+  /** Forgets the rises from entry `from` on, because the log was truncated there. */
   truncate(from: Index): void {
     while (this.rises.length > 0 && this.rises.at(-1)!.from >= from) this.rises.pop();
   }
 
-  /** A snapshot that ends at `index` has this level. */
+  /** Takes over the level of a snapshot that ends at `index`. */
   restore(index: Index, level: FeatureLevel): void {
     const later = this.rises.filter((rise) => rise.from > index && rise.level > level);
     this.rises = level > FIRST_FEATURE_LEVEL ? [{ from: index, level }, ...later] : later;

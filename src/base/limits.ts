@@ -13,7 +13,7 @@ export interface CommandLimits {
   readonly valueBytesMax: number;
   /** The longest log entry, including its header. */
   readonly entryBytesMax: number;
-  /** The most keys in one command, which are read or written without a pause. */
+  /** The most keys in one command. Other clients wait while it runs. */
   readonly commandKeysMax: number;
   /** Whether clients may use FLUSHALL and FLUSHDB, which delete all keys. */
   readonly allowFlushall: boolean;
@@ -23,7 +23,7 @@ export interface CommandLimits {
 }
 
 /** The limits on the sessions of clients (kv/sessions/). They are part of the state machine: a node with
- *  others would come to another state. */
+ *  other limits would reach another state. */
 export interface SessionLimits {
   /** An id may create a session for this time by the log's clock, … */
   readonly freshSeconds: number;
@@ -31,9 +31,11 @@ export interface SessionLimits {
   readonly freshEntries: number;
   /** A session expires when it was not used for this time, by the log's clock. */
   readonly idleMs: number;
+  /** The sessions of all clients. */
   readonly sessionsMax: number;
-  /** The replies of one session, and of all; each counts its length and a fixed overhead. */
+  /** The stored replies of one session. Each counts its length and a fixed overhead. */
   readonly sessionBytesMax: number;
+  /** The stored replies of all sessions. */
   readonly bytesMax: number;
   /** A longer reply is not kept. */
   readonly replyBytesMax: number;
@@ -49,14 +51,15 @@ export type StateLimits = Pick<
 export interface Limits extends CommandLimits {
   /** The entries in one AppendEntries message. A longer entry is sent alone. */
   readonly appendEntriesBytesMax: number;
-  /** The same for entries that are read from the disk, because decoding them delays other requests. */
+  /** The entries in one message if they are read from the disk. It is lower, because decoding them delays
+   *  other requests. */
   readonly readBackBytesMax: number;
   /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
    *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). */
   readonly catchUpBytesPerSecond: number;
   /** Unanswered AppendEntries messages to one follower. */
   readonly inflightMessagesMax: number;
-  /** The entries in them, in bytes. */
+  /** The size of the entries in the unanswered messages to one follower. */
   readonly inflightBytesMax: number;
   /** Entries of this leader that aren't committed yet. Above this, clients have to wait, and then
    *  get TRYAGAIN. */
@@ -103,7 +106,7 @@ export interface Limits extends CommandLimits {
 
   /** Requests of all clients that wait for a leader, or for their entry to be applied. */
   readonly pendingRequestsMax: number;
-  /** The length of those requests. */
+  /** The total length of the pending requests. */
   readonly pendingBytesMax: number;
   /** Connected clients. */
   readonly clientsMax: number;
@@ -115,11 +118,11 @@ export interface Limits extends CommandLimits {
   readonly descriptorsReserved: number;
   /** Incomplete requests and unread replies of all clients. */
   readonly clientsBytesMax: number;
-  /** The part of it for clients that haven't sent a complete command yet. */
+  /** Incomplete requests and unread replies of all clients that haven't sent a complete command yet. */
   readonly clientStrangersBytesMax: number;
   /** The time limit for the first command of a client. */
   readonly clientStrangerMs: number;
-  /** The same if another client waits for the connection. */
+  /** The time limit for the first command while another client waits for a free connection. */
   readonly clientStrangerGraceMs: number;
   /** The time that a client has to close its side of a connection that the node has ended. */
   readonly clientLingerMs: number;
@@ -130,12 +133,13 @@ export interface Limits extends CommandLimits {
   /** Unread messages of one subscriber, with its unread replies. Above this, it is disconnected. */
   readonly subscriberOutputBytesMax: number;
   /**
-   * The node stops reading from a client that has this many bytes of unread replies, this many
-   * unanswered commands, or this many bytes of them. So one client can't fill the log and delay the
-   * others.
+   * The node stops reading from a client that has this many bytes of unread replies.
    */
   readonly clientPauseOutputBytes: number;
+  /** The node stops reading from a client with this many unanswered commands, so that one client can't
+   *  fill the log and delay the others. */
   readonly clientPipelineMax: number;
+  /** The node also stops reading if the unanswered commands of a client have this total length. */
   readonly clientPipelineBytesMax: number;
   /** Connections to the peer port that aren't authenticated yet, or were rejected. */
   readonly peerStrangersMax: number;

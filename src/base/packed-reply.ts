@@ -48,7 +48,7 @@ const LOOP_BYTES_MAX = 48;
 
 export type ListKind = 'array' | 'set' | 'map' | 'pairs' | 'by-key';
 
-/** How many items a list has for each one that it counts. */
+/** How many values make one element of a list: two for pairs, otherwise one. */
 export const widthOf = (kind: ListKind): number => (kind === 'array' || kind === 'set' ? 1 : 2);
 
 /** @param items for a list of pairs, each name before its value */
@@ -246,7 +246,7 @@ export function readReply(reader: ByteReader): Reply {
 export const isList = (reply: Reply): boolean =>
   'items' in reply || 'entries' in reply || reply.kind === 'packed';
 
-/** The same reply with less heap, if it is a list. */
+/** Encodes a list as bytes, which need less heap. Other replies stay as they are. */
 export function pack(reply: Reply): Reply {
   if (!isList(reply) || reply.kind === 'packed') return reply;
   const writer = new ByteWriter();

@@ -1,8 +1,8 @@
 /** The reply to a command. protocol/resp/reply-writer.ts encodes it. */
 export type Reply =
   | { readonly kind: 'simple'; readonly text: string }
-  /** `text` starts with the error's code: "ERR …", "WRONGTYPE …". No CR or LF. `details` says the same to
-   *  programs: any JSON object. Only clients that have sent `CLIENT CAPA details` get it. */
+  /** `text` starts with the error's code: "ERR …", "WRONGTYPE …". No CR or LF. `details` is a JSON object
+   *  with the same facts, for programs. Only clients that have sent `CLIENT CAPA details` get it. */
   | {
       readonly kind: 'error';
       readonly text: string;
@@ -32,7 +32,7 @@ export type Reply =
   /** Elements with their values or scores. In RESP2 an array like that of a map, in RESP3 an array of
    *  pairs. */
   | { readonly kind: 'pairs'; readonly entries: readonly (readonly [Reply, Reply])[] }
-  /** What each of several keys has. In RESP2 an array of pairs, in RESP3 a map. */
+  /** A result for each of several keys. In RESP2 an array of pairs, in RESP3 a map. */
   | { readonly kind: 'by-key'; readonly entries: readonly (readonly [Reply, Reply])[] }
   /** Text to show to a person as it is. */
   | { readonly kind: 'verbatim'; readonly bytes: string }

@@ -25,7 +25,7 @@ export interface SnapshotInfo extends LogPoint {
   readonly bytes: number;
 }
 
-/** Whether both mean the same file. */
+/** Whether two descriptions identify the same snapshot file. */
 export function isSameSnapshot(a: SnapshotInfo, b: SnapshotInfo): boolean {
   return a.index === b.index && a.term === b.term && a.id === b.id && a.bytes === b.bytes;
 }

@@ -53,11 +53,12 @@ function hintFor({ nodes = [] }: UnavailableError): string {
   return states.length === 0 || states.includes('answers') ? SEE_NODES : START_NODES;
 }
 
-/** The reason of the error without the sentence about every unknown outcome, which the hint replaces. */
+/** Reports an unknown outcome with its cause. A hint replaces the library's standard sentence about
+ *  it. */
 export const unknownOutcome = ({ message }: UnknownOutcomeError, hint: string): CliError =>
   new CliError(ExitCode.Unknown, `Outcome unknown: ${reasonIn(message)}`, hint);
 
-/** What to do about an error reply that is about the user; empty: it is about something else. */
+/** The hint for an error reply about a login or permission; empty for any other reply. */
 export const accessHint = (text: string): string =>
   text === flushNotAllowed.text ? '' : (ACCESS_HINTS.get(errorCode(text)) ?? '');
 

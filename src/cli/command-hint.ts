@@ -3,11 +3,11 @@ import { redisNames } from '../kv/access/redis-names.ts';
 import { commands } from '../protocol/commands/command-table.ts';
 import { plannedCommands } from '../protocol/commands/planned.ts';
 
-/** Planned commands have their own message. */
+/** Whether this is a command of Redis that DKVS lacks. */
 const isForeign = (name: string): boolean =>
   redisNames.has(name) && !commands.some((command) => command.name.split('|')[0] === name);
 
-/** The prompt can't run these either. */
+/** Commands that subscribe. Neither `dkvs COMMAND` nor the prompt can run them. */
 const SUBSCRIBING = /^(?:[ps]subscribe|[ps]?unsubscribe)$/;
 
 /** Commands of other tools, with the equivalent of DKVS. */

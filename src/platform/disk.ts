@@ -21,7 +21,7 @@ export interface Disk {
   remove(name: string): void;
   /** Like `remove`, but does nothing if the file doesn't exist. */
   removeIfThere(name: string): void;
-  /** How many bytes can still be written; Infinity: unknown. Others may be using the same disk. */
+  /** How many bytes can still be written; Infinity: unknown. Other programs may fill the same disk. */
   freeBytes(): number;
   syncDirectorySync(): void;
   syncDirectory(done: DiskDone): void;

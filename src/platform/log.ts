@@ -14,7 +14,7 @@ export interface LogLine {
 
 /** The subject of a line, and the state that it reports. */
 export interface News {
-  /** "peer n2", "disk", … There may only be few, because the state of each is remembered. */
+  /** "peer n2", "disk", … Use few different subjects, because the state of each is kept in memory. */
   readonly about: string;
   /** "connected", "full", … A line is new if this has changed. */
   readonly state: string;

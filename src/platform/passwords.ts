@@ -10,6 +10,6 @@ export interface Passwords {
    * @param done gets the hash, which `isSlowHash` accepts; empty if `like` is of an unknown form
    */
   hash(secret: Uint8Array, like: string | null, done: (hash: string) => void): void;
-  /** Bytes that can't be guessed. */
+  /** Cryptographically secure random bytes. */
   random(count: number): Uint8Array;
 }

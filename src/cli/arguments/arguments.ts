@@ -154,7 +154,7 @@ function isArgumentDue(syntax: string, words: readonly string[]): boolean {
   if (words.length < required) return true;
   const repeated = /\[([^[\]]+) (?:\.\.\.|…)\]/.exec(syntax)?.[1];
   if (repeated !== undefined) return (words.length - required) % wordsOf(repeated).length !== 0;
-  // As in `IFEQ value`, if only the option has been given.
+  // An option such as `IFEQ` has been given, and its value is still missing.
   const last = words.length === required ? '' : words.at(-1)!.toUpperCase();
   return /^[A-Z]+$/.test(last) && new RegExp(`\\b${last} [a-z0-9]`).test(syntax);
 }

@@ -7,7 +7,7 @@ export function checkNoArguments(command: string, positionals: readonly string[]
   if (first !== undefined) throw usageError(`${command} takes no argument: ${first}`);
 }
 
-/** The only argument. @throws CliError with this problem if there is another number of them */
+/** The only argument. @throws CliError with this problem unless there is exactly one */
 export function onlyArgument(
   [first, ...more]: readonly string[],
   problem: string,

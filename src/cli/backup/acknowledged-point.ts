@@ -19,7 +19,7 @@ const PAUSE_MS = 50;
  * Finds a log index that covers every write acknowledged before the call. The node that seems to
  * lead runs a read through its log and then, on the same connection, reports its index. The read
  * succeeds only on the real leader, and its entry comes after every acknowledged write.
- * @throws CliError when no leader answers within `deadlineMs`; ReplyError when the user has no right.
+ * @throws CliError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
  */
 export async function acknowledgedPoint(
   client: Client,

@@ -16,7 +16,7 @@ import { CorruptSnapshot, SnapshotStream, type WholeSnapshot } from './snapshot-
 
 /** Time limit for a node to write its snapshot, as long as it answers status requests meanwhile. */
 const BEGIN_MS = 600_000;
-/** Interval of those requests, and how many in a row may stay without an answer. */
+/** The interval of status requests during that wait, and how many in a row may go unanswered. */
 const LOOK_MS = 500;
 const SILENT_LOOKS_MAX = 3;
 /** Time limit for one piece of the snapshot. */
@@ -49,7 +49,7 @@ export interface FetchOptions {
   readonly node: string | null;
   readonly sink: BackupSink;
   readonly progress: FetchProgress;
-  /** Makes `run` throw soon. */
+  /** Ctrl-C, which makes `run` throw. */
   readonly interruption: Interruption;
 }
 
@@ -58,7 +58,7 @@ export interface FetchedBackup extends WholeSnapshot {
 }
 
 interface Announced {
-  /** No other snapshot has it. */
+  /** The unique id of the snapshot. */
   readonly id: number;
   readonly bytes: number;
 }

@@ -32,7 +32,7 @@ export interface FieldDeadline {
   readonly expiresAtMs: number;
 }
 
-/** The names of the fields with elements, as those of the types in Redis. */
+/** The JSON fields that hold the elements of a collection. They are named after Redis's types. */
 const COLLECTIONS = ['hash', 'set', 'zset', 'list', 'stream'] as const;
 export type CollectionType = (typeof COLLECTIONS)[number];
 

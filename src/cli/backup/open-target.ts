@@ -24,7 +24,7 @@ import { StreamTarget, type Target } from './target.ts';
 
 const STDOUT = 1;
 const LINKS_MAX = 40;
-/** Interval for opening a FIFO that has no reader yet. */
+/** The pause between attempts to open a FIFO that has no reader yet. */
 const READER_MS = 50;
 
 export interface TargetOptions {
@@ -121,7 +121,7 @@ function targetOn(name: string, descriptor: number, isBinary: boolean): Target {
   return new StreamTarget(name, out, close);
 }
 
-/** Both are false for a descriptor that Node.js uses internally. */
+/** What a descriptor refers to. Both fields are false for one that Node.js uses internally. */
 function kindOf(stats: Stats): { readonly isStream: boolean; readonly isFile: boolean } {
   return {
     isStream: stats.isFIFO() || stats.isSocket(),

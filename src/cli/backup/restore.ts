@@ -26,7 +26,8 @@ import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';
 import type { WholeSnapshot } from './snapshot-stream.ts';
 
-/** Changes whenever `dkvs restore` makes another state of the same backup. */
+/** Goes into the cluster id. Change it if `dkvs restore` ever builds a different state from the same
+ *  backup. */
 const LABEL = 'dkvs restore 2';
 
 /** The new cluster that a backup becomes. Hosts with the same input derive the same cluster. */

@@ -14,7 +14,7 @@ export class SnapshotEncoder {
   private readonly take: (piece: Uint8Array) => void;
   private readonly fileCrc: FileCrc;
   private readonly block: Uint8Array;
-  /** Of the payload in `block`. */
+  /** The length of the payload in `block`. */
   private length = 0;
   private blocks = 0;
   private bytes: number;

@@ -19,7 +19,7 @@ export const sourceOptions: readonly OptionSpec[] = [
 ];
 
 export interface ReadBackup extends FetchedBackup {
-  /** Whether this contains every acknowledged write for certain. Absent: it does. */
+  /** False if acknowledged writes may be missing. Absent means true. */
   readonly isComplete?: boolean;
 }
 

@@ -5,8 +5,8 @@ import { Kind } from '../../kv/collections/streams/record-keys.ts';
 import { fieldsIn, idTextIn } from '../../kv/collections/streams/stream.ts';
 import { type Element, plainElement } from './pieces.ts';
 
-/** The commands with which a stream can be created again. They need its entries first, so what the state
- *  has before them is kept until the end. */
+/** The commands with which a stream can be created again. Entries must be added first, but a snapshot has
+ *  the groups before them. So the groups are held back until the end. */
 export class StreamCommands {
   private readonly others: Uint8Array[] = [];
   private hasEntries = false;
@@ -25,7 +25,7 @@ export class StreamCommands {
     return commands;
   }
 
-  /** What has to follow after the last entry. */
+  /** The commands that follow the last entry, such as those that create the groups. */
   *rest(): Generator<Element, void> {
     if (!this.hasEntries) yield command('XADD', 'MAXLEN', '0', '0-1', 'no', 'entry');
     /** Names of groups by number, and of consumers by both numbers. */

@@ -106,7 +106,7 @@ export const command: CliCommand = {
   },
 };
 
-/** Without --hosts, those of the certificate that is renewed. @throws CliError */
+/** The hosts to use without --hosts: those of the certificate that is being renewed. @throws CliError */
 function keptHosts(directory: string): readonly string[] {
   try {
     const hosts = hostsIn(directory);

@@ -127,7 +127,7 @@ export interface LocalClusterOptions {
   readonly isTls?: boolean;
   /** Serves the live page; null or absent: off. */
   readonly http?: HttpPort | null;
-  /** Who asks the nodes for their state. */
+  /** The login with which the panel asks the nodes for their state. */
   readonly login?: Login | null;
   readonly nodes?: Pick<SupervisorOptions, 'program' | 'onPid'>;
 }
@@ -233,12 +233,13 @@ class LocalCluster {
     throw new CliError(ExitCode.Other, 'all nodes have ended');
   }
 
-  /** A node that was killed in the page can be started there. */
+  /** Whether all nodes have ended by themselves. One that was killed in the live page can be restarted
+   *  there. */
   private get hasFailed(): boolean {
     return this.failed.size === this.supervisor.members.length;
   }
 
-  /** Null if there is no leader in time, or the nodes only tell that to a user. */
+  /** Waits for a leader. Returns null if there is none in time, or if the nodes demand a login. */
   private async firstLeader(): Promise<MemberAddress | null> {
     const { members, addresses } = this.supervisor;
     const endMs = performance.now() + FIRST_LEADER_MS;

@@ -21,7 +21,7 @@ function exitCodeOf({ name, exits }: CommandSpec, args: readonly Argument[], rep
   return exits.find((rule) => rule.reply === plainReply(reply))?.code ?? ExitCode.Ok;
 }
 
-/** The reply as in an `ExitRule`; undefined: no rule is about such a reply. */
+/** Converts a reply for comparison with an `ExitRule`. Returns undefined if no rule can match it. */
 function plainReply(reply: RespValue): ExitRule['reply'] | undefined {
   if (reply.kind === 'null') return null;
   if (reply.kind === 'simple') return reply.text;
@@ -57,7 +57,7 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
   { name: 'xinfo', summary: 'Describes a stream: STREAM, GROUPS, CONSUMERS.' },
 ];
 
-/** In the order of the help. */
+/** The heading in `dkvs help` for each group of commands, in the order of the help. */
 const TOPICS: Readonly<Record<CommandGroup, string>> = {
   string: 'strings',
   bitmap: 'bitmaps',
@@ -161,7 +161,8 @@ const ageText = (ageMs: StaleReply['ageMs']): string =>
     ? 'this state may be old: since its start, the node has not heard from a leader'
     : `this state is at most ${ageMs} ms old`;
 
-/** RENAME returns an error if the key doesn't exist. @throws CliError, or the same error */
+/** Gives an error reply its exit code if the command has one, as RENAME has for a missing key. @throws
+ *  CliError, or the same error */
 function throwFor({ exits }: CommandSpec, error: unknown): never {
   const text = error instanceof ReplyError ? error.message : undefined;
   const rule = exits.find(({ reply }) => reply === text);

@@ -24,7 +24,7 @@ import type { Io } from '../output/io.ts';
 
 const NODES = 3;
 const WRITERS = 8;
-/** Between two writes of a client. The demo isn't a benchmark. */
+/** The pause between two writes of a client. The demo isn't a benchmark. */
 const PAUSE_MS = 2;
 const LOAD_MS = 1500;
 const FAST_LOAD_MS = 400;

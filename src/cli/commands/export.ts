@@ -97,7 +97,7 @@ async function readFrom(backup: BackupInput, lines: LineSink): Promise<void> {
 
 /** A collection, whose elements may come in pieces. */
 interface OpenKey extends Pick<ExportedKey, 'key' | 'expiresAtMs'> {
-  /** As in the state. */
+  /** The number of the type, as the snapshot has it. */
   readonly type: number;
   readonly elements: Pieces;
   /** The length of the pieces that are still to come. */
@@ -106,7 +106,7 @@ interface OpenKey extends Pick<ExportedKey, 'key' | 'expiresAtMs'> {
   readonly stream: StreamCommands | null;
 }
 
-/** By the number of the type (`ValueType`). */
+/** The name of each type in an export, indexed by `ValueType`. */
 const TYPES = [null, 'hash', 'set', 'set', 'zset', 'list', 'stream'] as const;
 
 /** Copies packed elements. @param type as in the state, also for a piece of a large collection */

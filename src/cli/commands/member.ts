@@ -32,7 +32,7 @@ export const command: CliCommand = {
   description: [
     'The cluster keeps running. A new member gets the data first, and then its vote. Start it with',
     '"dkvs serve --join": that adds it as well, so "add" and "replace" are rarely needed.',
-    'The command waits until the change is complete, and shows how far it is. Ctrl-C only ends the wait,',
+    'The command waits until the change is complete, and shows its progress. Ctrl-C only ends the wait,',
     'with exit code 1.',
     '--dry-run shows what a change would do, or why it would be refused, and changes nothing.',
     '--json prints one object per member and line: id, name, address, and role ("voter", "learner" while',
@@ -85,7 +85,7 @@ export const command: CliCommand = {
   },
 };
 
-/** Without a leader, an old list is better than none. */
+/** The current members. Without a leader, the last list that a node knows. */
 async function currentOrKnown(client: Client, io: Io): Promise<readonly ListedMember[]> {
   try {
     return await listMembers(client);
@@ -99,7 +99,7 @@ async function currentOrKnown(client: Client, io: Io): Promise<readonly ListedMe
   }
 }
 
-/** The new node has a place in the cluster, and must start now. */
+/** Tells the operator how to start the member that was just added. */
 function howToStart(self: MemberAddress, settings: Settings): string {
   const hasTls = tlsFilesOf(settings) !== null;
   const hasUsers = settings.has('user') || settings.has('password-file');

@@ -31,8 +31,8 @@ export const command: CliCommand = {
   summary: 'Saves the data of a cluster that can never continue by itself.',
   usage: 'DIR [DIR…] --to FILE [--skip INDEX] [--force]',
   description: [
-    'Use it only if a majority of the data directories is lost, if an entry of the log stops every node, or',
-    'if no node can load its snapshots. Otherwise, "dkvs serve --join --replace" replaces a node.',
+    'Use it only if a majority of the data directories is lost, if a log entry stops every node,',
+    'or if no node can load its snapshots. Otherwise, "dkvs serve --join --replace" replaces a node.',
     'Stop all nodes that are left, and name all of their data directories. The command chooses the log',
     'that has every write that is known to be acknowledged, like "dkvs export --data". It writes a',
     'backup, from which "dkvs restore" creates a new cluster, and changes no directory.',

@@ -23,7 +23,7 @@ export const command: CliCommand = {
   description: [
     'Runs until Ctrl-C and prints one message per line: on a terminal with its channel, on a pipe only',
     'the text. --json prints objects with channel and text, and with pattern if there is one.',
-    'If its node ends, it continues at another node of --connect, and says on standard error that',
+    'If its node fails, it continues at another node of --connect, and says on standard error that',
     'messages may have been missed.',
   ],
   examples: [
@@ -64,12 +64,12 @@ export const command: CliCommand = {
 
 interface PrintOptions {
   readonly isPattern: boolean;
-  /** For the first subscription. */
+  /** The time limit for the first subscription. */
   readonly timeoutMs: number;
   readonly print: (message: Message) => void;
 }
 
-/** Resolves when nothing follows. Throws as `MessageHub.add` does. @throws OutputLost */
+/** Prints messages until the subscription ends. Throws as `MessageHub.add` does. @throws OutputLost */
 function printMessages(
   hub: MessageHub,
   names: readonly Argument[],

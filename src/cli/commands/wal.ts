@@ -109,7 +109,7 @@ interface Range {
   readonly to: number;
 }
 
-/** Null: the whole log. */
+/** The entries that --from and --to select; null for the whole log. */
 function rangeOf(settings: Settings): Range | null {
   if (!settings.has('from') && !settings.has('to')) return null;
   const from = settings.has('from') ? settings.count('from', 1, INDEX_MAX) : 1;

@@ -17,7 +17,7 @@ export const command: CliCommand = {
     "An empty prefix, '', means all keys. Each line has the revision, the event (set, expire, del,",
     'expired or flushall), the key, and the new value. --json prints objects with revision, event, key,',
     'value and next, the revision to continue from with --from.',
-    'It goes on through failures of nodes until Ctrl-C, or until it writes to a closed pipe. If the',
+    'It survives failures of nodes, and runs until Ctrl-C, or until it writes to a closed pipe. If the',
     'cluster no longer has all changes since --from, it ends with exit code 1 and names the revision to',
     'continue from.',
   ],
@@ -69,7 +69,7 @@ export const command: CliCommand = {
   },
 };
 
-/** Fails within the time limit if no node answers. */
+/** The revision at which the watch begins. Fails within the time limit if no node answers. */
 async function firstRevision(client: Client, from: number | null, io: Io): Promise<number> {
   const next = await client.nextRevision();
   if (from !== null && from > next) {

@@ -1,10 +1,10 @@
 /** When writes were acknowledged, by `performance.now()`. */
 export class Acknowledgements {
   readonly atMs: number[] = [];
-  /** The longest time until one, in ms. */
+  /** The longest latency of an acknowledged write, in ms. */
   slowestMs = 0;
 
-  /** A write that began at this time is acknowledged now. */
+  /** Records that a write that began at this time has just been acknowledged. */
   add(begunAtMs: number): void {
     const nowMs = performance.now();
     this.atMs.push(nowMs);

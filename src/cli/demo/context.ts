@@ -11,7 +11,7 @@ export interface DemoContext {
   readonly cluster: DemoCluster;
   readonly ledger: Ledger;
   readonly writers: Writers;
-  /** Of the writers. */
+  /** When the writers' commands were acknowledged. */
   readonly acknowledgements: Acknowledgements;
   /** How long clients write before the leader is killed, and after, in ms. */
   readonly loadMs: number;

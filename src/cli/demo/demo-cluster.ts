@@ -188,7 +188,7 @@ export class DemoCluster extends Supervisor {
   /** Null if the node doesn't answer. */
   private async ask(name: string): Promise<NodeFacts | null> {
     const reply = await askStatus(this.client, formatAddress(this.member(name)), ASK_MS);
-    // A node of this build says all of them.
+    // A node of this build reports all of these fields.
     return reply === null ? null : ({ ...reply.status, ...reply.facts } as NodeFacts);
   }
 }

@@ -43,7 +43,7 @@ export class Ledger {
     return count;
   }
 
-  /** Before the reply, the outcome is unknown. */
+  /** Records the outcome of a write. Until its reply arrives, that is unknown. */
   wrote(key: string, value: string, fate: Fate): void {
     this.writes.set(key, { value, fate });
   }

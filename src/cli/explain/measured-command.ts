@@ -7,16 +7,16 @@ import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
 
 /** An explanation, and how long this client has waited. */
 export interface MeasuredExplanation extends ExplainedReply {
-  /** From the call until the reply was here. */
+  /** The latency that the client measured for the command. */
   readonly clientUs: number;
-  /** The same for a PING just before: the way to the leader and back. Null if the leader has changed
+  /** The latency of a PING just before: the round trip to the leader. Null if the leader has changed
    *  meanwhile. */
   readonly pingUs: number | null;
 }
 
 const PINGS = 9;
 const EXPLANATION_BYTES = 1200;
-/** Over a slow network, fewer are enough. */
+/** The time limit for all PINGs together, so that a slow network gets fewer. */
 const PINGS_MS = 200;
 
 /** Runs a command, once, with EXPLAIN. Throws as `Client.command` does. */
@@ -65,8 +65,8 @@ async function findLeader(client: Client): Promise<string | null> {
   return leader?.[1]?.replace(/@.*/, '') ?? null;
 }
 
-/** The median. The first PING isn't counted: it opens the connection. Each returns about as many bytes as
- *  an explanation. */
+/** The median latency of some PINGs. The first PING isn't counted: it opens the connection. Each returns
+ *  about as many bytes as an explanation. */
 async function pingTime(client: Client, leader: string): Promise<number> {
   const ping = ['PING', 'x'.repeat(EXPLANATION_BYTES)];
   await client.commandTo(leader, ping);

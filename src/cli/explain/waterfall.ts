@@ -34,7 +34,7 @@ function notes(explanation: MeasuredExplanation): readonly string[] {
   ];
 }
 
-/** What the client's time consists of. */
+/** Splits the client's latency into the node's steps, the round trip and the cost of explaining. */
 function partsOf({ clientUs, explainUs, leader, pingUs, totalUs }: MeasuredExplanation): string {
   const parts = [
     `${milliseconds(totalUs)} for these steps`,

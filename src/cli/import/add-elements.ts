@@ -10,7 +10,7 @@ export const ADDING = {
 /**
  * Adds elements to a key. The arguments are the command, whether an existing key is kept, how many
  * elements were added before, when the key expires, the number of fields that expire, these with their
- * times, and the elements. It can be repeated: a list that has become longer already has them.
+ * times, and the elements. It can be retried: a list that has become longer already has them.
  */
 export const ADD_ELEMENTS = `
 local key, command, keeps, before, expiresAt = KEYS[1], ARGV[1], ARGV[2] == '1', ARGV[3], ARGV[4]
@@ -42,7 +42,7 @@ end
 if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
 return redis.status_reply('OK')`;
 
-/** Gives a complete collection its name. Repeated, it finds that this is done. */
+/** Gives a complete collection its name. A retry notices that this is already done. */
 export const FINISH = `
 local unfinished, key, keeps, expiresAt = KEYS[1], KEYS[2], ARGV[1] == '1', ARGV[2]
 if redis.call('EXISTS', unfinished) == 0 then return redis.status_reply('OK') end

@@ -4,7 +4,7 @@ import type { Client } from '../../client/client.ts';
 /** The time in ms since 1970. */
 export type WallClock = () => number;
 
-/** The clock of the cluster: a wrong clock here would lose keys. */
+/** Reads the cluster's clock, because a wrong local one would make keys count as expired. */
 export async function clusterClock(client: Client): Promise<WallClock> {
   const reply = await client.command(['TIME']).catch(() => null);
   const [seconds, microseconds] = (reply?.kind === 'array' ? reply.items : []).map((item) =>

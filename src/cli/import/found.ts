@@ -13,9 +13,9 @@ export interface Source {
 /** A key, or some elements of a large collection. */
 export interface FoundKey {
   readonly key: ExportedKey;
-  /** Where it is, for errors: `line 3`, `key "user:7"`. */
+  /** The position in the source, for errors: `line 3`, `key "user:7"`. */
   readonly place: string;
-  /** About its size. */
+  /** The approximate size of the key and its value. */
   readonly bytes: number;
 }
 

@@ -53,7 +53,7 @@ interface Outcome {
  * never in flight together, so the later one wins.
  *
  * A write with an unknown outcome is sent again. That is safe unless another client writes the same
- * key in between. The client library never repeats a write by itself, because most commands aren't
+ * key in between. The client library never retries a write by itself, because most commands aren't
  * idempotent.
  */
 export class Importer implements KeySink {
@@ -61,7 +61,7 @@ export class Importer implements KeySink {
   private readonly client: Client;
   private readonly keepsExisting: boolean;
   private readonly now: WallClock;
-  /** In flight, by key as a byte string. */
+  /** The keys whose writes are in flight, as byte strings. */
   private readonly inFlight = new Map<string, Promise<void>>();
   private inFlightBytes = 0;
   private readonly open = new Map<string, OpenCollection>();

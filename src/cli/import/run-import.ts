@@ -12,11 +12,11 @@ export interface KeySink {
   readonly counts: ImportCounts;
   /** @throws CliError */
   take(found: FoundKey): Promise<void>;
-  /** The rest of this key can't be imported. */
+  /** Called if the rest of a key's elements can't be imported. */
   drop(key: Uint8Array): Promise<void>;
-  /** Everything has been taken. @throws CliError */
+  /** Called after the last key. @throws CliError */
   end(): Promise<void>;
-  /** Nothing more will be taken, because the import has failed. */
+  /** Called instead of `end` if the import has failed. */
   abandon(): Promise<void>;
 }
 

@@ -10,7 +10,7 @@ export interface SizeLimits {
 }
 
 export const usualLimits: SizeLimits = defaultLimits;
-/** Without permission to ask, the cluster has to refuse what is too long. */
+/** Used if the user may not read the limits. The cluster then refuses what is too long. */
 const UNKNOWN: SizeLimits = {
   keyBytesMax: Number.POSITIVE_INFINITY,
   valueBytesMax: 16 * 1024 * 1024,

@@ -25,7 +25,8 @@ const HOST = '127.0.0.1';
 const TOKEN_BYTES = 18;
 /** The default port of the page is this much higher than the first client port: 7100. */
 const PORT_OFFSET = 99;
-/** For the nodes of a local cluster. The environment may have the setting of another node. */
+/** Turns HTTP off on the nodes of a local cluster. The environment may have the setting of another
+ *  node. */
 export const NO_HTTP: readonly string[] = ['--http=off'];
 
 export interface HttpPort {
@@ -34,7 +35,7 @@ export interface HttpPort {
   readonly isChosen: boolean;
 }
 
-/** Null: off. @throws CliError */
+/** The port that --http selects; null if it is off. @throws CliError */
 export function httpPortOf(settings: Settings): HttpPort | null {
   if (settings.isOff('http')) return null;
   const text = settings.text('http');
@@ -47,7 +48,7 @@ export function httpPortOf(settings: Settings): HttpPort | null {
 }
 
 export interface LocalPage {
-  /** With the token that allows the page to act. */
+  /** The address of the page, with the token that allows actions on nodes. */
   readonly url: string;
   close(): void;
 }

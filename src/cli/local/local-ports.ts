@@ -42,7 +42,7 @@ export async function checkPorts(
   );
 }
 
-/** @param code of the system */
+/** Says why a port can't be used. @param code the error code of the operating system */
 export const portProblem = (port: number, code: string): string =>
   `port ${port} ${code === 'EADDRINUSE' ? 'is already in use' : `can't be used (${code})`}`;
 

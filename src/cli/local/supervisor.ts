@@ -166,7 +166,7 @@ export class Supervisor {
     this.signal(name, isFrozen ? 'SIGSTOP' : 'SIGCONT');
   }
 
-  /** The node loses all bytes from and to the others. Clients still reach it. */
+  /** Drops all traffic between the node and the other members. Clients still reach it. */
   cutOff(name: string): void {
     this.setCutOff(name, true);
   }
@@ -182,7 +182,7 @@ export class Supervisor {
     node.child.stdin.write(`${isCutOff ? CUT_OFF : CONNECT}\n`);
   }
 
-  /** What was done to the node; null: nothing. */
+  /** Whether the node was stopped, frozen or cut off; null if it runs normally. */
   conditionOf(name: string): LocalCondition | null {
     const node = this.nodes.get(name);
     if (node === undefined) return 'stopped';

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Argument } from '../../client/client.ts';
 import { exactProgram } from './exact-program.ts';
 
-/** Exit codes as shells have them. */
+/** The exit codes that shells use for a program that can't be started. */
 const NOT_EXECUTABLE = 126;
 const NOT_FOUND = 127;
 const KILLED = 128;
@@ -59,7 +59,7 @@ export class Child {
 
   /**
    * Passes the signals that this process gets on to the command, until the returned function is
-   * called. Those of a terminal's keys have already reached it.
+   * called. Signals from the terminal's keyboard reach it directly.
    */
   forwardSignals(): () => void {
     const forward = (signal: NodeJS.Signals) => {

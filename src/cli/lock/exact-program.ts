@@ -9,7 +9,7 @@ interface Program {
 }
 
 /**
- * Node encodes arguments and variables as UTF-8. If one has other bytes, a shell makes them, and
+ * Node encodes arguments and variables as UTF-8. If one has other bytes, a shell produces them, and
  * then replaces itself with the program.
  */
 export function exactProgram(words: readonly Argument[], variables: Variables): Program {

@@ -12,7 +12,7 @@ interface Voters {
 /** What `--dry-run` shows. */
 export interface Effect {
   readonly now: Voters;
-  /** When the change is complete. */
+  /** The voters once the change is complete. */
   readonly after: Voters;
 }
 

@@ -35,7 +35,7 @@ export async function followChange(
   }
 }
 
-/** Null while the cluster has no leader. */
+/** The current members; null while the cluster has no leader. */
 async function membersNow(client: Client): Promise<readonly ListedMember[] | null> {
   try {
     return await listMembers(client);

@@ -4,9 +4,9 @@ import { type MemberAddress, parseMember } from '../../server/settings/member-ad
 
 /** What an operator wants to change. */
 export interface MemberChange {
-  /** For the cluster, after MEMBER. */
+  /** The arguments of the MEMBER command that requests the change. */
   readonly command: readonly string[];
-  /** The name that leaves; null: none. */
+  /** The name of the member that leaves, or null. */
   readonly leaves: string | null;
   /** Null: no member joins. */
   readonly joins: PlacedMember | null;

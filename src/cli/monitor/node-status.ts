@@ -41,7 +41,7 @@ export interface MemberStatus {
   readonly dataBytesMax: number | null;
   /** When it has last finished to verify its files, in ms since 1970; null: not since its start. */
   readonly diskCheckedAtMs: number | null;
-  /** Builds before 0.8.0 don't say it: it follows from their feature level. */
+  /** The version of DKVS. For builds before 0.8.0, it is derived from their feature level. */
   readonly version: string | null;
 }
 

@@ -53,7 +53,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
   return [
     { head: 'NAME', cell: ({ status }) => status.name ?? '-' },
     { head: 'ADDRESS', cell: ({ status }) => status.address },
-    // A node that refuses to say it has answered.
+    // A node that refuses the request isn't unreachable, but its role is unknown.
     {
       head: 'ROLE',
       cell: ({ status, trouble }) => (isAccessError(trouble ?? '') ? '-' : status.role),

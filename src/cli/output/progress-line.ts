@@ -2,7 +2,7 @@ import type { Io } from './io.ts';
 
 interface Intervals {
   readonly terminalMs?: number;
-  /** Where standard error isn't a terminal. Without it, nothing is printed there. */
+  /** The interval of lines if standard error isn't a terminal. Without it, nothing is printed there. */
   readonly plainMs?: number;
 }
 

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 /**
  * A stack with the lines of the source, such as `src/raft/raft.ts:120:5`, instead of those of the bundle.
  *
- * Reading the map can take longer than an election timeout. So this is only for the report of a bug, and
- * no hook for all stacks: Node.js makes one whenever a write finds its connection reset.
+ * Reading the map can take longer than an election timeout. So this is only for the report of a bug, not
+ * a hook for all stacks: Node.js makes one whenever a write finds its connection reset.
  */
 export function withSourceLines(stack: string): string {
   const bundle = fileURLToPath(import.meta.url);

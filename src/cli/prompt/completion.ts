@@ -13,9 +13,9 @@ export interface Completion {
 }
 
 export interface CompletionSource {
-  /** With their dots. */
+  /** The names of the prompt's own commands, each with its leading dot. */
   readonly dotCommands: readonly string[];
-  /** Some keys that start with these bytes. Answers quickly, even if with none. */
+  /** Some keys that start with these bytes. It must answer quickly, if necessary with an empty list. */
   readonly keys: (prefix: Uint8Array) => Promise<readonly Uint8Array[]>;
 }
 

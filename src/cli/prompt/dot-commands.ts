@@ -144,7 +144,7 @@ function setTimer(session: Session, [word = '']: readonly string[], io: Io): voi
   say(io, `timer ${session.isTimed ? 'on' : 'off'}`);
 }
 
-/** One of these words. @throws CliError */
+/** Returns the argument if it is one of the allowed words. @throws CliError */
 function chosen<Word extends string>(what: string, typed: string, words: readonly Word[]): Word {
   const word = words.find((known) => known === typed.toLowerCase());
   if (word !== undefined) return word;

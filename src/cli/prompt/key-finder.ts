@@ -18,7 +18,7 @@ export async function findKeys(client: Client, prefix: Uint8Array): Promise<read
       if (keys.length >= KEYS_MAX || performance.now() > endMs) break;
     }
   } catch {
-    // Those that were found are better than none.
+    // After a failure, offer the keys that were found so far.
   }
   return keys.sort(Buffer.compare).slice(0, KEYS_MAX);
 }

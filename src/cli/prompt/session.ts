@@ -71,7 +71,7 @@ export class Session {
     }
   }
 
-  /** READS level: for the commands of this prompt, which share their connections with others. */
+  /** Handles `READS level` in the prompt itself, because the client's connections are shared. */
   private setReads(word: Uint8Array): RespValue {
     const level = parseReadLevel(word);
     if (typeof level !== 'string') throw new ReplyError(level.text);

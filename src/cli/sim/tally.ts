@@ -41,7 +41,7 @@ export abstract class Tally<Result extends SeedResult> {
     if (result.failure !== null) this.failures.push(result);
   }
 
-  /** The sum of this number of all results. */
+  /** Adds up one figure over all results. */
   protected total(name: keyof Result & string): number {
     return this.totals.get(name) ?? 0;
   }
@@ -73,7 +73,7 @@ export abstract class Tally<Result extends SeedResult> {
       .map(([what, times]) => `  ${whole(times).padStart(10)}  ${what}`);
   }
 
-  /** Processor time of all threads. Unlike elapsed time, it doesn't depend on other processes. */
+  /** CPU time of all threads. Unlike elapsed time, it doesn't depend on other processes. */
   protected get cpuSeconds(): number {
     const { user, system } = process.cpuUsage(this.startedCpu);
     return Math.max(1, user + system) / 1e6;

@@ -12,9 +12,9 @@ export interface Choice {
   readonly member: MemberData;
   /** The last entry to use. */
   readonly last: LogPoint;
-  /** The latest one in that log. */
+  /** The latest configuration in the chosen log. */
   readonly configuration: Configuration;
-  /** Its voters, and how many of them have their whole log here. */
+  /** The voters of that configuration, and how many of them have their whole log here. */
   readonly voters: number;
   readonly wholeVoters: number;
   /** Whether this contains every acknowledged write for certain. */

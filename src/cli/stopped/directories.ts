@@ -9,7 +9,7 @@ import { type MemberData, readMemberData } from './member-data.ts';
 
 /** The usable data of stopped members, and what is wrong with the rest. */
 export interface StoppedMembers {
-  /** At least one has a configuration. */
+  /** The members whose data is usable. At least one has a configuration. */
   readonly members: readonly MemberData[];
   /** A sentence for each directory that may lack entries of its member. */
   readonly problems: readonly string[];

@@ -7,7 +7,7 @@ import { sessionOf } from '../../kv/commands/command.ts';
 import { operationOf, printedName } from '../../kv/entry-operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 
-/** An entry is named in advance when it has taken this part of the heap that was free. */
+/** The index of a running entry is printed once it has used this fraction of the free heap. */
 const HEAP_SHARE = 1 / 4;
 
 /**

@@ -22,8 +22,8 @@ export interface MemberData {
   readonly state: DurableState;
   /** Grows with every update of the hard state, so it tells which of two copies is newer. */
   readonly sequence: number;
-  /** The one that applies after the snapshot, then those in the log. Empty if the member has never heard
-   *  from a leader. */
+  /** The configuration that applies after the snapshot, then those in the log. Empty if the member has
+   *  never heard from a leader. */
   readonly configurations: readonly ConfigurationSince[];
   /** The snapshot that the log continues; null if the log starts with entry 1. */
   readonly snapshot: Snapshot | null;

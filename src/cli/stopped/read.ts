@@ -29,7 +29,8 @@ export interface StoppedBackup extends WholeSnapshot {
 /**
  * Reads the state of a stopped cluster from the data directories of its members, without changing
  * them. Prints warnings on standard error.
- * @param rescue of `dkvs recover`, which also uses two copies of one directory; null: all data or none
+ * @param rescue what `dkvs recover` may leave out; it also allows two copies of one directory. Null for
+ * other commands, which read all data or fail.
  * @throws CliError, and what the sink throws.
  */
 export async function readStoppedCluster(

@@ -2,7 +2,7 @@ import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { SnapshotSink } from '../../storage/recovery/found-snapshots.ts';
 import type { OnBlock } from '../../storage/snapshot/snapshot-verifier.ts';
 
-/** Judges snapshots as a start does, without loading them. */
+/** Checks snapshots as a starting node does, without loading them. */
 export class SnapshotContents implements SnapshotSink {
   private verifier = new StateVerifier();
 

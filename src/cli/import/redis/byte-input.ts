@@ -8,9 +8,9 @@ import { Crc64 } from './crc64.ts';
 
 export const MORE = Symbol('more bytes are needed');
 
-/** Reads a T. */
+/** A decoder that returns one value. */
 export type Reading<T> = Generator<typeof MORE, T, void>;
-/** Reads several T, and yields each. */
+/** A decoder that yields several values. */
 export type ReadingEach<T> = Generator<T | typeof MORE, void, void>;
 
 /** The input can't be decoded. The message doesn't say where. */

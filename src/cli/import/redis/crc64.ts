@@ -38,7 +38,7 @@ export class Crc64 {
     this.low = low;
   }
 
-  /** Little-endian. */
+  /** The checksum as 8 bytes, little-endian. */
   get bytes(): Uint8Array {
     const bytes = new Uint8Array(8);
     writeU32(bytes, 0, this.low >>> 0);

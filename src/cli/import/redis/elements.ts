@@ -71,7 +71,7 @@ function* readMember(reader: RdbReader): Reading<Element> {
   return plainElement(member, bytesOf(formatDouble(yield* reader.double())));
 }
 
-/** Scores before Redis 4. */
+/** Reads a score in the format before Redis 4. */
 function* readOldMember(reader: RdbReader): Reading<Element> {
   const member = yield* reader.text();
   const length = yield* reader.input.byte();
@@ -118,7 +118,7 @@ const packedTimedFields: Format = {
   },
 };
 
-/** The same for large hashes. A time is relative to the first one, plus 1. */
+/** Large hashes whose fields have expiry times. A time is relative to the first one, plus 1. */
 const timedFields: Format = {
   type: 'hash',
   *read(reader) {
@@ -131,7 +131,7 @@ const timedFields: Format = {
   },
 };
 
-/** By the number of the format. Redis and Valkey share those up to 21. */
+/** The formats of collections, by their numbers. Redis and Valkey share those up to 21. */
 const SHARED_FORMATS: ReadonlyMap<number, Format> = new Map([
   [1, counted('list', readText)],
   [2, counted('set', readText)],

@@ -6,7 +6,7 @@ const LONG_COPY = 7;
 /** Three bytes of input give at most 264 bytes of output. */
 const RATIO_MAX = 88;
 
-/** Whether compressed bytes of this length can have so much content. */
+/** Whether compressed bytes of this length can expand to this length. */
 export const isPossibleLzf = (compressedBytes: number, length: number): boolean =>
   length <= RATIO_MAX * compressedBytes;
 

@@ -29,7 +29,7 @@ class Cursor {
     return this.bytes[this.at] === END;
   }
 
-  /** Moves on, and returns where it was. */
+  /** Skips bytes, and returns the position before them. */
   pass(length: number): number {
     const from = this.at;
     this.at += length;

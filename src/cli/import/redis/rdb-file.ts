@@ -20,7 +20,7 @@ export const MAGIC_BYTES = 9;
 const VERSION_WITH_CHECKSUM = 5;
 const CHECKSUM_BYTES = 8;
 
-/** What can stand in the place of a value's format. */
+/** The opcodes that an RDB file has besides the formats of values. */
 const Mark = {
   /** In Valkey, these are slots that are being moved. */
   KeyMetadata: KEY_METADATA,
@@ -79,7 +79,7 @@ class RdbFile {
   private readonly refusedDatabases = new Set<number>();
   private database = 0;
   private isValkey = false;
-  /** Of the next key. */
+  /** When the next key expires. */
   private expiresAtMs: number | null = null;
 
   constructor(input: ByteInput, { database, limits }: RdbOptions) {
@@ -173,7 +173,7 @@ class RdbFile {
   private *check(): Reading<void> {
     const { checksum } = this.input;
     const stored = yield* this.input.take(CHECKSUM_BYTES);
-    // Redis can be told to write none.
+    // Redis can be configured to write no checksum.
     if (stored.every((byte) => byte === 0)) return;
     if (stored.some((byte, at) => byte !== checksum[at])) {
       throw new MalformedInput('its checksum is wrong, so some of its keys may be, too');

@@ -9,7 +9,7 @@ const MEDIUM = 1;
 const LONG = 2;
 const LONG_32 = 0x80;
 const LONG_64 = 0x81;
-/** Other texts than plain ones, by the rest of the first byte. */
+/** Special encodings of a string, which the rest of its first byte selects. */
 const COMPRESSED = 3;
 
 /** Reads the parts that all values of Redis consist of. */

@@ -16,12 +16,12 @@ const SCAN_COUNT = 500;
 /** The server keeps the replies that aren't read yet in its memory, so fewer large values are asked for
  *  at once. */
 const ASKED_BYTES_MAX = 4 * 1024 * 1024;
-/** If the server doesn't tell. */
+/** The assumed size of a value if the server doesn't report it. */
 const USUAL_BYTES = 64 * 1024;
 
 interface ScannedKey {
   readonly key: Uint8Array;
-  /** About the size of its value. */
+  /** The approximate size of the key's value. */
   readonly bytes: number;
 }
 
@@ -39,7 +39,8 @@ export class ServerKeys {
   private readonly talk: Conversation;
   private readonly reader: RdbReader;
   private isValkey = false;
-  /** In a Redis Cluster. A missing host is that of this server. */
+  /** The other masters, if the server is in a Redis Cluster. An address without a host has that of this
+   *  server. */
   otherMasters: readonly Address[] = [];
 
   constructor(talk: Conversation) {
@@ -112,7 +113,7 @@ export class ServerKeys {
       for (let bytes = 0; to < keys.length && (to === from || bytes < ASKED_BYTES_MAX); to++)
         bytes += keys[to]!.bytes;
       const asked = keys.slice(from, to).map(({ key }) => key);
-      // In a transaction, the time belongs to the value.
+      // The transaction ensures that TTL and value are of the same moment.
       const requests = asked.flatMap((key) => [['MULTI'], ['PTTL', key], ['DUMP', key], ['EXEC']]);
       this.talk.send(encodeRequests(requests));
       for (const key of asked) yield* this.value(key);

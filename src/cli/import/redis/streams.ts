@@ -19,7 +19,7 @@ const VERSIONS: ReadonlyMap<number, number> = new Map([
   [26, 4],
   [27, 5],
 ]);
-/** What they have added. */
+/** The format versions that added counters and times. */
 const WITH_COUNTS = 2;
 const WITH_ACTIVE_TIMES = 3;
 const WITH_PRODUCERS = 4;

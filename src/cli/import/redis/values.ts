@@ -19,7 +19,7 @@ const SHARED_MAX = 21;
 /** DKVS has no such type. */
 export interface Unsupported {
   readonly type: 'unsupported';
-  /** In the plural. */
+  /** The name of the type for messages, in the plural. */
   readonly what: string;
 }
 
