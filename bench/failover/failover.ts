@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../src/api/client.ts';
-import type { Judgement } from '../../src/cli/demo/ledger.ts';
+import type { LedgerCheck } from '../../src/cli/demo/ledger.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
 import { usageError } from '../../src/host/exit.ts';
 import { type Summary, summarize } from '../measure/statistics.ts';
@@ -112,7 +112,7 @@ class Failover {
     else supervisor.thaw(name);
   }
 
-  private report(verdict: Judgement, seconds: number): Report {
+  private report(verdict: LedgerCheck, seconds: number): Report {
     const unavailable = summarize(this.unavailableMs);
     const gap = summarize(this.gapsMs);
     const target = targets[this.signal];

@@ -4,9 +4,9 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
 import { index, term } from '../../src/base/ids.ts';
 import { acknowledgementBars, longestSilence } from '../../src/cli/demo/acknowledgements.ts';
+import { fateOf } from '../../src/cli/demo/inline-connection.ts';
 import { Ledger } from '../../src/cli/demo/ledger.ts';
 import { compareLogs } from '../../src/cli/demo/logs.ts';
-import { fateOf } from '../../src/cli/demo/typed-line.ts';
 
 /** A ledger with one write of each outcome, and a counter that was incremented 3 to 5 times. */
 function ledgerOfAll(): Ledger {

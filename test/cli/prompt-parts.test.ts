@@ -8,16 +8,16 @@ import { main } from '../../src/cli/main.ts';
 import { csvReply } from '../../src/cli/output/reply-format.ts';
 import { complete, hintFor } from '../../src/cli/prompt/completion.ts';
 import { defaultHistoryFile, History } from '../../src/cli/prompt/history.ts';
-import { mayHoldSecret } from '../../src/cli/prompt/secrets.ts';
-import { TypeAhead } from '../../src/cli/prompt/type-ahead.ts';
-import { TypedDecoder, typedBytes } from '../../src/cli/prompt/typed-bytes.ts';
 import {
   continued,
   lastWordOf,
   missingOf,
   typedWord,
   wordsOf,
-} from '../../src/cli/prompt/words.ts';
+} from '../../src/cli/prompt/quoting.ts';
+import { mayHoldSecret } from '../../src/cli/prompt/secrets.ts';
+import { TypeAhead } from '../../src/cli/prompt/type-ahead.ts';
+import { TypedDecoder, typedBytes } from '../../src/cli/prompt/typed-bytes.ts';
 import { fc } from '../properties.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
-import { TypedLine } from '../../src/cli/demo/typed-line.ts';
+import { TypedLine } from '../../src/cli/demo/inline-connection.ts';
 import type { Writers } from '../../src/cli/demo/writers.ts';
 import { main } from '../../src/cli/main.ts';
 import { formatAddress } from '../../src/client/address.ts';

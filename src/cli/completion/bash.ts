@@ -1,7 +1,7 @@
 import { shellQuoted } from '../../host/quoting.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
-import { completedCommands, FILE_PLACEHOLDERS, promptFlags } from './words.ts';
+import { completedCommands, FILE_PLACEHOLDERS, promptFlags } from './completed-commands.ts';
 
 /** A script for bash 3.2 and newer, without bash-completion. */
 export function bashScript(commands: readonly CliCommand[]): string {

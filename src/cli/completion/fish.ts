@@ -6,7 +6,7 @@ import {
   completedCommands,
   FILE_PLACEHOLDERS,
   promptFlags,
-} from './words.ts';
+} from './completed-commands.ts';
 
 /** A script for fish 3. */
 export function fishScript(commands: readonly CliCommand[]): string {

@@ -8,7 +8,7 @@ import {
   completedCommands,
   FILE_PLACEHOLDERS,
   promptFlags,
-} from './words.ts';
+} from './completed-commands.ts';
 
 /** A script for zsh: save it as _dkvs in a directory of $fpath, or source it. */
 export function zshScript(commands: readonly CliCommand[]): string {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep, setImmediate as turn } from 'node:timers/promises';
 import { acknowledgementBars, longestSilence } from './acknowledgements.ts';
 import { catchUp, type DemoContext, verify } from './context.ts';
-import { TypedLine } from './typed-line.ts';
+import { TypedLine } from './inline-connection.ts';
 
 export async function startNodes({ transcript, cluster }: DemoContext): Promise<void> {
   await transcript.step('Start three nodes');

@@ -1,5 +1,5 @@
 /** The outcome of a write, as its client knows it. */
-export type Fate = 'acknowledged' | 'refused' | 'unknown';
+export type WriteOutcome = 'acknowledged' | 'refused' | 'unknown';
 
 interface Counter {
   /** Acknowledged increments. The value must be at least this. */
@@ -11,7 +11,7 @@ interface Counter {
 }
 
 /** The result of comparing the data with the replies. */
-export interface Judgement {
+export interface LedgerCheck {
   /** Acknowledged writes and increments. */
   readonly acknowledged: number;
   readonly refused: number;
@@ -28,7 +28,7 @@ export interface Judgement {
  * only one explanation.
  */
 export class Ledger {
-  private readonly writes: Map<string, { readonly value: string; fate: Fate }> = new Map();
+  private readonly writes: Map<string, { readonly value: string; fate: WriteOutcome }> = new Map();
   private readonly counters: Map<string, Counter> = new Map();
   private readonly faults: string[] = [];
 
@@ -44,12 +44,12 @@ export class Ledger {
   }
 
   /** Records the outcome of a write. Until its reply arrives, that is unknown. */
-  wrote(key: string, value: string, fate: Fate): void {
+  wrote(key: string, value: string, fate: WriteOutcome): void {
     this.writes.set(key, { value, fate });
   }
 
   /** @param answer the new value of the counter if the increment was acknowledged */
-  incremented(key: string, fate: Fate, answer: number | null = null): void {
+  incremented(key: string, fate: WriteOutcome, answer: number | null = null): void {
     const counter = this.counterAt(key);
     counter[fate]++;
     if (fate !== 'acknowledged') return;
@@ -66,7 +66,7 @@ export class Ledger {
   }
 
   /** @param found the values of all keys, from linearizable reads after all writes. */
-  judge(found: ReadonlyMap<string, string>): Judgement {
+  judge(found: ReadonlyMap<string, string>): LedgerCheck {
     const faults = [...this.faults];
     const count = { acknowledged: 0, refused: 0, unknownApplied: 0, unknownNotApplied: 0 };
     for (const [key, { value, fate }] of this.writes) {
@@ -109,7 +109,7 @@ export class Ledger {
    * Like `judge`, but also settles unknown outcomes: a write that was found must stay, and one that
    * wasn't must never appear.
    */
-  settle(found: ReadonlyMap<string, string>): Judgement {
+  settle(found: ReadonlyMap<string, string>): LedgerCheck {
     const judgement = this.judge(found);
     for (const [key, write] of this.writes) {
       if (write.fate === 'unknown') write.fate = found.has(key) ? 'acknowledged' : 'refused';

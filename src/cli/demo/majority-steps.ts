@@ -1,7 +1,7 @@
 import { catchUp, type DemoContext, verify } from './context.ts';
 import type { NodeFacts } from './demo-cluster.ts';
+import { fateOf, TypedLine } from './inline-connection.ts';
 import type { Transcript } from './transcript.ts';
-import { fateOf, TypedLine } from './typed-line.ts';
 
 /**
  * Kills two of three nodes. The third has appended a write that it can neither commit nor discard.

@@ -3,7 +3,7 @@ import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { Client } from '../../client/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { type Fate, type Judgement, Ledger } from './ledger.ts';
+import { Ledger, type LedgerCheck, type WriteOutcome } from './ledger.ts';
 
 export interface WriterOptions {
   /** Distinguishes the keys of several loads on one cluster. */
@@ -82,7 +82,7 @@ export class Writers {
   }
 
   /** Compares the data with what the writers were told. */
-  async verify(client: Client): Promise<Judgement> {
+  async verify(client: Client): Promise<LedgerCheck> {
     return this.ledger.judge(await valuesOf(client, this.ledger.keys));
   }
 
@@ -136,7 +136,7 @@ async function outcomeOf(
   client: Client,
   args: readonly string[],
   acknowledged: OnAcknowledged,
-): Promise<{ readonly fate: Fate; readonly reply: RespValue | null }> {
+): Promise<{ readonly fate: WriteOutcome; readonly reply: RespValue | null }> {
   const begunAtMs = performance.now();
   try {
     const reply = await client.command(args);

@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import type { CommandInfo } from '../../kv/commands/command-info.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { syntaxParts } from '../syntax-parts.ts';
-import { lastWordOf, typedWord } from './words.ts';
+import { lastWordOf, typedWord } from './quoting.ts';
 
 /**
  * The possible completions of a word, each as typed and with a space after it, and the word itself.

@@ -9,9 +9,9 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { missingOf, typedWord, wordsOf } from './quoting.ts';
 import { mayHoldSecret } from './secrets.ts';
 import { hasTypedBytes } from './typed-bytes.ts';
-import { missingOf, typedWord, wordsOf } from './words.ts';
 
 const ENTRIES_MAX = 1000;
 const FILE_BYTES_MAX = 256 * 1024;

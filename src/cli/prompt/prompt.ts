@@ -16,9 +16,9 @@ import {
 import type { History } from './history.ts';
 import { findKeys } from './key-finder.ts';
 import { LeaderWatch } from './leader-watch.ts';
+import { continued, missingOf, wordsOf } from './quoting.ts';
 import type { Session } from './session.ts';
 import { TypeAhead } from './type-ahead.ts';
-import { continued, missingOf, wordsOf } from './words.ts';
 
 /** The prompt for the next line of an unfinished command. */
 const MORE = '... ';

@@ -1,5 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
-import { wordsOf } from './words.ts';
+import { wordsOf } from './quoting.ts';
 
 /**
  * Whether a command may contain a password and must stay out of the history: AUTH, HELLO … AUTH,

@@ -4,8 +4,8 @@ import { CliError, usageError } from '../../host/exit.ts';
 import { textOf } from '../../host/quoting.ts';
 import { formatAnswer } from '../output/reply-format.ts';
 import { failureText, isDotCommand } from './dot-commands.ts';
+import { wordsOf } from './quoting.ts';
 import { withSuggestion } from './session.ts';
-import { wordsOf } from './words.ts';
 
 /** Runs a line that was typed in the live page. @returns what the prompt would print, without the line
  *  end. The reply to EXPLAIN is JSON text. */

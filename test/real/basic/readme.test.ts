@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { after, before, beforeEach, describe, it } from 'node:test';
-import { TypedLine } from '../../../src/cli/demo/typed-line.ts';
+import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import { main } from '../../../src/cli/main.ts';
 import { runsAll } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';

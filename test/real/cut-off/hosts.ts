@@ -39,10 +39,10 @@ export function makeHosts(): void {
 export type Way = readonly [from: string, to: string];
 
 /** Packets are dropped silently, or rejected. */
-export type Fate = 'drop' | 'reject with tcp reset';
+export type WriteOutcome = 'drop' | 'reject with tcp reset';
 
 /** Cuts these connections from now on. */
-export async function cut(ways: readonly Way[], fate: Fate): Promise<void> {
+export async function cut(ways: readonly Way[], fate: WriteOutcome): Promise<void> {
   const targets = new Set(ways.map(([, to]) => to));
   await Promise.all(
     [...targets].map((target) => {

@@ -10,7 +10,7 @@ import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { parseMembers } from '../../../src/server/settings/member-addresses.ts';
 import { until } from '../../until.ts';
 import { DKVS } from '../program.ts';
-import { CLIENTS, cut, type Fate, HOSTS, healAll, makeHosts, type Way } from './hosts.ts';
+import { CLIENTS, cut, HOSTS, healAll, makeHosts, type Way, type WriteOutcome } from './hosts.ts';
 
 // Run by cut-off.test.ts in separate namespaces. Cuts the leader off from its followers in
 // different ways, and prints each after all clients were answered.
@@ -35,7 +35,7 @@ const supervisor = new Supervisor({
 
 interface Cut {
   readonly ways: (roles: Roles) => readonly Way[];
-  readonly fate?: Fate;
+  readonly fate?: WriteOutcome;
   /** Whether the second follower is killed, too. */
   readonly kills?: boolean;
   /** Whether the others can't receive anything from the leader. */

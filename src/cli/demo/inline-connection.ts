@@ -3,7 +3,7 @@ import { createConnection, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorCode, NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
-import type { Fate } from './ledger.ts';
+import type { WriteOutcome } from './ledger.ts';
 
 const ANSWER_MS = 5000;
 
@@ -57,7 +57,7 @@ async function* repliesOn(socket: Socket): AsyncGenerator<string, void> {
   }
 }
 
-export function fateOf(answer: string | null): Fate {
+export function fateOf(answer: string | null): WriteOutcome {
   if (answer === null || !/^[-+:]/.test(answer)) return 'unknown';
   if (!answer.startsWith('-')) return 'acknowledged';
   const code = errorCode(answer.slice(1).trimEnd());
