@@ -1,8 +1,8 @@
 /** The reply to a command. protocol/resp/reply-writer.ts encodes it. */
 export type Reply =
   | { readonly kind: 'simple'; readonly text: string }
-  /** `text` starts with the error's code: "ERR …", "WRONGTYPE …". No CR or LF. `details` is a JSON object
-   *  with the same facts, for programs. Only clients that have sent `CLIENT CAPA details` get it. */
+  /** `text` starts with the error's code: "ERR …", "WRONGTYPE …". No CR or LF. `details` is a
+   *  JSON object with the same facts. Only clients that have sent `CLIENT CAPA details` get it. */
   | {
       readonly kind: 'error';
       readonly text: string;

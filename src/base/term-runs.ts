@@ -15,7 +15,7 @@ export interface TermRun {
  * (§7).
  */
 export class TermRuns {
-  /** The index of the base: the last entry before the log. */
+  /** The base: the last entry before the log. */
   private from: LogPoint;
   /** Invariant: both `term` and `from` strictly ascend, from those of the base on. */
   private readonly runs: TermRun[] = [];

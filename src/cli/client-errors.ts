@@ -53,8 +53,7 @@ function hintFor({ nodes = [] }: UnavailableError): string {
   return states.length === 0 || states.includes('answers') ? SEE_NODES : START_NODES;
 }
 
-/** Reports an unknown outcome with its cause. A hint replaces the library's standard sentence about
- *  it. */
+/** Reports an unknown outcome with its cause. The hint replaces the library's advice. */
 export const unknownOutcome = ({ message }: UnknownOutcomeError, hint: string): CliError =>
   new CliError(ExitCode.Unknown, `Outcome unknown: ${reasonIn(message)}`, hint);
 
