@@ -76,6 +76,7 @@ export const lcs = defineCommand({
       state.keyspace.get(key)?.valueBytes.slice(),
     );
     if (a.length * b.length > CELLS_MAX) return tooMuch;
+    state.work.measureBytes(a.length + b.length);
     const matches = matchesOf(state, a, b);
     const length = matches.reduce((sum, match) => sum + match.length, 0);
     if (onlyLength) return integer(length);
