@@ -1,6 +1,6 @@
 import { asResult, error, type Reply } from '../base/reply.ts';
+import type { CommandContext } from './command-context.ts';
 import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
-import type { State } from './state.ts';
 
 /*
  * Keeps commands from adding more data than the disks can store.
@@ -50,7 +50,7 @@ const mayOutgrowAlone = ({ name, needsMemory }: AnyOperation): boolean =>
  * @param recordBytes the leader has allowed the command to add this much
  */
 export function belowCeiling(
-  state: State,
+  state: CommandContext,
   ceilingBytes: number,
   recordBytes: number,
   command: () => Reply,

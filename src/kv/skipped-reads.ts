@@ -12,7 +12,7 @@ import { getrev, keyrev } from './commands/transaction.ts';
 export const SKIPPED: Reply = simple('SKIPPED');
 
 /** These reads can change the state: they remove a key that has expired, to give it a revision
- *  (`State.revisionOf`). */
+ *  (`CommandContext.revisionOf`). */
 const CHANGING_READS: readonly number[] = [getrev.opcode, keyrev.opcode];
 
 const skippable = new Set(

@@ -13,6 +13,7 @@ import type { Changes, KeyVisitor } from './changes/history.ts';
 import { PLAIN_EVENTS } from './changes/key-events.ts';
 import type { Publications } from './changes/publications.ts';
 import type { ValueType } from './collections/value-type.ts';
+import { CommandContext, type ElementCount } from './command-context.ts';
 import {
   type CommandSession,
   findOperation,
@@ -37,7 +38,6 @@ import { ScriptHost } from './scripts/script-host.ts';
 import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
-import { type ElementCount, State } from './state.ts';
 
 /*
  * How many due keys an entry removes. One removal takes 3 to 6 µs on every node (measured with 200,000
@@ -81,7 +81,7 @@ export interface ExpiryFigures {
  * clock, no randomness, no settings.
  */
 export class StateMachine {
-  private readonly state: State;
+  private readonly state: CommandContext;
   private readonly plainSet = new PlainSet();
   /** Identifies the user who sent the current command (`Account.created`). */
   private sender = 0;
@@ -92,7 +92,7 @@ export class StateMachine {
    * @param limits the same on all nodes
    */
   constructor(hashKey: HashKey = { low: 0, high: 0 }, limits: StateLimits = defaultLimits) {
-    this.state = new State(hashKey, limits, (state) => new ScriptHost(state));
+    this.state = new CommandContext(hashKey, limits, (state) => new ScriptHost(state));
   }
 
   /** Grows by one with every entry that changes a key, however many keys it changes. */
@@ -303,7 +303,7 @@ export class StateMachine {
   /**
    * The reply to a command that only reads, from the state as it is now.
    * @param record as for an entry
-   * @param timeMs,expires see `State.read`
+   * @param timeMs,expires see `CommandContext.read`
    * @returns null: the command needs an entry
    */
   read(record: Uint8Array, timeMs: number, expires: boolean): Reply | null {

@@ -1,6 +1,6 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
 import { decodeCommand } from '../kv/commands/command.ts';
-import { wordsOf } from '../sim/reference/words.ts';
+import { wordsOf } from '../sim/reference/command-text.ts';
 
 const texts = new WeakMap<Entry, string>();
 

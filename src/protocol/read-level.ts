@@ -1,5 +1,5 @@
 import type { ErrorReply } from '../base/reply.ts';
-import { isWord } from '../kv/commands/words.ts';
+import { isWord } from '../kv/commands/keywords.ts';
 import { syntaxError } from './errors.ts';
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { formatKeyEvents, parseKeyEvents } from '../../src/kv/changes/key-events.ts';
-import { configSet, newerSettings } from '../../src/kv/commands/cluster/settings.ts';
+import { configSet, settingsV2 } from '../../src/kv/commands/cluster/settings.ts';
 import { bytes } from './commands.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { Told } from './told.ts';
@@ -44,5 +44,5 @@ test('a cluster whose level is too low refuses the letters that older builds lac
     'newersettings',
     'newersettings',
   ]);
-  assert.equal(newerSettings.featureLevel, 7);
+  assert.equal(settingsV2.featureLevel, 7);
 });

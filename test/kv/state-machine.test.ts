@@ -7,8 +7,8 @@ import { bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply
 import type { Command } from '../../src/kv/commands/command.ts';
 import type { SetCondition } from '../../src/kv/commands/encoding.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { replyText, wordsOf } from '../../src/sim/reference/command-text.ts';
 import { ReferenceMachine } from '../../src/sim/reference/machine.ts';
-import { replyText, wordsOf } from '../../src/sim/reference/words.ts';
 import { fc } from '../properties.ts';
 import { bytes, entryAt, entryOf, olderCommandOver, setCommand } from './commands.ts';
 import { machineOfLevel } from './snapshots.ts';

@@ -9,7 +9,7 @@ import {
   defaultCheckLimits,
 } from '../../src/sim/checker/linearizability.ts';
 import { timeLine } from '../../src/sim/checker/time-line.ts';
-import { respText } from '../../src/sim/reference/words.ts';
+import { respText } from '../../src/sim/reference/command-text.ts';
 import { sleep } from '../until.ts';
 
 type Recorded = Operation<readonly string[], string>;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import type { Entry } from '../../src/base/entry.ts';
 import { NodeHost } from '../../src/host/process-figures.ts';
+import type { CommandContext } from '../../src/kv/command-context.ts';
 import { operationOf } from '../../src/kv/entry-operation.ts';
-import type { State } from '../../src/kv/state.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { type Node, World } from './world.ts';
@@ -40,7 +40,7 @@ class Victim {
     if (this.end === null || operationOf(entry)?.name !== 'eval') return;
     this.index = entry.index;
     if (this.end === 'after signs of life') {
-      const { state } = machine as unknown as { state: State };
+      const { state } = machine as unknown as { state: CommandContext };
       state.whileBusy();
       const later = t.mock.method(
         SimClock.prototype,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { State } from '../../src/kv/state.ts';
+import type { CommandContext } from '../../src/kv/command-context.ts';
 import { Peers } from '../../src/replica/peers/peers.ts';
 import { World } from './world.ts';
 
@@ -34,10 +34,10 @@ for (const role of ['leader', 'follower']) {
   test(`a ${role} sends signs of life during a long read outside the log`, (t) => {
     const world = worldWithList('index');
     const node = role === 'leader' ? world.leader! : world.followers[0]!;
-    const { state } = node.machine as unknown as { state: State };
+    const { state } = node.machine as unknown as { state: CommandContext };
     const { read } = state;
     const duringRead: string[] = [];
-    t.mock.method(state, 'read', (...args: Parameters<State['read']>) => {
+    t.mock.method(state, 'read', (...args: Parameters<CommandContext['read']>) => {
       const send = t.mock.method(Peers.prototype, 'send');
       const flush = t.mock.method(Peers.prototype, 'flush');
       const reply = read.apply(state, args);

@@ -1,8 +1,8 @@
 import { byteString } from '../../base/bytes.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
+import { isWord } from '../commands/keywords.ts';
 import { replicatedCommand } from '../commands/registry.ts';
-import { isWord } from '../commands/words.ts';
 import type { Rights } from './rights.ts';
 import { METADATA } from './user.ts';
 

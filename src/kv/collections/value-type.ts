@@ -3,7 +3,7 @@ export const ValueType = {
   String: 0,
   Hash: 1,
   Set: 2,
-  /** A set whose members are sorted by number (members.ts). */
+  /** A set whose members are sorted by number (member-set.ts). */
   IntegerSet: 3,
   SortedSet: 4,
   List: 5,

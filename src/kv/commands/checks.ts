@@ -12,7 +12,7 @@ import {
   tooManyArguments,
   tooManyKeys,
 } from './errors.ts';
-import { isWord } from './words.ts';
+import { isWord } from './keywords.ts';
 
 /** Checks of arguments against the limits of a node. Each returns null if the argument is fine. */
 

@@ -4,7 +4,7 @@ import type { ErrorReply, Reply } from '../../base/reply.ts';
 import { READ, READ_WRITE } from '../access/user.ts';
 import { type EventNames, PLAIN_EVENTS } from '../changes/key-events.ts';
 import { ValueType } from '../collections/value-type.ts';
-import type { State } from '../state.ts';
+import type { CommandContext } from '../command-context.ts';
 import type { Waiting } from './blocking/waiting.ts';
 import {
   type Access,
@@ -35,25 +35,25 @@ export interface Operation<K extends string, T> {
    *  before they had their own opcode have one. */
   earlierForm?(command: T): EarlierForm;
   /** The command can leave more data than before. The caller of `apply` has to call
-   *  `State.withinLimit` while `State.isOutOfMemory`. */
+   *  `CommandContext.withinLimit` while `CommandContext.isOutOfMemory`. */
   readonly needsMemory: boolean;
   /** The reply depends on more than the keys, or the command changes something. So it goes through the
    *  log at every read level. */
   readonly needsEntry: boolean;
   /** The reply can have whole values, so a transaction whose replies are very long doesn't run it. */
   readonly returnsValues: boolean;
-  /** The command changes users, settings or scripts. `State.attempt` doesn't undo that, so it can't be in
-   *  a transaction that may have to be undone. */
+  /** The command changes users, settings or scripts. `CommandContext.attempt` doesn't undo that, so it
+   *  can't be in a transaction that may have to be undone. */
   readonly changesSettings: boolean;
   /** Keys with a value of another type are refused. Null: the command decides itself. */
   readonly valueType: ValueType | null;
   /** The names of the key events for the command's changes. Default: `set` and `del`. */
   readonly events?: EventNames;
   /** Whether a command that waits for entries of streams would return something. */
-  finds?(state: State, command: T): boolean;
+  finds?(state: CommandContext, command: T): boolean;
   /** The result may depend only on the state and the command, because every node must come to the same
    *  one: no clock, no randomness, no settings of this node. */
-  apply(state: State, command: T): Reply;
+  apply(state: CommandContext, command: T): Reply;
 }
 
 interface OneKey {
@@ -61,7 +61,7 @@ interface OneKey {
 }
 
 /** Applies a command of this definition. */
-export function run<T>(definition: Operation<string, T>, state: State, command: T): Reply {
+export function run<T>(definition: Operation<string, T>, state: CommandContext, command: T): Reply {
   state.eventNames = definition.events ?? PLAIN_EVENTS;
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
@@ -100,7 +100,7 @@ type Parsed<K, T> =
   | ({ readonly kind: 'delrev' } & DeleteAtRevision)
   | SetExpiring
   | ({ readonly kind: 'settings' } & Settings)
-  | ({ readonly kind: 'newersettings' } & NewerSettings);
+  | ({ readonly kind: 'newersettings' } & SettingsV2);
 
 interface EarlierForm {
   readonly kind: 'ttl';
@@ -126,7 +126,7 @@ export interface Settings {
   readonly keyEvents: number;
 }
 
-interface NewerSettings extends Settings {
+interface SettingsV2 extends Settings {
   readonly changesEvents: boolean;
   /** Settings of Redis that have no effect (`encodeSettings`). */
   readonly others: Uint8Array;
@@ -169,8 +169,8 @@ interface NewCommand<K extends string, T> extends Description {
   readonly valueType?: ValueType | null;
   readonly waiting?: Waiting;
   earlierForm?(command: NoInfer<T>): EarlierForm;
-  finds?(state: State, command: NoInfer<T>): boolean;
-  apply(state: State, command: NoInfer<T>): Reply;
+  finds?(state: CommandContext, command: NoInfer<T>): boolean;
+  apply(state: CommandContext, command: NoInfer<T>): Reply;
 }
 
 /** The flags that a definition lists itself. `denyoom` is derived from `needsMemory`. */

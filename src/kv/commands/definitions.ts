@@ -5,7 +5,7 @@ import * as blockingPops from './blocking/pops.ts';
 import type { Waiting } from './blocking/waiting.ts';
 import * as access from './cluster/access.ts';
 import * as publish from './cluster/publish.ts';
-import { configSet, newerSettings, settings } from './cluster/settings.ts';
+import { configSet, settings, settingsV2 } from './cluster/settings.ts';
 import { stateCheck, tick } from './cluster/tick.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
@@ -31,10 +31,10 @@ import {
 } from './registry.ts';
 import * as scripts from './scripts.ts';
 import * as algebra from './sets/algebra.ts';
-import * as sets from './sets/members.ts';
+import * as sets from './sets/single-set.ts';
 import * as sortedAlgebra from './sorted-sets/algebra.ts';
-import * as sortedSets from './sorted-sets/members.ts';
 import * as sortedRanges from './sorted-sets/ranges.ts';
+import * as sortedSets from './sorted-sets/single-sorted-set.ts';
 import * as streamClaims from './streams/claims.ts';
 import * as streamDeletes from './streams/conditional-deletes.ts';
 import * as streams from './streams/entries.ts';
@@ -265,7 +265,7 @@ const internalOperations = [
   transaction.atomic,
   values.delrev,
   settings,
-  newerSettings,
+  settingsV2,
 ] as const;
 
 /** A command of the log. Its byte strings are slices of larger buffers: copy what you keep. */

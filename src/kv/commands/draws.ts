@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { INT64_MIN, parseInt64 } from '../../base/int64.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
-import type { State } from '../state.ts';
+import type { CommandContext } from '../command-context.ts';
 import { notAnInteger, tooLow } from './errors.ts';
 import { ReplyList } from './reply-list.ts';
 import { REPEATS_TOO_MUCH, repeatsTooMuch } from './reply-size.ts';
@@ -33,7 +33,7 @@ export function parseDraws(text: Uint8Array): number | ErrorReply {
  * @param add adds what the command returns of the element at this rank
  */
 export function draw(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   size: number,
   count: number,

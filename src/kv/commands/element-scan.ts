@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { array, bulk, type ErrorReply, type Reply } from '../../base/reply.ts';
-import type { State } from '../state.ts';
+import type { CommandContext } from '../command-context.ts';
 import { keyError, patternError } from './checks.ts';
 import { fields } from './encoding.ts';
 import { Glob } from './glob.ts';
@@ -44,7 +44,7 @@ export function parseScan(
  * @param show what the reply has for an element
  */
 export function scanReply<T extends { readonly name: string }>(
-  state: State,
+  state: CommandContext,
   { cursor, count, pattern }: ScanFields,
   scan: (cursor: number, count: number, visit: (element: T) => void) => number,
   show: (element: T) => readonly Reply[],

@@ -42,7 +42,7 @@ export const isWrongArity = (text: string): boolean =>
 
 export const wrongType = error('WRONGTYPE Operation against a key holding the wrong kind of value');
 
-/** The reply to commands with the flag `denyoom` above `State.dataBytesMax`. */
+/** The reply to commands with the flag `denyoom` above `CommandContext.dataBytesMax`. */
 export const outOfMemory = error("OOM command not allowed when used memory > 'maxmemory'.");
 /** @param command in lower case */
 export const invalidExpireTime = (command: string): ErrorReply =>

@@ -5,7 +5,7 @@ import type { ErrorReply } from '../../base/reply.ts';
 import { countedKeys, keyError, keysError } from './checks.ts';
 import { fields, onlyKey } from './encoding.ts';
 import { negativeLimit, notPositive, syntaxError } from './errors.ts';
-import { isWord } from './words.ts';
+import { isWord } from './keywords.ts';
 
 /** Names, encodings and parsers for commands that have the same arguments. `kind` is the name of the
  *  command. */

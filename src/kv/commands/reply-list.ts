@@ -10,7 +10,7 @@ import {
 } from '../../base/packed-reply.ts';
 import { bulk, NULL, type Reply } from '../../base/reply.ts';
 import type { Entry } from '../collections/entry.ts';
-import type { State } from '../state.ts';
+import type { CommandContext } from '../command-context.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { ReplyTooLong } from './errors.ts';
 import { ITEM_BYTES, replyBytes } from './reply-size.ts';
@@ -27,29 +27,29 @@ const UNLIMITED_BYTES = 2 ** 31;
  * Builds the part of a reply whose length depends on the data. It is the one place that limits the size
  * of replies, counts their work, and keeps long ones off the heap (base/packed-reply.ts).
  *
- * Each method that adds throws ReplyTooLong or TooMuchWork at a limit, which `State.allOrNothing` turns
- * into the reply.
+ * Each method that adds throws ReplyTooLong or TooMuchWork at a limit, which
+ * `CommandContext.allOrNothing` turns into the reply.
  */
 export class ReplyList {
   /** The number of items. Names and values of pairs count separately. */
   length = 0;
   /** The size of the items, as `replyBytes` counts it. */
   bytes = 0;
-  private readonly state: State;
+  private readonly state: CommandContext;
   private readonly kind: ListKind;
   private readonly bytesMax: number;
   private readonly items: Reply[] = [];
   /** Null while the items are objects. */
   private writer: ByteWriter | null = null;
 
-  constructor(state: State, kind: ListKind, bytesMax = state.limits.replyBytesMax) {
+  constructor(state: CommandContext, kind: ListKind, bytesMax = state.limits.replyBytesMax) {
     this.state = state;
     this.kind = kind;
     this.bytesMax = bytesMax;
   }
 
   /** A list that older builds don't limit. So it has its limit only when all nodes have it. */
-  static limitedFromLevel8(state: State, kind: ListKind): ReplyList {
+  static limitedFromLevel8(state: CommandContext, kind: ListKind): ReplyList {
     const isLimited = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
     return new ReplyList(state, kind, isLimited ? undefined : UNLIMITED_BYTES);
   }

@@ -1,6 +1,6 @@
 import { ReplyCursor } from '../../base/packed-reply.ts';
 import { error, type PackedReply, type Reply } from '../../base/reply.ts';
-import type { State } from '../state.ts';
+import type { CommandContext } from '../command-context.ts';
 import { ReplyTooLong } from './errors.ts';
 
 /** MGET, XREAD and similar commands stop at this size, because the node holds the whole reply in
@@ -29,7 +29,7 @@ export const REPEATS_TOO_MUCH = error(
  * @throws ReplyTooLong
  */
 export function repeatsTooMuch(
-  { keyspace, limits }: State,
+  { keyspace, limits }: CommandContext,
   key: Uint8Array,
   bytes: number,
 ): boolean {

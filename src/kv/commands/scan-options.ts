@@ -2,7 +2,7 @@ import { byteString, bytesOf } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { invalidCursor, notAnInteger, syntaxError } from './errors.ts';
-import { isWord } from './words.ts';
+import { isWord } from './keywords.ts';
 
 /** What SCAN, HSCAN, SSCAN and ZSCAN have in common. */
 

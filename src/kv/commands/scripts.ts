@@ -4,13 +4,13 @@ import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { array, bulk, type ErrorReply, error, integer, OK, type Reply } from '../../base/reply.ts';
 import { READ, READ_WRITE } from '../access/user.ts';
+import type { CommandContext } from '../command-context.ts';
 import type { ScriptCall } from '../scripts/script-call.ts';
-import type { State } from '../state.ts';
 import { type KeyPositions, NO_KEYS } from './command-info.ts';
 import { defineAlias, defineCommand } from './definition.ts';
 import { type FieldValues, fields } from './encoding.ts';
 import { notAnInteger, tooLong } from './errors.ts';
-import { isWord } from './words.ts';
+import { isWord } from './keywords.ts';
 
 /** Scripts in Lua (lua/). Texts are those of Redis. */
 
@@ -215,7 +215,7 @@ export const scriptExists = defineCommand({
   apply: (state, { hashes }) => array(hashes.map((sha) => integer(isKnown(state, sha)))),
 });
 
-const isKnown = (state: State, sha: Uint8Array): 0 | 1 =>
+const isKnown = (state: CommandContext, sha: Uint8Array): 0 | 1 =>
   state.scripts.sourceOf(byteString(sha).toLowerCase()) === undefined ? 0 : 1;
 
 export const scriptFlush = defineCommand({

@@ -6,7 +6,7 @@ import { pack } from '../../base/packed-reply.ts';
 import { array, type ErrorReply, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';
-import type { State } from '../state.ts';
+import type { CommandContext } from '../command-context.ts';
 import { keyError } from './checks.ts';
 import { ALL_KEYS, arityFits, NO_KEYS } from './command-info.ts';
 import { type Definition, defineCommand, defineOperation, run } from './definition.ts';
@@ -20,6 +20,7 @@ import {
   wrongArity,
 } from './errors.ts';
 import { anyKeys, oneKey } from './key-arguments.ts';
+import { isWord } from './keywords.ts';
 import {
   type AnyCommand,
   isError,
@@ -29,11 +30,10 @@ import {
 } from './registry.ts';
 import { REPLY_BYTES_MAX, replyBytes, textBytes } from './reply-size.ts';
 import { parseRevision } from './strings/conditions.ts';
-import { isWord } from './words.ts';
 
 /** Transactions, and the revisions that guard them. */
 
-/** The key must still have this revision (`State.revisionOf`). */
+/** The key must still have this revision (`CommandContext.revisionOf`). */
 export interface Guard {
   readonly key: Uint8Array;
   readonly revision: number;
@@ -219,7 +219,7 @@ const CANT_UNDO = error(
 );
 
 /** Stops at the first command that answers with an error, and undoes the earlier ones. */
-function runAtomically(commands: readonly AnyCommand[], state: State): Reply {
+function runAtomically(commands: readonly AnyCommand[], state: CommandContext): Reply {
   const replies: Reply[] = [];
   let failure: ErrorReply | null = null;
   state.attempt(() => {
@@ -241,7 +241,7 @@ const undone = (place: number, { text }: ErrorReply): ErrorReply =>
 /** Later replies are kept as bytes, so that thousands of lists don't become millions of objects. */
 const UNPACKED_BYTES_MAX = 256 * 1024;
 
-function* repliesTo(commands: readonly AnyCommand[], state: State): Generator<Reply> {
+function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Generator<Reply> {
   state.spend(commands.length);
   const sizeOf = state.featureLevel < LEVEL_WITH.transactionReplySizes ? textBytes : replyBytes;
   const isBounded = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;

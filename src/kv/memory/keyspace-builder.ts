@@ -1,7 +1,7 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import { borrowedBlock } from '../collections/block.ts';
 import { BlockAge } from '../collections/block-age.ts';
-import { type Growing, growing } from '../collections/growing.ts';
+import { type CollectionBuilder, collectionBuilder } from '../collections/collection-builder.ts';
 import { bytesIn, summaryOf } from '../collections/stored.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';
 import type { StateItemReader } from '../snapshot/state-item-reader.ts';
@@ -20,9 +20,9 @@ import { type Address, NOWHERE } from './slab.ts';
 const SLICE = 256;
 const STRAY_UNITS = 4;
 
-interface GrowingCollection {
+interface PartialCollection {
   readonly type: ValueType;
-  readonly elements: Growing;
+  readonly elements: CollectionBuilder;
   readonly summary: string;
 }
 
@@ -41,7 +41,7 @@ export class KeyspaceBuilder {
   private dataBytes = 0;
   private readonly age = new BlockAge();
   /** Large collections by the serial of their key, with their summaries. */
-  private readonly growing = new Map<number, GrowingCollection>();
+  private readonly partial = new Map<number, PartialCollection>();
   private readonly collections = new CollectionTable();
 
   constructor(hashKey: HashKey) {
@@ -54,7 +54,7 @@ export class KeyspaceBuilder {
     const { cells, table } = this;
     const { keyFrom, keyTo, valueTo, bytes, serial, type, deadlineMs } = item;
     if (item.isPiece) {
-      const isValid = this.growing.get(serial)?.elements.append(bytes.slice(keyTo, valueTo));
+      const isValid = this.partial.get(serial)?.elements.append(bytes.slice(keyTo, valueTo));
       if (isValid !== true) throw new MalformedState(`a malformed piece of item ${serial}`);
       return;
     }
@@ -84,10 +84,11 @@ export class KeyspaceBuilder {
 
   private checkCollection({ bytes, keyTo, valueTo, serial, type }: StateItemReader): void {
     const plain = type & ~LARGE;
-    const elements = isValueType(plain) && type >= LARGE ? growing(plain, this.age) : null;
+    const elements =
+      isValueType(plain) && type >= LARGE ? collectionBuilder(plain, this.age) : null;
     if (elements !== null) {
       const summary = byteString(bytes, keyTo, valueTo);
-      this.growing.set(serial, { elements, summary, type: plain as ValueType });
+      this.partial.set(serial, { elements, summary, type: plain as ValueType });
     } else if (!isValueType(type) || borrowedBlock(bytes.subarray(keyTo, valueTo)) === null) {
       throw new MalformedState(`item ${serial} has a malformed value of type ${type}`);
     } else this.collections.add(serial, type, bytes.subarray(keyTo, valueTo), null);
@@ -95,7 +96,7 @@ export class KeyspaceBuilder {
 
   /** Completes the large collections, and checks each against its summary. */
   private endGrowth(): void {
-    for (const [serial, { elements, summary, type }] of this.growing) {
+    for (const [serial, { elements, summary, type }] of this.partial) {
       const { stored } = elements;
       if (stored instanceof Uint8Array || byteString(summaryOf(stored)) !== summary) {
         throw new MalformedState(`the elements of item ${serial} do not have its hash`);

@@ -10,6 +10,7 @@ import { invalidScriptReply, ScriptRunner } from '../../lua/redis/redis-script.t
 import { oneLine } from '../../lua/redis/script-reply.ts';
 import type { Machine } from '../../lua/runtime/machine.ts';
 import { refusalOf } from '../access/refusal.ts';
+import type { CommandContext } from '../command-context.ts';
 import { arityFits, hasTooMany } from '../commands/command-info.ts';
 import { run } from '../commands/definition.ts';
 import { outOfMemory, wrongArity } from '../commands/errors.ts';
@@ -22,7 +23,6 @@ import {
 } from '../commands/registry.ts';
 import type { TransactionFields } from '../commands/transaction.ts';
 import { mix } from '../murmur3.ts';
-import type { State } from '../state.ts';
 import { type Compiled, CompiledScripts } from './compiled-scripts.ts';
 import { isNodeCommand, plainCommand } from './plain-commands.ts';
 import type { ScriptCall, ScriptEngine } from './script-call.ts';
@@ -40,7 +40,7 @@ class EntryScripts {
   }
 }
 
-/** The steps of a script (lua/limits.ts) for one unit of work (`State.work`). */
+/** The steps of a script (lua/limits.ts) for one unit of work (`CommandContext.work`). */
 const STEPS_PER_UNIT = 8;
 /** The steps of each `redis.call`, besides the work of its command. */
 const COMMAND_STEPS = 20;
@@ -71,7 +71,7 @@ const hasForbidden = ({ operations }: TransactionFields): boolean =>
  */
 export class ScriptHost implements ScriptEngine {
   isRunning = false;
-  private readonly state: State;
+  private readonly state: CommandContext;
   private runner: ScriptRunner;
   private edition: Edition = 1;
   private compiled = new CompiledScripts();
@@ -84,7 +84,7 @@ export class ScriptHost implements ScriptEngine {
   private bytesBefore = 0;
   private lastEntry = new EntryScripts(INDEX_ZERO);
 
-  constructor(state: State) {
+  constructor(state: CommandContext) {
     this.state = state;
     this.runner = this.newRunner();
   }

@@ -6,7 +6,8 @@ import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';
 import { murmur3 } from '../murmur3.ts';
 
-/** Checks the pieces of a large collection as a load does (collections/growing.ts), but keeps none. */
+/** Checks the pieces of a large collection as a load does (collections/collection-builder.ts), but keeps
+ *  none. */
 export class CollectionVerifier {
   private readonly type: ValueType;
   private readonly entry = new Entry();

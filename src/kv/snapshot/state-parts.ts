@@ -27,7 +27,7 @@ const HISTORY = 100;
 export interface StateParts {
   removals: Removals;
   readonly sessions: Sessions;
-  /** See `State.dataBytesMax`. */
+  /** See `CommandContext.dataBytesMax`. */
   dataBytesMax: number;
   readonly scripts: ScriptCache;
   /** Which changes are published (changes/key-events.ts). */

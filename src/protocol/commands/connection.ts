@@ -1,4 +1,4 @@
-import { isWord } from '../../kv/commands/words.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import { aclCommands } from './acl.ts';
 import { backupCommands } from './backup.ts';
 import { changesCommands } from './changes.ts';

@@ -1,6 +1,6 @@
-import { lowerCase } from '../../kv/commands/words.ts';
+import { lowerCase } from '../../kv/commands/keywords.ts';
 
-export { isWord } from '../../kv/commands/words.ts';
+export { isWord } from '../../kv/commands/keywords.ts';
 
 /** A hash of a word, the same for upper and lower case: a small non-negative integer. */
 export function wordHash(bytes: Uint8Array): number {

@@ -3,7 +3,7 @@ import { type ErrorReply, error } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { holdsPassword } from '../../kv/access/rules.ts';
 import { ruleError } from '../../kv/access/users.ts';
-import { isWord } from '../../kv/commands/words.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { Services } from '../clients/client.ts';

@@ -1,6 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { bulk, error, type Reply } from '../../base/reply.ts';
-import { isWord } from '../../kv/commands/words.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { notAnInteger, syntaxError, tryAgain } from '../../protocol/errors.ts';
 import type { RequestHandler, Services } from '../clients/client.ts';

@@ -1,12 +1,12 @@
 import { error, type Reply, simple } from '../../base/reply.ts';
 import { definitionOf } from '../../kv/commands/definitions.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import {
   commandsMaxOf,
   encodeOperation,
   type Guard,
   tooManyCommands,
 } from '../../kv/commands/transaction.ts';
-import { isWord } from '../../kv/commands/words.ts';
 import {
   type CommandSpec,
   commandSlot,

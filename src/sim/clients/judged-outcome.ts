@@ -1,5 +1,5 @@
 import type { Outcome } from '../../client/outcome.ts';
-import { respText } from '../reference/words.ts';
+import { respText } from '../reference/command-text.ts';
 
 const NOT_APPENDED =
   /^(ERR .* needs feature level \d+: |EXECABORT |NOPERM |NOAUTH |WRONGPASS |MISCONF )/;

@@ -1,6 +1,6 @@
 import { pick } from '../pick.ts';
+import { respText } from '../reference/command-text.ts';
 import { SCRIPTS } from '../reference/scripts.ts';
-import { respText } from '../reference/words.ts';
 import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';

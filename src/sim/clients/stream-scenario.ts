@@ -1,5 +1,5 @@
 import { pick } from '../pick.ts';
-import { respText } from '../reference/words.ts';
+import { respText } from '../reference/command-text.ts';
 import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';

@@ -24,15 +24,15 @@ import { encodeOperation } from '../../../src/kv/commands/transaction.ts';
 import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
-import { execute, hasChanged } from '../../../src/sim/reference/commands.ts';
-import { ReferenceMachine } from '../../../src/sim/reference/machine.ts';
-import { agrees } from '../../../src/sim/reference/store.ts';
 import {
   normalized,
   replyText,
   wordsOf,
   wordsWithSession,
-} from '../../../src/sim/reference/words.ts';
+} from '../../../src/sim/reference/command-text.ts';
+import { execute, hasChanged } from '../../../src/sim/reference/commands.ts';
+import { ReferenceMachine } from '../../../src/sim/reference/machine.ts';
+import { agrees } from '../../../src/sim/reference/store.ts';
 
 const KEYS = ['a', 'b', '\xff\x00', '__proto__'];
 const VALUES = ['', '0', '7', '-0', '01', ' 1', '9223372036854775807', '-9223372036854775808', 'x'];

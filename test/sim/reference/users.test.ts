@@ -9,9 +9,9 @@ import {
   encodeCommand,
 } from '../../../src/kv/commands/command.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
+import { replyText, wordsOf } from '../../../src/sim/reference/command-text.ts';
 import { ReferenceMachine } from '../../../src/sim/reference/machine.ts';
 import { agrees } from '../../../src/sim/reference/store.ts';
-import { replyText, wordsOf } from '../../../src/sim/reference/words.ts';
 import { bytes } from '../../kv/commands.ts';
 import { machineOfLevel } from '../../kv/snapshots.ts';
 

@@ -6,7 +6,7 @@ import { NO_KEYS } from '../command-info.ts';
 import { defineCommand, defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { wrongArity } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** The settings of the cluster that clients can change. Texts are those of Redis. */
 
@@ -114,7 +114,7 @@ export const settings = defineOperation({
 
 /** The log entry for a CONFIG SET from level 7: it has more key events, and Redis's settings without
  *  effect. */
-export const newerSettings = defineOperation({
+export const settingsV2 = defineOperation({
   name: 'newersettings',
   examples: ['config set notify-keyspace-events KEAo'],
   opcode: 92,

@@ -3,7 +3,7 @@ import { METADATA, READ } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import type { Fields } from '../../collections/fields.ts';
 import { RankList } from '../../collections/rank-list.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { draw, parseDraws } from '../draws.ts';
@@ -12,15 +12,15 @@ import { fields } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { isWord } from '../words.ts';
 import { hashCommand, hashOf, isDue, READ_UNITS, reading } from './hash-command.ts';
 
 /** Commands that return all fields of a hash, random ones, or a page of them. */
 
 /** Returns all fields that haven't expired. @param add adds one field to the reply */
 function allOf(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   kind: 'array' | 'map',
   add: (found: ReplyList, entry: Entry) => void,
@@ -127,7 +127,7 @@ export const hrandfield = defineCommand({
 });
 
 /** The ranks of the fields that aren't due. */
-function ranksOfLive(state: State, hash: Fields): RankList {
+function ranksOfLive(state: CommandContext, hash: Fields): RankList {
   state.spend(READ_UNITS * hash.count);
   const ranks = new RankList();
   let rank = 0;

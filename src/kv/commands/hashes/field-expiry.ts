@@ -6,7 +6,7 @@ import { array, type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { METADATA, READ_WRITE, WRITE } from '../../access/user.ts';
 import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
 import type { Fields } from '../../collections/fields.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError } from '../checks.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
@@ -26,8 +26,8 @@ import {
   type TimeOption,
   timeOptionOf,
 } from '../keys/deadlines.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { isWord } from '../words.ts';
 import {
   addValue,
   fieldOf,
@@ -98,7 +98,11 @@ function parseNames(
 }
 
 /** When a field expires after the command; NO_DEADLINE: never. */
-function deadlineAfter(state: State, { expiry, ms }: ExpiryFields, before: number): number {
+function deadlineAfter(
+  state: CommandContext,
+  { expiry, ms }: ExpiryFields,
+  before: number,
+): number {
   if (expiry === 'never') return NO_DEADLINE;
   if (expiry === 'keep') return before;
   if (expiry === 'after') return Math.min(state.clockMs + ms, DEADLINE_MAX);
@@ -106,7 +110,7 @@ function deadlineAfter(state: State, { expiry, ms }: ExpiryFields, before: numbe
 }
 
 /** Changes the deadline of a field, or deletes the field if that has passed. */
-function setTime(state: State, hash: Fields, entry: Entry, deadlineMs: number) {
+function setTime(state: CommandContext, hash: Fields, entry: Entry, deadlineMs: number) {
   const { nameBytes, valueBytes } = entry;
   if (deadlineMs === NO_DEADLINE || deadlineMs > state.clockMs) {
     hash.set(nameBytes, valueBytes, deadlineMs);
@@ -118,7 +122,7 @@ function setTime(state: State, hash: Fields, entry: Entry, deadlineMs: number) {
 
 /** Stores the hash if a field has changed. The event is about the deletion, if there was one. */
 function storeChanged(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   hash: Fields,
   results: readonly number[],

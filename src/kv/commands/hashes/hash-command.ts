@@ -4,7 +4,7 @@ import { READ } from '../../access/user.ts';
 import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
 import { Fields } from '../../collections/fields.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { ReplyList } from '../reply-list.ts';
 import { REPEATS_TOO_MUCH, repeatsTooMuch } from '../reply-size.ts';
 
@@ -14,29 +14,29 @@ import { REPEATS_TOO_MUCH, repeatsTooMuch } from '../reply-size.ts';
 export const READ_UNITS = 0.2;
 export const WRITE_UNITS = 1;
 
-export const hashOf = (state: State, key: Uint8Array): Fields =>
+export const hashOf = (state: CommandContext, key: Uint8Array): Fields =>
   new Fields(state.blockAge, state.elements(key));
 
 /** The hash, to be changed and then stored. */
-export const openHash = (state: State, key: Uint8Array): Fields =>
+export const openHash = (state: CommandContext, key: Uint8Array): Fields =>
   new Fields(state.blockAge, state.openElements(key));
 
-export const store = (state: State, key: Uint8Array, hash: Fields): void =>
+export const store = (state: CommandContext, key: Uint8Array, hash: Fields): void =>
   state.saveCollection(key, ValueType.Hash, hash);
 
 /** From its deadline on, a field doesn't exist. Only HLEN counts it until it is removed, as in Redis. */
-export const isDue = (state: State, { deadlineMs }: Entry): boolean =>
+export const isDue = (state: CommandContext, { deadlineMs }: Entry): boolean =>
   deadlineMs !== NO_DEADLINE && deadlineMs <= state.clockMs;
 
 /** The field, if it exists. Valid until the next call of any method of the hash. */
-export function fieldOf(state: State, hash: Fields, name: Uint8Array): Entry | undefined {
+export function fieldOf(state: CommandContext, hash: Fields, name: Uint8Array): Entry | undefined {
   const entry = hash.get(name);
   return entry === undefined || isDue(state, entry) ? undefined : entry;
 }
 
 /** Sets a field. @returns whether it is new */
 export function setField(
-  state: State,
+  state: CommandContext,
   hash: Fields,
   name: Uint8Array,
   value: Uint8Array,
@@ -51,7 +51,7 @@ export const valueReply = (entry: Entry | undefined): Reply =>
 
 /** The values of these fields, of which some may be named several times. */
 export function valuesOf(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   hash: Fields,
   names: readonly Uint8Array[],

@@ -1,10 +1,10 @@
 import { byteString } from '../../../base/bytes.ts';
 import { INT64_MAX, INT64_MIN, type Int64, parseInt64 } from '../../../base/int64.ts';
 import type { ErrorReply } from '../../../base/reply.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import type { Expiry } from '../encoding.ts';
 import { invalidExpireTime, notAnInteger, syntaxError } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** How commands say when a key expires, and how that becomes a deadline. */
 
@@ -73,7 +73,7 @@ function toMs(amount: Int64, unitMs: number, isRelative: boolean): number | null
 
 /** The deadline of the key after the command, in ms since 1970; null for none. */
 export function deadlineAfter(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   { expiry, ms }: ExpiryFields,
 ): number | null {

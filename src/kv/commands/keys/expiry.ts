@@ -2,14 +2,14 @@ import { byteString } from '../../../base/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { bulk, type ErrorReply, error, integer, NULL } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError } from '../checks.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import {
   CONDITION_WORDS,
   type Conditions,
@@ -190,7 +190,7 @@ const sinceLevelTwo = {
 /** As Redis, rounds to the nearest second. */
 const toSeconds = (ms: number): number => Math.floor((ms + 500) / 1000);
 
-function reply(state: State, key: Uint8Array, show: (deadlineMs: number) => number) {
+function reply(state: CommandContext, key: Uint8Array, show: (deadlineMs: number) => number) {
   const deadlineMs = state.deadlineOf(key);
   if (deadlineMs !== null) return integer(show(deadlineMs));
   return integer(state.keyspace.has(key) ? -1 : -2);
@@ -198,7 +198,8 @@ function reply(state: State, key: Uint8Array, show: (deadlineMs: number) => numb
 
 /** The time to live that is left, at least 0: a read may have a later time than the state in which the
  *  key still exists. */
-const leftAt = (state: State, deadlineMs: number): number => Math.max(0, deadlineMs - state.timeMs);
+const leftAt = (state: CommandContext, deadlineMs: number): number =>
+  Math.max(0, deadlineMs - state.timeMs);
 
 export const ttl = defineCommand({
   ...returnsDeadline,

@@ -8,7 +8,7 @@ import { defineCommand } from '../definition.ts';
 import { onlyKey } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** How a key is stored, for tools that show it. */
 

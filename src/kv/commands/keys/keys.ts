@@ -4,7 +4,7 @@ import { error, integer, OK, simple } from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { typeName } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError } from '../checks.ts';
 import { NO_KEYS, TWO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
@@ -19,7 +19,7 @@ import {
 } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { keyAndNewKey, oneKey } from '../key-arguments.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** Commands about keys, whatever their values. */
 
@@ -91,7 +91,7 @@ export const renamenx = defineCommand({
 });
 
 /** Renames a key. The new key gets the value and the deadline of the old one. */
-function move(state: State, key: Uint8Array, newKey: Uint8Array): void {
+function move(state: CommandContext, key: Uint8Array, newKey: Uint8Array): void {
   state.spendOnCell(key);
   const item = state.copyOf(key);
   state.delete(key);

@@ -4,15 +4,15 @@ import { Prng } from '../../../base/prng.ts';
 import { array, bulk, error, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { typeName } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { patternError } from '../checks.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { Glob } from '../glob.ts';
+import { isWord } from '../keywords.ts';
 import { PATTERN_TOO_COSTLY, parseScanOptions } from '../scan-options.ts';
-import { isWord } from '../words.ts';
 
 /**
  * Commands that search the keys. A node applies each entry in one go, so each has a limit on the keys
@@ -49,7 +49,7 @@ const REPLY_TOO_LONG = error(
 );
 
 /** Names of keys that the user may not read stay hidden. */
-const maySee = ({ actor }: State, key: string): boolean =>
+const maySee = ({ actor }: CommandContext, key: string): boolean =>
   actor === null || actor.rights.mayAccess(key, READ);
 
 export const keys = defineCommand({

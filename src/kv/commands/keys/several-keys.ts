@@ -9,7 +9,7 @@ import {
   type Reply,
 } from '../../../base/reply.ts';
 import { METADATA, READ, WRITE } from '../../access/user.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keysError } from '../checks.ts';
 import { ALL_KEYS, KEYS_AND_VALUES } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
@@ -126,7 +126,7 @@ function parsePairs(
 }
 
 /** A key that is named twice gets its last value, as in Redis. */
-function setAll(state: State, pairs: readonly Pair[]): Reply {
+function setAll(state: CommandContext, pairs: readonly Pair[]): Reply {
   state.spend(WRITE_UNITS * pairs.length);
   for (const { key, value } of pairs) {
     if (state.keepsTooMuch) return outOfMemory;

@@ -7,21 +7,21 @@ import { List } from '../../collections/list.ts';
 import { byScore, SCORE_BYTES } from '../../collections/sort-keys.ts';
 import { Sorter } from '../../collections/sorter.ts';
 import { typeName, ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
 import type { KeyPositions } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { fieldOf, hashOf } from '../hashes/hash-command.ts';
+import { isWord } from '../keywords.ts';
 import { listOf } from '../lists/list-command.ts';
 import type { Ranks } from '../ranks.ts';
 import { ReplyList } from '../reply-list.ts';
 import { ITEM_BYTES, REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
-import { setOf } from '../sets/members.ts';
-import { sortedSetOf } from '../sorted-sets/members.ts';
+import { setOf } from '../sets/single-set.ts';
 import { parseScore } from '../sorted-sets/scores.ts';
-import { isWord } from '../words.ts';
+import { sortedSetOf } from '../sorted-sets/single-sorted-set.ts';
 
 /** SORT returns the elements of a collection, sorted by themselves or by the values of other keys. */
 
@@ -97,7 +97,7 @@ interface Collection {
 }
 
 /** @returns null if the key has another type */
-function collectionOf(state: State, key: Uint8Array, type: string): Collection | null {
+function collectionOf(state: CommandContext, key: Uint8Array, type: string): Collection | null {
   if (type === 'list') return listOf(state, key);
   if (type === 'set') return setOf(state, key);
   return type === 'zset' ? sortedSetOf(state, key) : null;
@@ -109,7 +109,7 @@ function* namesOf(entries: Iterable<Entry>): Iterable<string> {
 
 /** Looks up a pattern such as "weight_*" or "user:*->name" for an element; null: there is no such
  *  value. */
-function lookUp(state: State, pattern: string, element: string): string | null {
+function lookUp(state: CommandContext, pattern: string, element: string): string | null {
   if (pattern === '#') return element;
   state.work.measureBytes(pattern.length);
   const star = pattern.indexOf('*');
@@ -132,7 +132,7 @@ const textKey = (text: string | null): string =>
 
 /** Sorts elements by what `by` finds for them, and then by their bytes. @returns those at these ranks */
 function sorted(
-  state: State,
+  state: CommandContext,
   elements: Collection,
   { by, isAlphabetic, isDescending }: Options,
   { from, to }: Ranks,
@@ -165,7 +165,11 @@ function sorted(
 }
 
 /** The elements that SORT selects, in its order. */
-function selected(state: State, key: Uint8Array, options: Options): Iterable<string> | ErrorReply {
+function selected(
+  state: CommandContext,
+  key: Uint8Array,
+  options: Options,
+): Iterable<string> | ErrorReply {
   const { by, count, isDescending, start, storeAt } = options;
   const type = typeName(state.keyspace.typeOf(key) ?? ValueType.List);
   const elements = collectionOf(state, key, type);
@@ -185,7 +189,7 @@ function selected(state: State, key: Uint8Array, options: Options): Iterable<str
 
 /** @param emit gets each value of the result; null where a pattern has found nothing */
 function sort(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   options: Options,
   emit: (value: string | null) => void,
@@ -209,7 +213,12 @@ function sort(
   return null;
 }
 
-function sortIntoKey(state: State, key: Uint8Array, options: Options, to: Uint8Array): Reply {
+function sortIntoKey(
+  state: CommandContext,
+  key: Uint8Array,
+  options: Options,
+  to: Uint8Array,
+): Reply {
   const list = new List(state.blockAge);
   const wrong = sort(state, key, options, (value) => list.insert(list.count, bytesOf(value ?? '')));
   if (wrong !== null) return wrong;
@@ -218,7 +227,7 @@ function sortIntoKey(state: State, key: Uint8Array, options: Options, to: Uint8A
   return integer(list.count);
 }
 
-function sortIntoReply(state: State, key: Uint8Array, options: Options): Reply {
+function sortIntoReply(state: CommandContext, key: Uint8Array, options: Options): Reply {
   const found = new ReplyList(state, 'array');
   const wrong = sort(state, key, options, (value) =>
     found.add(value === null ? NULL : bulk(value)),

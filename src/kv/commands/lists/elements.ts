@@ -4,16 +4,16 @@ import { bulk, type ErrorReply, error, integer, NULL, OK } from '../../../base/r
 import { METADATA, WRITE } from '../../access/user.ts';
 import type { List } from '../../collections/list.ts';
 import { RankList } from '../../collections/rank-list.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, tooLow } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
+import { isWord } from '../keywords.ts';
 import { fromStart, ranksBetween } from '../ranks.ts';
 import { ReplyList } from '../reply-list.ts';
-import { isWord } from '../words.ts';
 import {
   listOf,
   openList,
@@ -173,7 +173,7 @@ export const lset = defineCommand({
 
 /** The ranks of equal elements in a search from one end. @param lengthMax how many it looks at */
 function* ranksOf(
-  state: State,
+  state: CommandContext,
   list: List,
   element: Uint8Array,
   fromEnd: boolean,

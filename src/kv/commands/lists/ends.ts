@@ -3,7 +3,7 @@ import { array, bulk, integer, NULL, NULL_ARRAY } from '../../../base/reply.ts';
 import { READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError, parseFirstPop } from '../checks.ts';
 import { TWO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand, type Parse } from '../definition.ts';
@@ -11,8 +11,8 @@ import { fields } from '../encoding.ts';
 import { syntaxError, wrongArity, wrongType } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { parsePop } from '../key-arguments.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { isWord } from '../words.ts';
 import { openList, store, WRITE_UNITS, writing } from './list-command.ts';
 
 /** Commands that add, remove or move elements at the ends of lists. */
@@ -79,7 +79,7 @@ export const rpushx = defineAlias(lpush, {
 });
 
 /** Removes elements from one end and returns them. */
-function pop(state: State, key: Uint8Array, atEnd: boolean, countMax: number): ReplyList {
+function pop(state: CommandContext, key: Uint8Array, atEnd: boolean, countMax: number): ReplyList {
   const popped = new ReplyList(state, 'array');
   const list = openList(state, key);
   const count = Math.min(countMax, list.count);

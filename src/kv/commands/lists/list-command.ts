@@ -1,7 +1,7 @@
 import { READ } from '../../access/user.ts';
 import { List } from '../../collections/list.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 
 /** What the commands of lists share. */
 
@@ -9,13 +9,13 @@ import type { State } from '../../state.ts';
 export const READ_UNITS = 0.2;
 export const WRITE_UNITS = 1;
 
-export const listOf = (state: State, key: Uint8Array): List =>
+export const listOf = (state: CommandContext, key: Uint8Array): List =>
   new List(state.blockAge, state.elements(key));
 
-export const openList = (state: State, key: Uint8Array): List =>
+export const openList = (state: CommandContext, key: Uint8Array): List =>
   new List(state.blockAge, state.openElements(key));
 
-export const store = (state: State, key: Uint8Array, list: List): void =>
+export const store = (state: CommandContext, key: Uint8Array, list: List): void =>
   state.saveCollection(key, ValueType.List, list);
 
 const listCommand = { group: 'list', featureLevel: 7, exits: [] } as const;

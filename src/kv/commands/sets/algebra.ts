@@ -4,9 +4,9 @@ import type { CommandLimits } from '../../../base/limits.ts';
 import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
-import { Members } from '../../collections/members.ts';
+import { Members } from '../../collections/member-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keysError } from '../checks.ts';
 import { ALL_KEYS, ONE_KEY } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
@@ -14,7 +14,7 @@ import { fields } from '../encoding.ts';
 import { syntaxError, wrongType } from '../errors.ts';
 import { anyKeys, keysWithLimit } from '../key-arguments.ts';
 import { ReplyList } from '../reply-list.ts';
-import { setOf } from './members.ts';
+import { setOf } from './single-set.ts';
 
 /** Commands that combine sets. Small results have Redis's order, which depends on how they are found. */
 
@@ -34,10 +34,13 @@ const storingKeys = <const K extends string>(kind: K) => ({
     keysError(args.slice(1), 1, limits) ?? { kind, destination: args[1]!, keys: args.slice(2) },
 });
 
-type Combine = (state: State, sets: readonly Members[]) => Members;
+type Combine = (state: CommandContext, sets: readonly Members[]) => Members;
 
 /** @returns an error if a key has another type. A missing key counts as an empty set. */
-function setsOf(state: State, keys: readonly Uint8Array[]): readonly Members[] | ErrorReply {
+function setsOf(
+  state: CommandContext,
+  keys: readonly Uint8Array[],
+): readonly Members[] | ErrorReply {
   // No client can send this, but a faulty leader could.
   if (keys.length === 0) return syntaxError;
   for (const key of keys) if (state.hasOtherType(key, ValueType.Set)) return wrongType;
@@ -102,17 +105,17 @@ function newSet(set: Members, members: Iterable<Uint8Array>): Members {
   return set;
 }
 
-const reply = (state: State, members: Iterable<Entry>): Reply =>
+const reply = (state: CommandContext, members: Iterable<Entry>): Reply =>
   new ReplyList(state, 'set').addNames(members).finish();
 
-function combine(state: State, keys: readonly Uint8Array[], how: Combine): Reply {
+function combine(state: CommandContext, keys: readonly Uint8Array[], how: Combine): Reply {
   const sets = setsOf(state, keys);
   return 'kind' in sets ? sets : reply(state, how(state, sets).entries());
 }
 
 /** Stores the combination of the sets. It replaces the destination's value and removes its deadline. */
 function store(
-  state: State,
+  state: CommandContext,
   destination: Uint8Array,
   keys: readonly Uint8Array[],
   how: Combine,

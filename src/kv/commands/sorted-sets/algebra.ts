@@ -6,17 +6,17 @@ import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError, keysError, parseFirstPop } from '../checks.ts';
 import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { keysWithLimit } from '../key-arguments.ts';
-import { setOf } from '../sets/members.ts';
-import { isWord } from '../words.ts';
-import { membersReply, popEntries, reading, sortedSetOf, writing } from './members.ts';
+import { isWord } from '../keywords.ts';
+import { setOf } from '../sets/single-set.ts';
 import { replaceSortedSet } from './ranges.ts';
 import { parseScore } from './scores.ts';
+import { membersReply, popEntries, reading, sortedSetOf, writing } from './single-sorted-set.ts';
 
 /** Commands that take several sorted sets. Sets count as well: their members have the score 1. */
 
@@ -98,7 +98,7 @@ interface Source {
   members(): Iterable<Scored>;
 }
 
-function sourceOf(state: State, { key, value }: Pair): Source {
+function sourceOf(state: CommandContext, { key, value }: Pair): Source {
   const weight = parseScore(value) ?? 1;
   if (!state.hasOtherType(key, ValueType.SortedSet)) {
     const set = sortedSetOf(state, key);
@@ -119,7 +119,7 @@ function* scoredMembers(
 }
 
 /** @returns an error if a key is neither a sorted set nor a set. */
-function sourcesOf(state: State, pairs: readonly Pair[]): readonly Source[] | ErrorReply {
+function sourcesOf(state: CommandContext, pairs: readonly Pair[]): readonly Source[] | ErrorReply {
   // No client can send this, but a faulty leader could.
   if (pairs.length === 0) return syntaxError;
   const isWrong = pairs.some(
@@ -174,7 +174,7 @@ function* difference([first, ...others]: readonly Source[]): Iterable<Scored> {
 }
 
 /** The result is built in blocks from the start: a `Map` of millions of members would fill the heap. */
-function combined(state: State, command: CombineFields): SortedSet | ErrorReply {
+function combined(state: CommandContext, command: CombineFields): SortedSet | ErrorReply {
   const { operation, aggregate, pairs } = command;
   const sources = sourcesOf(state, pairs);
   if ('kind' in sources) return sources;

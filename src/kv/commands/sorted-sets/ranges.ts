@@ -4,14 +4,15 @@ import { type ErrorReply, error, integer, type Reply } from '../../../base/reply
 import { READ, WRITE } from '../../access/user.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { TWO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
+import { isWord } from '../keywords.ts';
 import { type Ranks, ranksBetween } from '../ranks.ts';
-import { isWord } from '../words.ts';
+import { isRange, ranksByMember, ranksByScore } from './scores.ts';
 import {
   membersReply,
   openSortedSet,
@@ -19,8 +20,7 @@ import {
   sortedSetOf,
   storeSortedSet,
   writing,
-} from './members.ts';
-import { isRange, ranksByMember, ranksByScore } from './scores.ts';
+} from './single-sorted-set.ts';
 
 /** Commands about ranges of a sorted set: by rank, by score, or by member if all scores are equal. */
 
@@ -250,7 +250,7 @@ export const zrangestore = defineCommand({
 });
 
 /** Stores a set as the key's new value, and removes the key's deadline. */
-export function replaceSortedSet(state: State, key: Uint8Array, set: SortedSet): Reply {
+export function replaceSortedSet(state: CommandContext, key: Uint8Array, set: SortedSet): Reply {
   if (set.count === 0) state.delete(key);
   else state.saveCollection(key, ValueType.SortedSet, set, false);
   return integer(set.count);

@@ -5,9 +5,9 @@ import type { Entry } from '../../collections/entry.ts';
 import { fieldsIn, idTextIn, Stream } from '../../collections/streams/stream.ts';
 import { HALF_MAX, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { notAnInteger } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** What the commands on streams have in common. IDs are in the log as the client has written them. */
 
@@ -31,14 +31,14 @@ const TRIM_MAX = 10_000;
 
 export const streamCommand = { group: 'stream', featureLevel: 7, exits: [] } as const;
 
-export const streamOf = (state: State, key: Uint8Array): Stream =>
+export const streamOf = (state: CommandContext, key: Uint8Array): Stream =>
   new Stream(state.blockAge, state.elements(key));
 
 /** The stream, to be changed and then stored. */
-export const openStream = (state: State, key: Uint8Array): Stream =>
+export const openStream = (state: CommandContext, key: Uint8Array): Stream =>
   new Stream(state.blockAge, state.openElements(key));
 
-export const storeStream = (state: State, key: Uint8Array, stream: Stream): void =>
+export const storeStream = (state: CommandContext, key: Uint8Array, stream: Stream): void =>
   state.saveCollection(key, ValueType.Stream, stream.save());
 
 /** Whether the text consists of exactly this character. */

@@ -15,14 +15,14 @@ import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Group, Pending } from '../../collections/streams/group.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { formatId, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
 import { REPLY_BYTES_MAX, repeatsTooMuch, textBytes } from '../reply-size.ts';
-import { isWord } from '../words.ts';
 import {
   entryReply,
   invalidId,
@@ -55,7 +55,7 @@ const noGroup = (key: Uint8Array, group: Uint8Array): ErrorReply =>
 const badNumber = (what: string, command: string): ErrorReply =>
   error(`ERR Invalid ${what} argument for ${command}`);
 
-const idleMs = (state: State, { deliveredMs }: Pending): number =>
+const idleMs = (state: CommandContext, { deliveredMs }: Pending): number =>
   Math.max(0, state.timeMs - deliveredMs);
 
 export const xpending = defineCommand({
@@ -105,7 +105,7 @@ export const xpending = defineCommand({
 });
 
 function* pendingReplies(
-  state: State,
+  state: CommandContext,
   group: Group,
   pending: Iterable<Pending>,
   { idMax, idleMinMs, countMax }: { idMax: StreamId; idleMinMs: number; countMax: number },
@@ -123,7 +123,7 @@ function* pendingReplies(
 }
 
 /** How many entries are pending, the first and the last one, and how many each consumer has. */
-function summaryOf(state: State, group: Group): Reply {
+function summaryOf(state: CommandContext, group: Group): Reply {
   const count = group.pendingCount();
   if (count === 0) return array([integer(0), NULL, NULL, NULL_ARRAY]);
   const holders = ReplyList.limitedFromLevel8(state, 'array');
@@ -144,7 +144,7 @@ const claiming = {
 
 /** Gives a pending entry to a consumer. @returns null if the entry was removed from the stream */
 function claim(
-  state: State,
+  state: CommandContext,
   stream: Stream,
   group: Group,
   pending: Pending,

@@ -5,12 +5,12 @@ import { WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import type { StreamId } from '../../collections/streams/stream-id.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import {
   acknowledgeInAll,
   invalidId,
@@ -75,7 +75,12 @@ function deleteIf(stream: Stream, id: StreamId, options: References): Reply {
 }
 
 /** Stores the stream, and publishes `xdel` if it has lost entries. */
-function storeAfter(state: State, key: Uint8Array, stream: Stream, lengthBefore: number): void {
+function storeAfter(
+  state: CommandContext,
+  key: Uint8Array,
+  stream: Stream,
+  lengthBefore: number,
+): void {
   storeStream(state, key, stream);
   if (stream.length < lengthBefore) state.notifyKeyEvent('t', 'xdel', key);
 }

@@ -1,9 +1,9 @@
 import type { Consumer, Group } from '../../collections/streams/group.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 
 /** Finds or creates the consumer with this name, and sets the time at which it was last seen to now. */
 export function findConsumer(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   group: Group,
   name: Uint8Array,
@@ -14,7 +14,7 @@ export function findConsumer(
 }
 
 export function createConsumer(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   group: Group,
   name: Uint8Array,

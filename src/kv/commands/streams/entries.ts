@@ -22,15 +22,15 @@ import {
   type StreamId,
   sequenceOf,
 } from '../../collections/streams/stream-id.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { isWord } from '../words.ts';
 import {
   acknowledgeInAll,
   entryReply,
@@ -100,7 +100,7 @@ function nextId({ lastId }: Stream, text: Uint8Array, nowMs: number): StreamId |
 }
 
 /** Removes the first entries. @returns how many */
-function trim(state: State, stream: Stream, trimming: Trimming): number {
+function trim(state: CommandContext, stream: Stream, trimming: Trimming): number {
   const { lengthMax, idMin, countMax, removesPending, onlyAcknowledged } = trimming;
   let count = lengthMax < 0 ? 0 : Math.max(0, stream.length - safe(lengthMax));
   const firstId = idMin.length === 0 ? null : parseId(idMin);
@@ -127,7 +127,12 @@ function trim(state: State, stream: Stream, trimming: Trimming): number {
 
 /** Removes entries that no group needs. @returns how many
  *  @param countMax this many at most, the first ones in the range */
-function trimAcknowledged(state: State, stream: Stream, range: Range, countMax: number): number {
+function trimAcknowledged(
+  state: CommandContext,
+  stream: Stream,
+  range: Range,
+  countMax: number,
+): number {
   if (countMax === 0) return 0;
   const { groupCount } = stream;
   let deliveredToAll = ID_MAX;

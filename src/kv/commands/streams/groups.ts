@@ -7,12 +7,12 @@ import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Group } from '../../collections/streams/group.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import {
   invalidId,
   isSign,
@@ -85,7 +85,7 @@ const countOf = ({ entriesAdded }: Stream, entriesRead: Int64): number | null =>
 
 /** Changes a group that must exist. */
 function withGroup(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   name: Uint8Array,
   change: (group: Group, stream: Stream) => Reply,

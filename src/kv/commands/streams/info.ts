@@ -6,13 +6,13 @@ import type { Group } from '../../collections/streams/group.ts';
 import { lagOf } from '../../collections/streams/progress.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { formatId, type StreamId } from '../../collections/streams/stream-id.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields, onlyKey } from '../encoding.ts';
 import { noSuchKey, notAnInteger, syntaxError } from '../errors.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { isWord } from '../words.ts';
 import { entryReply, safe, streamCommand, streamOf } from './arguments.ts';
 
 /** The subcommands of XINFO, which describe a stream, its groups and their consumers. */
@@ -33,8 +33,11 @@ const informing = {
 const named = (fields: Readonly<Record<string, Reply>>): Reply =>
   map(Object.entries(fields).map(([name, value]) => [bulk(name), value]));
 
-const listFor = <T>(state: State, elements: Iterable<T>, show: (element: T) => Reply): Reply =>
-  new ReplyList(state, 'array').addAll(elements, show).finish();
+const listFor = <T>(
+  state: CommandContext,
+  elements: Iterable<T>,
+  show: (element: T) => Reply,
+): Reply => new ReplyList(state, 'array').addAll(elements, show).finish();
 
 const idReply = (id: StreamId): Reply => bulk(formatId(id));
 const countReply = (count: number | null): Reply => (count === null ? NULL : integer(count));
@@ -64,7 +67,7 @@ function groupFacts(stream: Stream, group: Group): Readonly<Record<string, Reply
  * Describes a group for XINFO STREAM FULL.
  * @param countMax the most pending entries in each list; 0: all
  */
-function wholeGroup(state: State, stream: Stream, group: Group, countMax: number): Reply {
+function wholeGroup(state: CommandContext, stream: Stream, group: Group, countMax: number): Reply {
   function* found(consumer?: number): Iterable<Reply> {
     let left = countMax;
     for (const pending of group.pendingFrom(0n, consumer)) {

@@ -9,7 +9,7 @@ import { advance, countsOf } from '../../collections/streams/progress.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { formatId, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import type { Waiting } from '../blocking/waiting.ts';
 import { elementsError, keysError } from '../checks.ts';
 import type { KeyPositions } from '../command-info.ts';
@@ -17,9 +17,9 @@ import { defineCommand } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
 import { ITEM_BYTES, REPLY_BYTES_MAX, replyBytes } from '../reply-size.ts';
-import { isWord } from '../words.ts';
 import {
   entryReply,
   invalidId,
@@ -217,7 +217,7 @@ export const xread = defineCommand({
 });
 
 /** The entries after an ID. @param countMax the most to return; 0: all */
-function entriesAfter(state: State, stream: Stream, id: StreamId, countMax: number) {
+function entriesAfter(state: CommandContext, stream: Stream, id: StreamId, countMax: number) {
   const { from, to } = stream.range(id + 1n);
   const end = countMax === 0 ? to : Math.min(to, from + countMax);
   state.spend(READ_UNITS * (end - from));
@@ -294,7 +294,7 @@ export const xreadgroup = defineCommand({
 /** Reads the next entries for a group.
  *  @param consumer must acknowledge them; null: no acknowledgement is needed */
 function newEntries(
-  state: State,
+  state: CommandContext,
   stream: Stream,
   group: Group,
   consumer: Consumer | null,
@@ -319,7 +319,7 @@ function newEntries(
 
 /** Entries that the consumer has got and not acknowledged. They count as delivered once more. */
 function heldEntries(
-  state: State,
+  state: CommandContext,
   stream: Stream,
   group: Group,
   consumer: Consumer,

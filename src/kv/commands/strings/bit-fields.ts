@@ -2,12 +2,12 @@ import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import { array, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
 import { READ, READ_WRITE } from '../../access/user.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import { bitAt, openBits, parseBitOffset, writeBit } from './bits.ts';
 
 /** BITFIELD keeps integers of any width in the bits of a value. */
@@ -96,7 +96,7 @@ function fitted(value: bigint, { width, isSigned, overflow }: Step): bigint | nu
 const narrow = (value: bigint): Reply =>
   integer(Number.isSafeInteger(Number(value)) ? Number(value) : value);
 
-function runSteps(state: State, key: Uint8Array, steps: readonly Step[]): Reply {
+function runSteps(state: CommandContext, key: Uint8Array, steps: readonly Step[]): Reply {
   const writes = steps.filter(({ action }) => action !== 'get');
   const bits = Math.max(0, ...writes.map(({ at, width }) => at + width));
   const lengthBefore = state.keyspace.get(key)?.valueLength ?? 0;

@@ -3,12 +3,12 @@ import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import { type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError, keysError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** Commands that use a value as a row of bits. Bit 0 is the highest one of the first byte, and whatever
  *  follows the value counts as zeros. */
@@ -38,7 +38,7 @@ const isPlace = (offset: Int64, bytesMax: number): offset is number =>
   typeof offset === 'number' && offset >= 0 && offset < 8 * bytesMax;
 
 /** The value of a key, to be changed. It has room for this many bits. */
-export function openBits({ keyspace }: State, key: Uint8Array, bits: number): Uint8Array {
+export function openBits({ keyspace }: CommandContext, key: Uint8Array, bits: number): Uint8Array {
   const before = bytesOf(keyspace.value(key) ?? '');
   const bytes = Math.ceil(bits / 8);
   if (bytes <= before.length) return before;

@@ -5,7 +5,7 @@ import type { ErrorReply } from '../../../base/reply.ts';
 import { valueError } from '../checks.ts';
 import { COMPARISONS, type Comparison } from '../encoding.ts';
 import { digestForm, notAnInteger } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import { xxh3Hex } from './xxh3.ts';
 
 /** The conditions IFEQ, IFNE, IFDEQ, IFDNE and IFREV of SET and DELEX. */

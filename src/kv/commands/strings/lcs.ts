@@ -3,13 +3,13 @@ import { parseInt64 } from '../../../base/int64.ts';
 import { array, bulk, error, integer, map, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keysError } from '../checks.ts';
 import { TWO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 
 /** The limit on the product of the two lengths. Two values of 4096 bytes take about 130 ms. */
 const CELLS_MAX = 2 ** 24;
@@ -93,7 +93,7 @@ export const lcs = defineCommand({
 });
 
 /** The parts of the longest common subsequence, the last one first. */
-function matchesOf(state: State, a: Uint8Array, b: Uint8Array): readonly Match[] {
+function matchesOf(state: CommandContext, a: Uint8Array, b: Uint8Array): readonly Match[] {
   state.spend((a.length * b.length) / CELLS_PER_UNIT);
   const steps = longerWithout(state, a, b);
   const matches: Match[] = [];
@@ -115,7 +115,7 @@ function matchesOf(state: State, a: Uint8Array, b: Uint8Array): readonly Match[]
 
 /** Fills the table of the dynamic program. A cell is 1 if the prefixes up to there have a longer common
  *  subsequence without the last byte of `a` than without that of `b`. */
-function longerWithout(state: State, a: Uint8Array, b: Uint8Array): Uint8Array {
+function longerWithout(state: CommandContext, a: Uint8Array, b: Uint8Array): Uint8Array {
   const steps = new Uint8Array(a.length * b.length);
   // The current row: the length of the longest common subsequence for each prefix of `b`.
   const lengths = new Uint16Array(b.length + 1);

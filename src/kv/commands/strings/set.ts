@@ -4,7 +4,7 @@ import type { CommandLimits } from '../../../base/limits.ts';
 import { bulk, type ErrorReply, NULL, OK, type Reply } from '../../../base/reply.ts';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError, valueError } from '../checks.ts';
 import { defineAlias, defineCommand, type SetExpiring, type SetFields } from '../definition.ts';
 import {
@@ -27,7 +27,7 @@ import {
   parsePositiveTime,
   type TimeOption,
 } from '../keys/deadlines.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import { compares, comparisonOf, parseComparand } from './conditions.ts';
 
 /** SET and its relatives. A SET with a deadline, KEEPTTL or IFREV is stored as SETEX, because the
@@ -161,7 +161,7 @@ export const set = defineCommand({
   apply: (state, command) => applySet(state, command, NEVER),
 });
 
-function applySet(state: State, command: SetFields, time: ExpiryFields): Reply {
+function applySet(state: CommandContext, command: SetFields, time: ExpiryFields): Reply {
   const { key, value, condition, comparand } = command;
   if (condition === 'none' && !command.get) {
     write(state, key, value, time);
@@ -180,7 +180,12 @@ function applySet(state: State, command: SetFields, time: ExpiryFields): Reply {
   return command.get ? previous : OK;
 }
 
-function write(state: State, key: Uint8Array, value: Uint8Array, time: ExpiryFields): void {
+function write(
+  state: CommandContext,
+  key: Uint8Array,
+  value: Uint8Array,
+  time: ExpiryFields,
+): void {
   if (time.expiry === 'keep') state.setKeepingDeadline(key, value);
   else state.setExpiring(key, value, deadlineAfter(state, key, time));
 }

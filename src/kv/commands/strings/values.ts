@@ -9,7 +9,7 @@ import { type Comparison, fields } from '../encoding.ts';
 import { delexCondition, notAnInteger, offsetOutOfRange, wrongArity } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
-import { isWord } from '../words.ts';
+import { isWord } from '../keywords.ts';
 import { compares, comparisonOf, parseComparand, parseRevision } from './conditions.ts';
 import { xxh3Hex } from './xxh3.ts';
 

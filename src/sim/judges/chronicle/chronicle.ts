@@ -18,10 +18,15 @@ import {
   type SimWorldView,
   Violation,
 } from '../../observer.ts';
+import {
+  knownToClients,
+  replyText,
+  wordsOf,
+  wordsWithSession,
+} from '../../reference/command-text.ts';
 import type { HistoryRange } from '../../reference/history.ts';
 import { ReferenceMachine, RIGHTS_CHANGED } from '../../reference/machine.ts';
 import type { ReplyText } from '../../reference/store.ts';
-import { knownToClients, replyText, wordsOf, wordsWithSession } from '../../reference/words.ts';
 import { CommandInterner, type InternedCommand } from './command-interner.ts';
 import { DurableImage } from './durable-image.ts';
 import { crcOf, LogModel } from './log-model.ts';
@@ -221,9 +226,9 @@ export class Chronicle extends Observer {
   }
 
   /**
-   * The command as its client has sent it; null if it wasn't applied, because its user has lost the rights
-   * meanwhile, or the disks had no room. A follower forwards a write in a session of its own, which clients don't know. There, only
-   * the first copy counts.
+   * The command as its client has sent it; null if it wasn't applied, because its user has lost the
+   * rights meanwhile, or the disks had no room. A follower forwards a write in a session of its own,
+   * which clients don't know. There, only the first copy counts.
    */
   private knownCommand(words: readonly string[]): readonly string[] | null {
     if (this.expected === RIGHTS_CHANGED || this.expected === ABOVE_CEILING) return null;

@@ -1,5 +1,5 @@
+import { normalized } from '../../reference/command-text.ts';
 import { isRead } from '../../reference/commands.ts';
-import { normalized } from '../../reference/words.ts';
 
 /**
  * A distinct command. Operations and log entries with the same words share one object, because

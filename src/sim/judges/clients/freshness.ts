@@ -1,9 +1,9 @@
 import type { Entry } from '../../../base/entry.ts';
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
+import { respText } from '../../reference/command-text.ts';
 import { keysOf } from '../../reference/commands.ts';
 import { inCapitals } from '../../reference/store.ts';
-import { respText } from '../../reference/words.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { CommandJudge } from './command-judge.ts';
 

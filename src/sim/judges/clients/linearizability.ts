@@ -11,8 +11,8 @@ import {
 import { timeLine } from '../../checker/time-line.ts';
 import { inOrderOfLog, isLinearization, type LogEntry } from '../../checker/witness.ts';
 import { Observer, type SimOperation, Violation } from '../../observer.ts';
+import { respText } from '../../reference/command-text.ts';
 import { isRead, keysWithNewDeadline } from '../../reference/commands.ts';
-import { respText } from '../../reference/words.ts';
 import type { Chronicle } from '../chronicle/chronicle.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { findsNothing } from './attempts.ts';

@@ -1,6 +1,6 @@
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, type SimRead, Violation } from '../../observer.ts';
-import { respText } from '../../reference/words.ts';
+import { respText } from '../../reference/command-text.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { CommandJudge } from './command-judge.ts';
 

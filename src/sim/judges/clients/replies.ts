@@ -1,7 +1,7 @@
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
+import { respText } from '../../reference/command-text.ts';
 import { NIL } from '../../reference/store.ts';
-import { respText } from '../../reference/words.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { findsNothing } from './attempts.ts';
 import { CommandJudge } from './command-judge.ts';

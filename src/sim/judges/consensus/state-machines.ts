@@ -5,8 +5,8 @@ import type { SnapshotInfo } from '../../../base/snapshot.ts';
 import { mix } from '../../../kv/murmur3.ts';
 import { SKIPPED } from '../../../kv/skipped-reads.ts';
 import { type SimNode, Violation } from '../../observer.ts';
+import { replyText } from '../../reference/command-text.ts';
 import { agrees } from '../../reference/store.ts';
-import { replyText } from '../../reference/words.ts';
 import { crcOf } from '../chronicle/log-model.ts';
 import { Judge } from '../judge.ts';
 

@@ -17,10 +17,10 @@ import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { KeptItem } from './memory/keyspace.ts';
 import type { ChangedSettings } from './redis-settings.ts';
+import { ReplicatedState } from './replicated-state.ts';
 import type { ScriptCache } from './scripts/script-cache.ts';
 import type { ScriptEngine } from './scripts/script-call.ts';
 import type { Sessions } from './sessions/sessions.ts';
-import { Store } from './store.ts';
 import { TooMuchWork } from './work.ts';
 
 /** Above the limit on data, a command has to be undone if it adds data. So it is refused if that
@@ -45,10 +45,10 @@ export interface ElementCount {
  * From its deadline on, a key doesn't exist for any command. It is removed soon after (`removeDue`),
  * or by the next write to it.
  */
-export class State extends Store {
+export class CommandContext extends ReplicatedState {
   /** The user of the current command, if it has limited permissions; null: everything is allowed. */
   actor: Account | null = null;
-  private readonly newScriptEngine: (state: State) => ScriptEngine;
+  private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** Runs scripts. It is created for the first one. */
   private engine: ScriptEngine | null = null;
   private isWithinLimit = false;
@@ -56,7 +56,7 @@ export class State extends Store {
   constructor(
     hashKey: HashKey,
     limits: StateLimits,
-    newScriptEngine: (state: State) => ScriptEngine,
+    newScriptEngine: (state: CommandContext) => ScriptEngine,
   ) {
     super(hashKey, limits);
     this.newScriptEngine = newScriptEngine;

@@ -48,7 +48,7 @@ const MESSAGE_BYTES = 128;
  */
 type Stage = 'preparing' | 'writing' | 'compound';
 
-/** What commands may do with the keyspace directly. Changes go through `State`. */
+/** What commands may do with the keyspace directly. Changes go through `CommandContext`. */
 export type KeyspaceReader = Pick<
   Keyspace,
   | 'size'
@@ -73,7 +73,7 @@ export type KeyspaceReader = Pick<
  * Everything that is replicated, and the one path on which keys change. After the same entries it is the
  * same on every node.
  */
-export class Store {
+export class ReplicatedState {
   /** The messages for this node's subscribers. Not part of the state. */
   readonly publications = new Publications();
   readonly awaitedKeys = new AwaitedKeys();

@@ -7,14 +7,14 @@ import { Records } from './streams/records.ts';
 import { ValueType } from './value-type.ts';
 
 /** A large collection that is read from a snapshot, piece by piece. */
-export interface Growing {
+export interface CollectionBuilder {
   /** @returns false if the piece is malformed */
   append(packed: Uint8Array): boolean;
   readonly stored: Stored;
 }
 
 /** @returns null if no large collection has this type */
-export function growing(type: ValueType, age: BlockAge): Growing | null {
+export function collectionBuilder(type: ValueType, age: BlockAge): CollectionBuilder | null {
   switch (type) {
     case ValueType.Hash:
     case ValueType.Set:

@@ -2,9 +2,9 @@ import { bytesEqual } from '../../../base/bytes.ts';
 import { array, bulk, integer } from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
-import { Members } from '../../collections/members.ts';
+import { Members } from '../../collections/member-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError, valueError } from '../checks.ts';
 import { TWO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
@@ -23,18 +23,18 @@ import { REPLY_BYTES_MAX } from '../reply-size.ts';
 const READ_UNITS = 0.2;
 const WRITE_UNITS = 1;
 
-const isSorted = (state: State, key: Uint8Array): boolean =>
+const isSorted = (state: CommandContext, key: Uint8Array): boolean =>
   state.keyspace.typeOf(key) !== ValueType.Set;
 
 /** The set of a key, to be read; empty if the key doesn't exist. */
-export const setOf = (state: State, key: Uint8Array): Members =>
+export const setOf = (state: CommandContext, key: Uint8Array): Members =>
   new Members(state.blockAge, state.elements(key), isSorted(state, key));
 
 /** The set of a key, to be changed and then stored. */
-const openSet = (state: State, key: Uint8Array): Members =>
+const openSet = (state: CommandContext, key: Uint8Array): Members =>
   new Members(state.blockAge, state.openElements(key), isSorted(state, key));
 
-const store = (state: State, key: Uint8Array, set: Members): void =>
+const store = (state: CommandContext, key: Uint8Array, set: Members): void =>
   state.saveCollection(key, set.type, set);
 
 const setCommand = { group: 'set', featureLevel: 7, exits: [] } as const;

@@ -13,7 +13,7 @@ import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import type { State } from '../../state.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
 import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { draw, parseDraws } from '../draws.ts';
@@ -22,9 +22,9 @@ import { fields, type Pair } from '../encoding.ts';
 import { notAFloat, syntaxError } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey, parsePop } from '../key-arguments.ts';
+import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
 import { ITEM_BYTES } from '../reply-size.ts';
-import { isWord } from '../words.ts';
 import { parseScore } from './scores.ts';
 
 /** Commands about members of one sorted set. ranges.ts has those about ranges of them. */
@@ -34,14 +34,14 @@ const READ_UNITS = 0.5;
 const WRITE_UNITS = 2;
 
 /** The sorted set of a key, to be read; empty if the key doesn't exist. */
-export const sortedSetOf = (state: State, key: Uint8Array): SortedSet =>
+export const sortedSetOf = (state: CommandContext, key: Uint8Array): SortedSet =>
   new SortedSet(state.blockAge, state.elements(key));
 
 /** The sorted set of a key, to be changed and then stored. */
-export const openSortedSet = (state: State, key: Uint8Array): SortedSet =>
+export const openSortedSet = (state: CommandContext, key: Uint8Array): SortedSet =>
   new SortedSet(state.blockAge, state.openElements(key));
 
-export const storeSortedSet = (state: State, key: Uint8Array, set: SortedSet): void =>
+export const storeSortedSet = (state: CommandContext, key: Uint8Array, set: SortedSet): void =>
   state.saveCollection(key, ValueType.SortedSet, set);
 
 function addScored(list: ReplyList, entry: Entry): void {
@@ -54,7 +54,11 @@ function addScored(list: ReplyList, entry: Entry): void {
 type Layout = 'members' | 'flat' | 'pairs' | 'arrays';
 
 /** Whatever the layout, each member counts with its score against the limit on replies. */
-export function membersReply(state: State, entries: Iterable<Entry>, layout: Layout): Reply {
+export function membersReply(
+  state: CommandContext,
+  entries: Iterable<Entry>,
+  layout: Layout,
+): Reply {
   const list = new ReplyList(state, layout === 'pairs' ? 'pairs' : 'array');
   for (const entry of entries) {
     if (layout === 'members') {
@@ -290,7 +294,7 @@ export const zrevrank = defineAlias(zrank, {
 
 /** Removes members from one end and returns them. @param isMax the end with the highest scores */
 export function popEntries(
-  state: State,
+  state: CommandContext,
   key: Uint8Array,
   isMax: boolean,
   countMax: number,
