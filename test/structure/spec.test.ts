@@ -31,9 +31,10 @@ describe('SPEC.md', () => {
   it('has every invariant once, with a judge and a test', () => {
     const all = [
       ...numbers('S', 25),
-      ...numbers('D', 6),
-      ...numbers('R', 13),
-      ...numbers('L', 14),
+      ...numbers('E', 7),
+      ...numbers('D', 7),
+      ...numbers('R', 16),
+      ...numbers('L', 15),
       'LIN',
     ];
     for (const id of all) {

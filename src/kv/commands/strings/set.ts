@@ -158,6 +158,8 @@ export const set = defineCommand({
       return commandOf(key, value, condition, comparand, get);
     return { kind: 'setex', condition, get, ...time, key, value, comparand };
   },
+  // A SET without options usually never gets here: `StateMachine.execute` applies it directly, through
+  // `PlainSet`. test/service/plain-set.test.ts checks that both have the same effects.
   apply: (state, command) => applySet(state, command, NEVER),
 });
 
