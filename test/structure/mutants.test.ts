@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { runsAll } from '../amount.ts';
 import { ROOT } from './sources.ts';
 
 interface Mutant {
@@ -16,6 +17,7 @@ const { readMutants }: { readMutants(): Mutant[] } = await import(
   join(ROOT, 'scripts', 'mutants.mjs')
 );
 const { patched, readPatch } = await import(join(ROOT, 'scripts', 'patch.mjs'));
+const { typeErrors } = await import(join(ROOT, 'scripts', 'mutant-types.mjs'));
 
 // `npm run mutants` checks that they are caught, which takes long.
 describe('the planted bugs', () => {
@@ -29,6 +31,10 @@ describe('the planted bugs', () => {
         assert.doesNotThrow(() => patched(read(path), hunks), file);
       }
     }
+  });
+
+  it('all have the right types', { skip: !runsAll }, () => {
+    assert.deepEqual(typeErrors(mutants.map(({ file }) => file)), []);
   });
 
   it('have a description, a source and a row in results.md', () => {
