@@ -1,7 +1,7 @@
 import type { NodeId } from '../base/ids.ts';
 import { reachedByMajority } from './quorum.ts';
 
-/** The clock of a member that was not heard for so long counts as unknown. */
+/** The clock of a member that was not heard for this long counts as unknown. */
 const REPORT_AGE_MAX_MS = 2000;
 /** A smaller error is corrected by running faster or slower. */
 const JUMP_MS = 500;

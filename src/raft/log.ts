@@ -12,7 +12,7 @@ import { ConfigurationHistory } from './membership.ts';
 export class RaftLog {
   private readonly runs: TermRuns;
   private readonly levels: LevelHistory;
-  /** Who takes part. */
+  /** The configurations in this log, which name the members. */
   readonly configurations: ConfigurationHistory;
   private readonly window = new Queue<Entry>();
   private windowFrom: Index;

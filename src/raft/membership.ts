@@ -3,7 +3,7 @@ import type { Index, NodeId } from '../base/ids.ts';
 import type { ConfigurationPoint } from '../base/snapshot.ts';
 import { type Configuration, decodeConfiguration } from './configuration.ts';
 
-/** Who takes part from one entry of the log on (§6). */
+/** The voters and learners from one entry of the log on (§6). */
 export interface Membership {
   readonly voters: readonly NodeId[];
   /** During a change, the voters before it. Then each decision needs a majority of both. */

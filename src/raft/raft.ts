@@ -41,6 +41,7 @@ import {
 } from './snapshots/install-snapshot.ts';
 import { snapshotPins, snapshotRead } from './snapshots/send-snapshot.ts';
 import { type RaftOptions, RaftState } from './state.ts';
+import type { RaftStatus } from './status.ts';
 import { step } from './step.ts';
 import type { Role } from './trace.ts';
 
@@ -64,8 +65,9 @@ export interface ProgressView {
  * throws only AssertionErrors. All times are milliseconds of one monotonic clock.
  */
 export class Raft {
-  /** For invariants and tests only. */
+  /** For the simulator's invariant checkers and tests only. The host reads `status`. */
   readonly state: RaftState;
+  readonly status: RaftStatus;
   /** Whether clients should wait for a leader. */
   readonly search: LeaderSearch;
   /** The last commitIndex that an `Effects` contained. */
@@ -77,6 +79,7 @@ export class Raft {
 
   constructor(options: RaftOptions) {
     this.state = new RaftState(options);
+    this.status = this.state;
     this.state.armElectionTimer(options.nowMs);
     // An only voter needs no election timeout, because no other node could lead.
     if (this.state.quorum.hasAll(new Set([options.id]))) {
@@ -208,7 +211,7 @@ export class Raft {
     return this.state.reads;
   }
 
-  /** Who takes part, by the latest configuration in the log. */
+  /** The voters and learners, by the latest configuration in the log. */
   get membership(): Membership {
     return this.state.membership;
   }

@@ -62,9 +62,9 @@ export class ReadRounds {
 /** A follower that waits for a read index. */
 export interface AskedIndex {
   readonly incarnation: Incarnation;
-  /** Of the follower. */
+  /** The follower's number for its request. */
   readonly round: number;
-  /** Of this leader: it confirms the answer. */
+  /** This leader's round, which must be confirmed before it answers. */
   readonly confirmedBy: number;
 }
 

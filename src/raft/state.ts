@@ -92,9 +92,9 @@ export class RaftState {
   // Persistent state on all servers (Figure 2), and how much of it has become durable.
   hardState: HardState;
   readonly log: RaftLog;
-  /** Who takes part: the latest configuration in `log`. `followConfiguration` keeps it up to date. */
+  /** The members by the latest configuration in `log`. `followConfiguration` keeps it up to date. */
   membership: Membership;
-  /** Whose votes and acknowledgements decide. */
+  /** The voters whose majority decides elections and commits. */
   quorum = new Quorum([]);
   readonly durability: Durability;
 

@@ -118,7 +118,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const isMixed = raft.clusterLevel < FEATURE_LEVEL;
     if (isMixed && levelOf(record) > raft.clusterLevel) return 'outdated';
     const nowMs = this.clock.now();
-    const { uncommittedBytes } = raft.state;
+    const { uncommittedBytes } = raft.status;
     if (this.context.room.mustWait(record.length + uncommittedBytes, nowMs)) return 'overloaded';
     stampTime(record, this.logTime.read(nowMs));
     this.growth.stampCeiling(record, nowMs);
@@ -177,12 +177,12 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   get diskSpeed(): DiskSpeed {
-    return diskSpeedOf(this.context.syncs, this.raft.state, this.clock.now());
+    return diskSpeedOf(this.context.syncs, this.raft.status, this.clock.now());
   }
 
   /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
   get slowVotesMs(): number | null {
-    const { patience, role, timing } = this.raft.state;
+    const { patience, role, timing } = this.raft.status;
     const isSlow = role === 'leader' && patience.votesTookMs > slowMsOf(timing);
     return isSlow ? Math.round(patience.votesTookMs) : null;
   }

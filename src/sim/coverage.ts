@@ -374,7 +374,7 @@ const CHANGES: ReadonlyMap<string, string> = new Map([
 ]);
 const READS_OF_ALL: ReadonlySet<string> = new Set(['HGETALL', 'SMEMBERS', 'ZRANGE', 'LRANGE']);
 
-/** Of the elements in a reply. */
+/** The total length of the elements in a reply. */
 const lengthOf = (value: RespValue): number =>
   value.kind === 'array'
     ? value.items.reduce((sum, item) => sum + lengthOf(item), 0)

@@ -65,7 +65,7 @@ export interface Plan {
 export interface PlannedFault {
   readonly number: number;
   readonly atMs: number;
-  /** Of faults/kinds.ts. */
+  /** A key of the tables in faults/kinds.ts. */
   readonly kind: string;
   readonly seed: number;
 }

@@ -1,12 +1,10 @@
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Prng } from '../base/prng.ts';
-import { START_ID_BYTES } from '../base/start-history.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
-import { CLUSTER_ID_BYTES, decodeConfiguration, type Member } from '../raft/configuration.ts';
+import { decodeConfiguration, type Member } from '../raft/configuration.ts';
 import type { RaftState } from '../raft/state.ts';
 import { emptied, type Failure } from '../replica/failure.ts';
 import { Replica } from '../replica/replica.ts';
-import { openNode } from '../service/open-node.ts';
 import type { NodeProbe } from '../service/options.ts';
 import { Storage } from '../storage/storage.ts';
 import { Builds } from './builds.ts';
@@ -19,11 +17,11 @@ import {
   type StopKind,
   Violation,
 } from './observer.ts';
+import { openSimulatedNode } from './open-simulated-node.ts';
 import type { Plan } from './plan.ts';
 import { SimClock } from './platform/clock.ts';
 import { PowerCut, SimDisk } from './platform/disk.ts';
 import type { SimNetwork } from './platform/network.ts';
-import { SimPasswords } from './platform/passwords.ts';
 import { type ProcessHost, SimProcess } from './platform/process.ts';
 import type { Scheduled, Scheduler } from './platform/scheduler.ts';
 import { WallClock } from './platform/wall-clock.ts';
@@ -277,29 +275,19 @@ export class SimServer implements SimNode, ProcessHost {
     // and is refused, or becomes another member.
     if (this.usesJoin && this.run > 1 && Storage.isEmpty(this.disk))
       return emptied(name, 'the cluster');
-    return openNode({
+    return openSimulatedNode(this.member, clock, this.random, {
       name,
       members: this.knownMembers,
       joined: this.joined,
       place: { host, port, peerPort },
-      listenClients: { host, port },
-      listenPeers: { host, port: peerPort },
       disk: this.disk,
       network: network.attach(host, process),
-      clock,
-      random: this.random.fork(),
-      freshDirectoryId: this.random.bytes(16),
-      freshClusterId: this.random.bytes(CLUSTER_ID_BYTES),
-      freshStartId: this.random.bytes(START_ID_BYTES),
-      peerAuth: null,
-      passwords: new SimPasswords(clock),
       limits: plan.limits,
       raftTiming: plan.raftTiming,
       requestTiming: plan.requestTiming,
       follower: plan.follower,
       reads: plan.reads?.nodeLevel ?? 'log',
       featureLevel: this.featureLevel,
-      log: () => {},
       trace: (event) => observer.traced(this, event),
       probe: this.probe(process, observer),
       onFatal: (failure) => {

@@ -19,7 +19,7 @@ const record = encodeCommandOf('SET', 'key', 'value');
 const ROOM = 10;
 
 let machine: { lastApplied: ReturnType<typeof index>; dataBytes: number };
-let state: { uncommittedBytes: number };
+let status: { uncommittedBytes: number };
 /** How many records are committed, but not applied. */
 let waiting: number;
 let limit: GrowthLimit;
@@ -43,12 +43,12 @@ beforeEach(() => {
     membership: { voters, outgoing: [] },
     uncommittedBytes: 0,
   };
-  state = raftState;
+  status = raftState;
   const room = { usableBytes: ROOM * record.length, growthOn: (bytes: number) => bytes };
   waiting = 0;
   const raft = {
     role: 'leader',
-    state: raftState,
+    status: raftState,
     get commitIndex() {
       return machine.lastApplied + waiting;
     },
@@ -67,7 +67,7 @@ function fill(nowMs = 0): readonly [number, readonly number[]] {
   for (let appended = 0; ; appended++) {
     const lacking = limit.lackSpaceFor(record, nowMs);
     if (lacking.length > 0 || appended > 2 * ROOM) return [appended, lacking];
-    state.uncommittedBytes += record.length;
+    status.uncommittedBytes += record.length;
   }
 }
 
@@ -78,10 +78,10 @@ test('the leader appends as much before the next entry is applied as a majority 
 
 test('applied entries change what has room', () => {
   assert.deepEqual(limit.lackSpaceFor(record, 0), []);
-  state.uncommittedBytes = (ROOM - 1) * record.length;
+  status.uncommittedBytes = (ROOM - 1) * record.length;
   machine.lastApplied = index(2);
   assert.deepEqual(fill(), [1, [n1, n2, n3]]);
-  state.uncommittedBytes = 0;
+  status.uncommittedBytes = 0;
   assert.deepEqual(fill(), [ROOM, [n1, n2, n3]]);
 });
 

@@ -151,7 +151,7 @@ describe('disks that fill up together', () => {
     const isAnswered = () => {
       const count = client.replies.length;
       client.send('SET', 'k', 'x'.repeat(KIB));
-      return world.until(() => client.replies.length > count, 100);
+      return world.reaches(() => client.replies.length > count, 100);
     };
     for (let i = 0; i < 100; i++) assert.ok(isAnswered());
     // There is room for a snapshot, but not for the next segment.

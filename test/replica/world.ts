@@ -15,13 +15,11 @@ import { defaultTiming } from '../../src/raft/timing.ts';
 import type { TraceEvent } from '../../src/raft/trace.ts';
 import type { Failure } from '../../src/replica/failure.ts';
 import { Replica } from '../../src/replica/replica.ts';
-import { openNode } from '../../src/service/open-node.ts';
 import type { FollowerMode } from '../../src/service/options.ts';
-import { defaultRequestTiming } from '../../src/service/options.ts';
+import { openSimulatedNode } from '../../src/sim/open-simulated-node.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimDisk } from '../../src/sim/platform/disk.ts';
 import { SimNetwork } from '../../src/sim/platform/network.ts';
-import { SimPasswords } from '../../src/sim/platform/passwords.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
 import { Scheduler } from '../../src/sim/platform/scheduler.ts';
 import { LendingNetwork } from './lending-network.ts';
@@ -156,28 +154,20 @@ export class World {
   start(node: Node): void {
     const { scheduler } = this;
     const process = new SimProcess(scheduler);
-    const { host, port, peerPort } = node.place;
+    const { host } = node.place;
     node.process = process;
     node.failure = null;
     node.stopped = false;
     const clock = new NodeClock(scheduler, process, node);
-    const replica = openNode({
+    const replica = openSimulatedNode(node.place, clock, scheduler.random, {
       name: node.member.name,
       members: node.joined === null ? this.given : decodeConfiguration(node.joined)!.members,
       ...(node.joined === null ? {} : { joined: node.joined }),
-      listenClients: { host, port },
-      listenPeers: { host, port: peerPort },
       disk: node.disk,
       network: new LendingNetwork(this.network.attach(host, process)),
-      clock,
-      passwords: new SimPasswords(clock),
       adminPassword: node.adminPassword,
       adminUser: node.adminUser,
       expectsUsers: node.adminPassword !== null,
-      random: scheduler.random.fork(),
-      freshDirectoryId: scheduler.random.bytes(16),
-      freshClusterId: scheduler.random.bytes(16),
-      freshStartId: scheduler.random.bytes(8),
       peerAuth: this.secret && {
         secret: this.secret,
         oldSecret: this.oldSecret,
@@ -185,14 +175,12 @@ export class World {
       },
       limits: this.limits,
       raftTiming: defaultTiming,
-      requestTiming: defaultRequestTiming,
       follower: this.follower,
       reads: this.reads,
       featureLevel: node.featureLevel,
       ...(node.host === null ? {} : { host: node.host }),
       log: (line) => node.logs.push(line),
       trace: (event) => node.trace.push(event),
-      probe: null,
       onFatal: (failure) => {
         node.failure = failure;
         this.kill(node);
@@ -235,7 +223,14 @@ export class World {
     this.scheduler.run(this.scheduler.nowMs + ms);
   }
 
-  until(done: () => boolean, withinMs = 5000): boolean {
+  /** Runs until the condition holds. @throws if that takes longer than `withinMs` */
+  until(done: () => boolean, withinMs = 5000): true {
+    if (this.reaches(done, withinMs)) return true;
+    throw new Error(`not within ${withinMs} ms: ${done}`);
+  }
+
+  /** The same for a condition that may never hold. @returns whether it did */
+  reaches(done: () => boolean, withinMs = 5000): boolean {
     return this.scheduler.runUntil(done, this.scheduler.nowMs + withinMs);
   }
 
@@ -260,7 +255,7 @@ export class World {
         replica.view.lastApplied === replica.view.lastIndex
       );
     };
-    if (!this.until(elected)) throw new Error('no leader within 5 s');
+    if (!this.reaches(elected)) throw new Error('no leader within 5 s');
     return this.leader!;
   }
 
@@ -269,7 +264,7 @@ export class World {
   upgraded(): void {
     const level = Math.min(...this.nodes.map(({ featureLevel }) => featureLevel));
     const isUpgraded = () => this.nodes.every((node) => node.replica!.view.clusterLevel === level);
-    if (!this.until(isUpgraded)) throw new Error(`no feature level ${level} within 5 s`);
+    if (!this.reaches(isUpgraded)) throw new Error(`no feature level ${level} within 5 s`);
   }
 
   client(to: Node, port: number = to.place.port): SimClient {
@@ -343,7 +338,7 @@ export class SimClient {
   ask(...args: readonly (string | Uint8Array)[]): string {
     const before = this.replies.length;
     this.send(...args);
-    if (!this.world.until(() => this.replies.length > before || this.closed)) {
+    if (!this.world.reaches(() => this.replies.length > before || this.closed)) {
       throw new Error(`no answer to ${args[0]} within 5 s`);
     }
     const reply = this.replies[before];
@@ -368,7 +363,7 @@ export function add(world: World, client: SimClient, name: string, ...options: s
     shown = client.ask('MEMBER', 'ADD', name, `${name}:7001`, ...options);
     return !shown.startsWith('-TRYAGAIN');
   };
-  if (!world.until(ask)) throw new Error(shown);
+  if (!world.reaches(ask)) throw new Error(shown);
   const reply = client.replies.at(-1)!;
   const configuration = reply.kind === 'array' ? reply.items[1] : undefined;
   if (configuration?.kind !== 'bulk') throw new Error(shown);

@@ -1,13 +1,13 @@
-import type { RaftState } from '../../raft/state.ts';
+import type { RaftStatus } from '../../raft/status.ts';
 import { slowMsOf } from '../../raft/timing.ts';
 import type { DiskSpeed } from './node-figures.ts';
 import type { SyncWatch } from './sync-watch.ts';
 
 /** What the log and STATUS say about the syncs of this node. */
-export function diskSpeedOf(syncs: SyncWatch, state: RaftState, nowMs: number): DiskSpeed {
-  const { timing } = state;
+export function diskSpeedOf(syncs: SyncWatch, status: RaftStatus, nowMs: number): DiskSpeed {
+  const { timing } = status;
   // The long sync of a snapshot doesn't count as long as the log is written.
-  const hangsMs = state.isStorageStalled(nowMs) ? syncs.runningMs(nowMs) : 0;
+  const hangsMs = status.isStorageStalled(nowMs) ? syncs.runningMs(nowMs) : 0;
   const syncMs = Math.max(syncs.usualMs, hangsMs > timing.storageStallMs ? hangsMs : 0);
   if (syncMs > timing.storageStallMs) return { condition: 'stalled', syncMs };
   return { condition: syncMs > slowMsOf(timing) ? 'slow' : 'ok', syncMs };

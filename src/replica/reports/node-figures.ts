@@ -81,7 +81,7 @@ export class NodeFigures {
 
   /** The member that has this node's vote in this term; null: none. */
   get votedFor(): Member | null {
-    const id = this.view.log?.raft.state.votedFor;
+    const id = this.view.log?.raft.status.votedFor;
     return this.view.members.find((member) => member.id === id) ?? null;
   }
 

@@ -100,7 +100,7 @@ export class ReplicaView implements NodeView {
   get lastMemberId(): NodeId {
     const { raft } = this;
     const configuration = raft?.configuration ?? null;
-    const isCommitted = raft !== null && raft.state.log.configurations.since <= raft.commitIndex;
+    const isCommitted = raft !== null && raft.status.log.configurations.since <= raft.commitIndex;
     return isCommitted ? (configuration?.lastId ?? NOBODY) : NOBODY;
   }
 

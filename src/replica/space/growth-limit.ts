@@ -119,7 +119,7 @@ export class GrowthLimit {
    * member that has made none counts like this node.
    */
   private likelyDiskBytes(nowMs: number): number {
-    const { quorum } = this.raft.state;
+    const { quorum } = this.raft.status;
     const { usableBytes } = this.room;
     const last = ({ peer }: Progress) => this.reports.get(peer)?.diskBytes ?? usableBytes;
     const recent = (progress: Progress) =>
@@ -148,14 +148,14 @@ export class GrowthLimit {
 
   /** By how much the data may grow so that a majority can store it. */
   private growthOfMajority(nowMs: number): number {
-    const { quorum } = this.raft.state;
+    const { quorum } = this.raft.status;
     const diskOf = ({ peer }: Progress) => this.diskOf(peer, nowMs);
     return this.room.growthOn(quorum.reached(this.room.usableBytes, diskOf));
   }
 
   /** The voters that say that they lack the space. */
   private shortMembers(bytes: number, nowMs: number): readonly NodeId[] {
-    const { id, membership } = this.raft.state;
+    const { id, membership } = this.raft.status;
     const voters = new Set([...membership.voters, ...membership.outgoing]);
     return [...voters].filter((voter) => {
       if (voter === id) return !this.fits(bytes, this.room.usableBytes);
@@ -173,11 +173,11 @@ export class GrowthLimit {
    * this node's disk is tight.
    */
   private get unappliedBytes(): number {
-    const { commitIndex, state } = this.raft;
+    const { commitIndex, status } = this.raft;
     const next = indexPlus(this.machine.lastApplied, 1);
-    if (next > commitIndex) return state.uncommittedBytes;
+    if (next > commitIndex) return status.uncommittedBytes;
     const committed = this.raft.entriesInMemory(next, Number.POSITIVE_INFINITY, commitIndex) ?? [];
-    return committed.reduce((sum, { record }) => sum + record.length, state.uncommittedBytes);
+    return committed.reduce((sum, { record }) => sum + record.length, status.uncommittedBytes);
   }
 
   /**

@@ -35,7 +35,7 @@ export class CurrentState {
   /** §8: a new leader doesn't know what its predecessors have committed until it has committed an entry
    *  of its own term. */
   get isSettled(): boolean {
-    const { appliedIndex, role, termStart } = this.raft.state;
+    const { appliedIndex, role, termStart } = this.raft.status;
     return role !== 'leader' || appliedIndex >= termStart;
   }
 
@@ -54,7 +54,7 @@ export class CurrentState {
    * down.
    */
   leadFreshness(nowMs: number): void {
-    const { appliedIndex, quorum, termStart } = this.raft.state;
+    const { appliedIndex, quorum, termStart } = this.raft.status;
     if (appliedIndex < termStart || this.awaitsDisk) return;
     this.freshMs = quorum.reached(nowMs, (peer) => peer.lastHeardMs);
   }
@@ -65,7 +65,7 @@ export class CurrentState {
   private followFreshness(): void {
     const { commitIndex, heardMs, raft, term } = this;
     if (raft.role === 'leader') return;
-    const { appliedIndex, log } = raft.state;
+    const { appliedIndex, log } = raft.status;
     if (heardMs === 0 || appliedIndex < commitIndex || commitIndex < log.base.index) return;
     // This node may have led since then.
     if (log.termAt(commitIndex) === term) this.freshMs = Math.max(heardMs, this.freshMs ?? heardMs);
@@ -74,7 +74,7 @@ export class CurrentState {
   /** Whether everything is applied that was committed at this time. */
   includes(timeMs: number): boolean {
     const sinceMs = timeMs + MESSAGE_MS;
-    const { appliedIndex, currentTerm, log, quorum, role } = this.raft.state;
+    const { appliedIndex, currentTerm, log, quorum, role } = this.raft.status;
     if (role === 'leader') {
       const heardMs = quorum.reached(Number.POSITIVE_INFINITY, (peer) => peer.lastHeardMs);
       return this.isSettled && heardMs >= sinceMs;

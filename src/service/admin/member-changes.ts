@@ -153,7 +153,7 @@ export class Members {
         return error(`ERR ${to.name} has no vote, so it can't lead`);
       if (this.silentAmong([to.id]).length > 0) return error(`ERR ${to.name} doesn't respond`);
       if (growth.isFull(to.id)) return error(`ERR ${to.name} can't lead: its disk is full`);
-      if (raft.state.peer(to.id)?.isLoading === true)
+      if (raft.status.peer(to.id)?.isLoading === true)
         return tryAgain(`${to.name} is loading its data, and can't lead before that`);
     }
     const isFull = (id: NodeId) => growth.isFull(id);
@@ -181,7 +181,7 @@ export class Members {
     const wanted = plan(configuration);
     if ('kind' in wanted) return wanted;
     if (wanted === configuration) {
-      return { index: raft.state.log.configurations.since, term: currentTerm, configuration };
+      return { index: raft.status.log.configurations.since, term: currentTerm, configuration };
     }
     if (changeRefusal !== null) return tryAgain(REASONS[changeRefusal]);
     const index = raft.changeMembers(wanted);
@@ -202,7 +202,7 @@ export class Members {
 
   /** Whether no process has ever run as this member, as far as this leader knows. */
   private isUnheard(id: NodeId): boolean {
-    const progress = this.view.raft!.state.peer(id);
+    const progress = this.view.raft!.status.peer(id);
     return progress?.incarnation === NO_INCARNATION && progress.matchIndex === INDEX_ZERO;
   }
 

@@ -61,7 +61,7 @@ export class Proposals {
     }
     if (index === 'too-long') {
       request.answer(
-        tooLong('command', request.record.length, log!.raft.state.limits.entryBytesMax),
+        tooLong('command', request.record.length, log!.raft.status.limits.entryBytesMax),
       );
       return true;
     }

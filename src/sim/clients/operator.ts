@@ -45,7 +45,7 @@ export interface Command {
   readonly node: number;
   readonly args: readonly string[];
   readonly withinMs: number;
-  /** Whose command it is; undefined: that of `default`. */
+  /** The user who sends it; undefined: `default`. */
   readonly login?: Login | undefined;
   /** It is sent over a second connection, as by another client. */
   readonly isElsewhere?: boolean;

@@ -35,7 +35,7 @@ export interface Witness {
   traced(node: CoreNode, event: TraceEvent): void;
   /** The node's durable image has changed. */
   durable(node: CoreNode): void;
-  /** The disk has returned so many entries; 0: the read failed. */
+  /** The disk has returned this many entries; 0: the read failed. */
   read(node: CoreNode, entries: number): void;
   /** The node's state machine has applied an entry or installed a snapshot. */
   applied(node: CoreNode): void;

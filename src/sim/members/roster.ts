@@ -10,7 +10,7 @@ interface Appended {
   readonly membership: Membership;
 }
 
-/** Who votes, by all logs of a run: the last committed configuration, and every later one that some
+/** The voters, by all logs of a run: the last committed configuration, and every later one that some
  *  log may still have. */
 export class Roster {
   private readonly first: Membership;

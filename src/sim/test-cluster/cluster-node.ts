@@ -3,12 +3,10 @@ import type { Member } from '../../raft/configuration.ts';
 import type { RaftTiming } from '../../raft/timing.ts';
 import type { Failure } from '../../replica/failure.ts';
 import { Replica } from '../../replica/replica.ts';
-import { openNode } from '../../service/open-node.ts';
-import { defaultRequestTiming } from '../../service/options.ts';
+import { openSimulatedNode } from '../open-simulated-node.ts';
 import { SimClock } from '../platform/clock.ts';
 import { MemoryDisk } from '../platform/memory-disk.ts';
 import type { SimNetwork } from '../platform/network.ts';
-import { SimPasswords } from '../platform/passwords.ts';
 import { SimProcess } from '../platform/process.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
 
@@ -91,31 +89,18 @@ export class ClusterNode {
   start(): void {
     if (this.process !== null) return;
     const { member, scheduler } = this;
-    const { host, name, peerPort, port } = member;
+    const { host, name } = member;
     const { random } = scheduler;
     const process = new SimProcess(scheduler);
     const clock = new SimClock(scheduler, process);
-    const replica = openNode({
+    const replica = openSimulatedNode(member, clock, random, {
       name,
       members: this.members,
-      listenClients: { host, port },
-      listenPeers: { host, port: peerPort },
       disk: this.disk,
       network: this.network.attach(host, process),
-      clock,
-      passwords: new SimPasswords(clock),
-      random: random.fork(),
-      freshDirectoryId: random.bytes(16),
-      freshClusterId: random.bytes(16),
-      freshStartId: random.bytes(8),
-      peerAuth: null,
       limits,
       raftTiming: timing,
-      requestTiming: defaultRequestTiming,
       follower: 'proxy',
-      log: () => {},
-      trace: null,
-      probe: null,
       onFatal: (failure) => this.fail(failure),
     });
     this.process = process;

@@ -93,7 +93,7 @@ export class RightsCluster {
   private talk(client: SimClient, lines: readonly string[]): string {
     for (const line of lines) client.send(...line.split(' '));
     const isOver = () => client.closed || client.replies.length >= lines.length;
-    if (!this.world.until(isOver)) throw new Error(`no reply to ${lines.join(', ')}`);
+    if (!this.world.reaches(isOver)) throw new Error(`no reply to ${lines.join(', ')}`);
     return client.replies
       .splice(0)
       .map((reply) => show(reply).replaceAll('\n', ' '))

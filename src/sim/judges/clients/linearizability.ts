@@ -129,7 +129,7 @@ export class LinearizabilityJudge extends Observer {
 
   /**
    * Removes operations of unknown outcome that never took effect. For each command the ledger tells
-   * how many entries are left after the answered operations. So many of the unknown ones stay: the
+   * how many entries are left after the answered operations. That many of the unknown ones stay: the
    * earliest, which can take every place that a later one could.
    */
   private withoutThoseNeverApplied(

@@ -35,7 +35,7 @@ interface FormerState {
 
 /**
  * R11, stale reads: a read of level `stale` is true of the state after some entry, and on one connection
- * it never goes back. If the node states an age, the state has everything that was committed so long
+ * it never goes back. If the node states an age, the state has everything that was committed that long
  * before the read was sent. The age doesn't include how late the node's last message was.
  *
  * Evidence: the clients' reports, the log, and what each node had applied. A value that occurs several

@@ -9,7 +9,7 @@ import { Judge } from '../judge.ts';
 interface Request {
   /** ADD, REMOVE or MOVE. */
   readonly action: string;
-  /** Of the member that joins, leaves or moves. */
+  /** Names the member that joins, leaves or moves. */
   readonly name: string;
   /** Where it is from then on. */
   readonly place: string | undefined;

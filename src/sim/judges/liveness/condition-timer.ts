@@ -1,7 +1,7 @@
 import type { SimNode } from '../../observer.ts';
 
 /**
- * A process that hasn't run for so long was paused, and that time doesn't count. A leader runs at
+ * A process that hasn't run for this long was paused, and that time doesn't count. A leader runs at
  * least once per heartbeat, up to 100 ms apart on a slow clock.
  */
 const PAUSE_MS = 150;

@@ -28,7 +28,7 @@ const SAMPLE_MS = 250;
  */
 const SPREAD_MAX = 1.25;
 /**
- * A snapshot that was last sent to a follower so long ago is certainly no longer kept for it: a
+ * A snapshot that was last sent to a follower this long ago is certainly no longer kept for it: a
  * leader sends with every heartbeat, and is paused for a few seconds at most.
  */
 const PIN_MS = 10_000;
@@ -36,10 +36,10 @@ const PIN_MS = 10_000;
 const RETRY_MS = 12_000;
 /**
  * Files are removed and snapshots written between other disk operations, however slow the disk is.
- * So many operations may come first, …
+ * This many operations may come first, …
  */
 const OPERATIONS_MAX = 400;
-/** … and so many more for each file to remove, because each removal is followed by a sync. */
+/** … and this many more for each file to remove, because each removal is followed by a sync. */
 const OPERATIONS_MAX_PER_FILE = 20;
 /** Once the faults have stopped, the disk has nothing else to do. */
 const IDLE_MS = 2000;
@@ -69,7 +69,7 @@ class DirectoryRecord {
   /** Backups that have begun and may not have ended. Each may keep one snapshot, without its log. */
   backups = 0;
   /**
-   * After damage it is unknown which two snapshots the node considers intact. So many more must be
+   * After damage it is unknown which two snapshots the node considers intact. This many more must be
    * taken before it is known again.
    */
   snapshotsInDoubt = 0;
@@ -368,7 +368,7 @@ function obsoleteFiles(
 }
 
 /**
- * At least so many bytes of a full segment are batches: the log moves to the next segment only when
+ * At least this many bytes of a full segment are batches: the log moves to the next segment only when
  * a record no longer fits.
  */
 function batchBytesMin({ bytes }: Segment, { entryBytesMax }: Limits): number {
