@@ -1,4 +1,5 @@
 import type { Outcome } from '../../../client/outcome.ts';
+import { findsNothing } from '../../checker/attempts.ts';
 import { components, type Operation } from '../../checker/history.ts';
 import { EXPIRED, FLUSHED } from '../../checker/keyspace-facts.ts';
 import { keyspace } from '../../checker/keyspace-model.ts';
@@ -15,7 +16,6 @@ import { respText } from '../../reference/command-text.ts';
 import { isRead, keysWithNewDeadline } from '../../reference/commands.ts';
 import type { Chronicle } from '../chronicle/chronicle.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
-import { findsNothing } from './attempts.ts';
 
 type KeyOperation = Operation<readonly string[], string>;
 

@@ -1,9 +1,9 @@
 import type { Outcome } from '../../../client/outcome.ts';
+import { findsNothing } from '../../checker/attempts.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
 import { NIL } from '../../reference/store.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
-import { findsNothing } from './attempts.ts';
 import { CommandJudge } from './command-judge.ts';
 
 /** Counts for all operations with the same words. */

@@ -1,4 +1,4 @@
-import { NIL } from '../../reference/store.ts';
+import { NIL } from '../reference/store.ts';
 
 /** The log has BLMOVE as LMOVE, which is therefore judged in the same way. */
 const ATTEMPTS: ReadonlySet<string> = new Set(['LMOVE']);
