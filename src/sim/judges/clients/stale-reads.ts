@@ -97,8 +97,8 @@ export class StaleReadJudge extends CommandJudge {
 
   /**
    * Followers learn from AppendEntries what is committed, and leaders from the replies that they still
-   * lead. A new leader doesn't know what was committed before its election (§8). That is no excuse: until
-   * it does, its messages tell nothing.
+   * lead. A new leader doesn't know what was committed before its election (§8). That is no excuse:
+   * until it does, its messages tell nothing.
    */
   override heard({ host, raftState }: SimNode, message: Message): void {
     if (raftState === null) return;
