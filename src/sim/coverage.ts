@@ -290,7 +290,7 @@ export class Coverage extends Observer {
     if (READS_OF_ALL.has(args[0]!) && lengthOf(outcome.value) > PACKED_BYTES_MAX) {
       this.count('large collection read');
     }
-    if (args[2]?.startsWith('taken.') === true) {
+    if (args[0] === 'BLPOP' || args[2]?.startsWith('taken.') === true) {
       this.count(`blocking pop ${outcome.value.kind === 'null' ? 'timed out' : 'took an element'}`);
     }
     if (args[0] !== 'TRANSACTION') return;

@@ -1,7 +1,7 @@
 import { NIL } from '../reference/store.ts';
 
 /** The log has BLMOVE as LMOVE, which is therefore judged in the same way. */
-const ATTEMPTS: ReadonlySet<string> = new Set(['LMOVE']);
+const ATTEMPTS: ReadonlySet<string> = new Set(['LMOVE', 'BLPOP', 'BRPOP']);
 
 /**
  * Whether a blocking pop has found nothing, or one of its attempts. One command may leave any number of

@@ -33,9 +33,11 @@ function* push(operator: Operator): ClientScenario {
 function* wait(operator: Operator): ClientScenario {
   const { random } = operator;
   for (let i = 0; i < COMMANDS; i++) {
-    const key = pick(random, keysOf(operator));
-    const operands = [key, `taken.${key}`, 'LEFT', 'RIGHT'];
+    const keys = random.chance(0.5) ? keysOf(operator) : [pick(random, keysOf(operator))];
     // The log has the attempts, which have no timeout.
-    yield* operator.call(['BLMOVE', ...operands, pick(random, TIMEOUTS)], ['LMOVE', ...operands]);
+    const move = ['LMOVE', keys[0]!, `taken.${keys[0]}`, 'LEFT', 'RIGHT'];
+    const attempt = pick(random, [move, ['BLPOP', ...keys], ['BRPOP', ...keys]]);
+    const name = attempt === move ? 'BLMOVE' : attempt[0]!;
+    yield* operator.call([name, ...attempt.slice(1), pick(random, TIMEOUTS)], attempt);
   }
 }

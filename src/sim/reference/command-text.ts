@@ -106,6 +106,8 @@ export function wordsOf(command: Command): string[] {
     }
     case 'lpop':
       return [command.atEnd ? 'RPOP' : 'LPOP', textOf(command.key)];
+    case 'blpop':
+      return [command.atEnd ? 'BRPOP' : 'BLPOP', ...command.keys.map(textOf)];
     case 'lrange':
     case 'ltrim': {
       const { kind, key, start, stop } = command;

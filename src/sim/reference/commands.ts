@@ -24,7 +24,7 @@ const TYPES: ReadonlyMap<string, string> = new Map(
     hash: 'HGET HLEN HGETALL HDEL HSET HINCRBY',
     set: 'SADD SREM SMOVE SMEMBERS SCARD',
     zset: 'ZADD ZINCRBY ZREM ZPOPMIN ZCARD ZRANGE',
-    list: 'LPUSH RPUSH LPOP RPOP LLEN LRANGE LTRIM LREM LMOVE',
+    list: 'LPUSH RPUSH LPOP RPOP BLPOP BRPOP LLEN LRANGE LTRIM LREM LMOVE',
   }).flatMap(([type, names]) => names.split(' ').map((name) => [name, type])),
 );
 
@@ -204,6 +204,8 @@ export function keysOf(words: readonly string[]): readonly string[] {
     case 'EXISTS':
     case 'MGET':
     case 'KEYREV':
+    case 'BLPOP':
+    case 'BRPOP':
       return words.slice(1);
     case 'COPY':
     case 'RENAME':

@@ -21,6 +21,13 @@ export function replyAboutList(store: CollectionStore, words: readonly string[])
       change(command === 'RPOP' ? entries.slice(0, -1) : entries.slice(1));
       return bulk(popped[0]);
     }
+    case 'BLPOP':
+    case 'BRPOP': {
+      // One attempt, so there is no timeout among the words.
+      const first = [key, ...others].find((each) => store.collection(each) !== undefined);
+      if (first === undefined) return NIL;
+      return `[$${first} ${replyAboutList(store, [command.slice(1), first])}]`;
+    }
     case 'LLEN':
       return `:${entries.length}`;
     case 'LRANGE':

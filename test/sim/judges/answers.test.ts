@@ -13,6 +13,7 @@ import { LinearizabilityJudge } from '../../../src/sim/judges/clients/linearizab
 import { ReadIndexJudge } from '../../../src/sim/judges/clients/read-index.ts';
 import { ReplyJudge } from '../../../src/sim/judges/clients/replies.ts';
 import { StateMachineJudge } from '../../../src/sim/judges/consensus/state-machines.ts';
+import { NIL } from '../../../src/sim/reference/store.ts';
 import { catches, commandEntry, entryOf, Stage, setEntry } from './stage.ts';
 
 const incr = (at: number) => commandEntry(at, 1, { kind: 'incrby', key: bytesOf('n'), delta: 1 });
@@ -102,6 +103,44 @@ describe('R5: replies are true', () => {
     for (const at of [1, 2, 3]) stage.apply(1, at);
     stage.answer(set, '+OK');
     stage.answer(one, ':2');
+  });
+
+  describe('of a blocking pop', () => {
+    const key = bytesOf('jobs');
+    const attempt = (at: number) =>
+      commandEntry(at, 1, { kind: 'blpop', atEnd: false, keys: [key] });
+    /** The first attempt has found nothing. An element follows, and then the second attempt. */
+    function waiting() {
+      const stage = answers();
+      const push: Command = {
+        kind: 'lpush',
+        atEnd: true,
+        mustExist: false,
+        key,
+        elements: [bytesOf('job')],
+      };
+      stage.beginTerm([attempt(1), commandEntry(2, 1, push), attempt(3)]);
+      stage.invoke('RPUSH jobs job');
+      return { stage, pop: stage.invoke('BLPOP jobs') };
+    }
+
+    test('accepts several attempts for one command', () => {
+      const { stage, pop } = waiting();
+      for (const at of [1, 2, 3]) stage.apply(1, at);
+      stage.return(pop, { kind: 'unknown', reason: 'lost' });
+    });
+
+    test('reports a timeout although an attempt takes an element', () => {
+      const { stage, pop } = waiting();
+      for (const at of [1, 2]) stage.apply(1, at);
+      stage.answer(pop, NIL);
+      catches('R5', () => stage.apply(1, 3), /applied 1 times/);
+    });
+
+    test('reports a timeout without an attempt', () => {
+      const { stage, pop } = waiting();
+      catches('R5', () => stage.answer(pop, NIL), /no attempt has found the lists empty/);
+    });
   });
 
   test('reports OK for a command that is not applied', () => {
