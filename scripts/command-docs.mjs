@@ -143,7 +143,7 @@ export function clientLists(commands) {
     list('BLOCKING', (spec) => isStored(spec) && spec.waiting !== null),
     '/** They change nothing, and every node answers them. */',
     list('ANYWHERE', (spec) => !isStored(spec) && spec.isRead),
-    '/** Of READS and WRITES, the ones that name no key. */',
+    '/** The commands in READS and WRITES that name no key. */',
     list('KEYLESS', (spec) => isStored(spec) && !hasKeys(spec) && spec.name !== 'transaction'),
     '/** Their second argument says how many keys follow. */',
     list('COUNTED', ({ keys }) => keys.countAt === 2 && keys.first === 0),

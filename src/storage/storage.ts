@@ -40,7 +40,7 @@ export interface StorageStats {
   readonly batches: number;
   /** Written to the log. */
   readonly bytes: number;
-  /** Of batches and of slots of the hard state. */
+  /** How many syncs there were, of log batches and of the hard state. */
   readonly syncs: number;
   /** The current number of files of the log. */
   readonly segments: number;

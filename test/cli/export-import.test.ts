@@ -15,7 +15,7 @@ import { fc } from '../properties.ts';
 import { backupOf, backupOfMachine } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 import { type Answer, FakeServer, keyspace } from './fake-server.ts';
-import { newTold, serveTold } from './told-server.ts';
+import { newKv, serveTold } from './test-machine-server.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-export-'));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -201,34 +201,34 @@ describe('dkvs import', () => {
 
   describe('of collections', () => {
     it('creates what was exported, in several lines for a large one', async () => {
-      const [from, to] = [newTold(), newTold()];
+      const [from, to] = [newKv(), newKv()];
       const many = Array.from({ length: 5000 }, (_, i) => [`f${i}`, `value ${i}`]).flat();
-      from.tellWords(['HSET', 'large', ...many]);
-      from.tellWords(['HSET', 'small', 'z', '1', '\xff', '2']);
-      from.tellWords(['SADD', 'set', ...many]);
-      from.tell('SADD numbers 3 1 2');
-      from.tellWords(['ZADD', 'zset', ...many.flatMap((name, i) => [`${i % 7}.5`, name])]);
-      from.tellWords(['ZADD', 'few', 'inf', 'b', '-0', 'a', '1e-300', '\xff', '-inf', '']);
-      from.tellWords(['HSET', 'odd', '', '', '__proto__', 'p', '10', 'x', '2', 'y']);
-      from.tell('HPEXPIREAT odd 99999999 FIELDS 2 10 __proto__');
-      from.tell('HPEXPIREAT large 99999998 FIELDS 2 f1 f4999');
-      from.tellWords(['RPUSH', 'list', ...many]);
-      from.tell('PEXPIREAT large 99999999');
-      from.tell('SET s v');
-      for (let i = 1; i <= 300; i++) from.tell(`XADD events ${i} name value${i}`);
-      from.tell('XADD short 5-1 \xff 1');
+      from.runWords(['HSET', 'large', ...many]);
+      from.runWords(['HSET', 'small', 'z', '1', '\xff', '2']);
+      from.runWords(['SADD', 'set', ...many]);
+      from.run('SADD numbers 3 1 2');
+      from.runWords(['ZADD', 'zset', ...many.flatMap((name, i) => [`${i % 7}.5`, name])]);
+      from.runWords(['ZADD', 'few', 'inf', 'b', '-0', 'a', '1e-300', '\xff', '-inf', '']);
+      from.runWords(['HSET', 'odd', '', '', '__proto__', 'p', '10', 'x', '2', 'y']);
+      from.run('HPEXPIREAT odd 99999999 FIELDS 2 10 __proto__');
+      from.run('HPEXPIREAT large 99999998 FIELDS 2 f1 f4999');
+      from.runWords(['RPUSH', 'list', ...many]);
+      from.run('PEXPIREAT large 99999999');
+      from.run('SET s v');
+      for (let i = 1; i <= 300; i++) from.run(`XADD events ${i} name value${i}`);
+      from.run('XADD short 5-1 \xff 1');
       for (const key of ['events', 'short', 'empty']) {
-        from.tell(`XGROUP CREATE ${key} g 0 MKSTREAM`);
-        from.tell(`XREADGROUP GROUP g a COUNT 200 STREAMS ${key} >`);
+        from.run(`XGROUP CREATE ${key} g 0 MKSTREAM`);
+        from.run(`XREADGROUP GROUP g a COUNT 200 STREAMS ${key} >`);
       }
-      from.tell('XREADGROUP GROUP g b COUNT 2 STREAMS events >');
-      from.tell('XDEL events 300');
+      from.run('XREADGROUP GROUP g b COUNT 2 STREAMS events >');
+      from.run('XDEL events 300');
       const file = join(root, 'hashes');
       writeFileSync(file, backupOfMachine(from.machine));
       const { out } = await dkvs(['export', '--from', file]);
       assert.match(out, /"hash64":\{"eg==":"MQ==","\/w==":"Mg=="\}/);
       assert.ok(out.split('"more":true').length > 2);
-      to.tell('HSET large old 1');
+      to.run('HSET large old 1');
       const server = await serveTold(to);
       const ran = await dkvs(['import', '--connect', server.address], out);
       assert.equal(ran.err, '12 keys set\n');
@@ -253,15 +253,15 @@ describe('dkvs import', () => {
           `XPENDING ${key} g - + 300 a`,
         ]),
       ]) {
-        assert.deepEqual(sorted(to.tell(line)), sorted(from.tell(line)), line);
+        assert.deepEqual(sorted(to.run(line)), sorted(from.run(line)), line);
       }
-      to.tell('DEL small');
-      to.tell('HSET large old 1');
+      to.run('DEL small');
+      to.run('HSET large old 1');
       const kept = await dkvs(['import', '--nx', '--connect', server.address], out);
       await server.close();
       assert.match(kept.err, /^1 key set, 11 skipped/);
-      assert.deepEqual(to.tell('HLEN large'), integer(5001));
-      assert.deepEqual(to.tell('HLEN small'), integer(2));
+      assert.deepEqual(to.run('HLEN large'), integer(5001));
+      assert.deepEqual(to.run('HLEN small'), integer(2));
     });
 
     /** Large hashes and sets have no order that clients could rely on. */

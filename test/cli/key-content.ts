@@ -1,5 +1,5 @@
 import { byteString } from '../../src/base/bytes.ts';
-import { plain, type Told } from '../kv/told.ts';
+import { plain, type TestMachine } from '../kv/test-machine.ts';
 
 /** The command that reads a value of each type. */
 const READING: Readonly<Record<string, (key: string) => readonly string[]>> = {
@@ -17,8 +17,8 @@ export interface KeyContent {
 }
 
 /** All keys with type, value and times, as text. Hashes and sets have no order. */
-export function contentOf(told: Told): ReadonlyMap<string, KeyContent> {
-  const ask = (...words: readonly string[]): unknown => textsIn(plain(told.tellWords(words)));
+export function contentOf(kv: TestMachine): ReadonlyMap<string, KeyContent> {
+  const ask = (...words: readonly string[]): unknown => textsIn(plain(kv.runWords(words)));
   const readStream = (key: string) => [
     ask('XRANGE', key, '-', '+'),
     ask('XINFO', 'STREAM', key),

@@ -3,11 +3,11 @@ import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { Crc64 } from '../../src/cli/import/redis/crc64.ts';
 import { main } from '../../src/cli/main.ts';
-import type { Told } from '../kv/told.ts';
+import type { TestMachine } from '../kv/test-machine.ts';
 import { FakeIo } from './fake-io.ts';
 import { contentOf } from './key-content.ts';
 import { dataCommands, fieldExpiryCommands, samples, streamCommands } from './rdb-samples.ts';
-import { newTold, serveTold } from './told-server.ts';
+import { newKv, serveTold } from './test-machine-server.ts';
 
 const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 
@@ -27,8 +27,8 @@ async function run(file: Uint8Array, ...flags: readonly string[]): Promise<Ran> 
 const dryRun = (file: Uint8Array, ...flags: readonly string[]): Promise<Ran> =>
   run(file, '--dry-run', ...flags);
 
-async function importInto(told: Told, file: Uint8Array, ...flags: string[]): Promise<Ran> {
-  const server = await serveTold(told);
+async function importInto(kv: TestMachine, file: Uint8Array, ...flags: string[]): Promise<Ran> {
+  const server = await serveTold(kv);
   try {
     return await run(file, '--connect', server.address, ...flags);
   } finally {
@@ -48,14 +48,14 @@ const text = (value: string): string => String.fromCharCode(value.length) + valu
 describe('dkvs import of an RDB file', () => {
   for (const [server, base64] of Object.entries(samples)) {
     it(`sets what ${server} had, and names the rest`, async () => {
-      const [expected, told] = [newTold(), newTold()];
+      const [expected, kv] = [newKv(), newKv()];
       const hasFieldExpiry = server !== 'Redis 6.2';
-      for (const words of [...dataCommands, ...streamCommands]) expected.tellWords(words);
-      if (hasFieldExpiry) for (const words of fieldExpiryCommands) expected.tellWords(words);
+      for (const words of [...dataCommands, ...streamCommands]) expected.runWords(words);
+      if (hasFieldExpiry) for (const words of fieldExpiryCommands) expected.runWords(words);
       // It didn't count what a group has read.
-      if (server === 'Redis 6.2') expected.tell('XGROUP SETID stream group 1-1');
+      if (server === 'Redis 6.2') expected.run('XGROUP SETID stream group 1-1');
       const file = Buffer.from(base64, 'base64');
-      const { code, err } = await importInto(told, file, '--skip');
+      const { code, err } = await importInto(kv, file, '--skip');
       assert.equal(code, 0, err);
       assert.match(err, /^19 keys set/m);
       assert.equal(
@@ -63,13 +63,13 @@ describe('dkvs import of an RDB file', () => {
         server === 'Redis 8.8',
       );
       assert.equal(/^left out: key "array": arrays can't be/m.test(err), server === 'Redis 8.8');
-      assert.deepEqual(contentOf(told), contentOf(expected));
+      assert.deepEqual(contentOf(kv), contentOf(expected));
     });
   }
 
   it('stops at the first key that it cannot take', async () => {
-    const told = newTold();
-    const { code, err } = await importInto(told, Buffer.from(samples['Redis 8.8'], 'base64'));
+    const kv = newKv();
+    const { code, err } = await importInto(kv, Buffer.from(samples['Redis 8.8'], 'base64'));
     assert.equal(code, 1);
     assert.match(
       err,
@@ -78,7 +78,7 @@ describe('dkvs import of an RDB file', () => {
   });
 
   it('reads the formats of old versions', async () => {
-    const told = newTold();
+    const kv = newKv();
     const zipmap = '\x02\x01a\x02\x01xy?\x02bb\x00\x00\xff';
     const ziplist = `${'\0'.repeat(10)}\x00\x02ab\x04\xc0\xff\xff\x04\xfe\x80\x03\xf3\x02\xf0\x00\x00\x80\xff`;
     const file = Buffer.concat([
@@ -89,13 +89,13 @@ describe('dkvs import of an RDB file', () => {
       latin1(`\x03${text('scores')}\x03${text('a')}\x031.5${text('b')}\xfe${text('c')}\xff`),
       Buffer.of(0xff),
     ]);
-    const { err } = await importInto(told, file);
+    const { err } = await importInto(kv, file);
     assert.equal(err, '4 keys set\n');
-    assert.deepEqual(told.plain('HGETALL map'), ['a', 'xy', 'bb', '']);
-    assert.equal(told.plain('EXPIRETIME map'), 2 ** 31 - 1);
-    assert.deepEqual(told.plain('LRANGE ziplist 0 -1'), ['ab', '-1', '-128', '2', '-8388608']);
-    assert.deepEqual(told.plain('LRANGE list 0 -1'), ['a', '-2']);
-    assert.deepEqual(told.plain('ZRANGE scores 0 -1 WITHSCORES'), [
+    assert.deepEqual(kv.plain('HGETALL map'), ['a', 'xy', 'bb', '']);
+    assert.equal(kv.plain('EXPIRETIME map'), 2 ** 31 - 1);
+    assert.deepEqual(kv.plain('LRANGE ziplist 0 -1'), ['ab', '-1', '-128', '2', '-8388608']);
+    assert.deepEqual(kv.plain('LRANGE list 0 -1'), ['a', '-2']);
+    assert.deepEqual(kv.plain('ZRANGE scores 0 -1 WITHSCORES'), [
       'c',
       -Infinity,
       'a',
@@ -123,10 +123,10 @@ describe('dkvs import of an RDB file', () => {
     const first = await dryRun(file);
     assert.match(first.err, /^left out: database 5: DKVS has one database.*--db 5/m);
     assert.match(first.err, /^2 keys can be imported, 1 left out$/m);
-    const told = newTold();
-    const { code, err } = await importInto(told, file, '--db', '5');
+    const kv = newKv();
+    const { code, err } = await importInto(kv, file, '--db', '5');
     assert.deepEqual([code, err], [0, '2 keys set\n']);
-    assert.deepEqual(told.plain('EXISTS c d a b'), 2);
+    assert.deepEqual(kv.plain('EXISTS c d a b'), 2);
   });
 
   it('names functions, modules and unknown types', async () => {
@@ -141,19 +141,19 @@ describe('dkvs import of an RDB file', () => {
   });
 
   it('leaves a key as it was if a late element is too long', async () => {
-    const told = newTold();
-    told.tell('SET list old');
+    const kv = newKv();
+    kv.run('SET list old');
     const long = 10_001;
     const head = Buffer.from([0x80, ...Buffer.from(long.toString(16).padStart(8, '0'), 'hex')]);
     const elements = [...Array.from({ length: 1100 }, () => text('e')), head.toString('latin1')];
     const list = `\x01${text('list')}\x44\x4d${elements.join('')}${'x'.repeat(long)}`;
     const file = fileOf(list, `\x00${text('after')}${text('v')}`);
-    const { code, err } = await importInto(told, file, '--skip');
+    const { code, err } = await importInto(kv, file, '--skip');
     assert.equal(code, 0);
     assert.match(err, /^left out: key "list": a value has 10001 bytes; the limit is /m);
     assert.match(err, /^1 key set, 1 left out$/m);
-    assert.deepEqual(told.plain('GET list'), 'old');
-    assert.equal(told.plain('DBSIZE'), 2);
+    assert.deepEqual(kv.plain('GET list'), 'old');
+    assert.equal(kv.plain('DBSIZE'), 2);
   });
 });
 

@@ -5,9 +5,9 @@ import { encodeCommand, levelOf } from '../../src/kv/commands/command.ts';
 import { transaction } from '../../src/kv/commands/transaction.ts';
 import { argumentsOf } from './commands.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
-const atLevel = (level: number): Told => new Told({}, machineOfLevel(level));
+const atLevel = (level: number): TestMachine => new TestMachine({}, machineOfLevel(level));
 
 const wordsOf = (commands: readonly (readonly string[])[]): string[] => [
   'TRANSACTION',
@@ -23,15 +23,15 @@ const WRITES = [
   ['PUBLISH', 'news', 'hello'],
 ];
 
-function filled(): Told {
-  const told = atLevel(8);
+function filled(): TestMachine {
+  const kv = atLevel(8);
   for (const line of ['SET text old', 'SET gone 1', 'HSET hash field old', 'RPUSH list a'])
-    told.tell(line);
+    kv.run(line);
   // EVAL stores its source, also if it fails.
   for (const [name, source] of [...WRITES, ...FAILURES]) {
-    if (name === 'EVAL') told.tellWords(['SCRIPT', 'LOAD', source!]);
+    if (name === 'EVAL') kv.runWords(['SCRIPT', 'LOAD', source!]);
   }
-  return told;
+  return kv;
 }
 
 const FAILURES = [
@@ -41,10 +41,10 @@ const FAILURES = [
   ['EVAL', "redis.call('SET', 'other', 1) return redis.error_reply('TRYAGAIN no')", '0'],
 ];
 
-const contentOf = (told: Told): unknown => [
-  told.machine.revision,
+const contentOf = (kv: TestMachine): unknown => [
+  kv.machine.revision,
   ...['MGET text gone other', 'HGETALL hash', 'LRANGE list 0 -1', 'ZCARD board'].map((line) =>
-    told.plain(line),
+    kv.plain(line),
   ),
 ];
 
@@ -52,8 +52,8 @@ describe('TRANSACTION … ATOMIC', () => {
   it('does and answers the same as the plain form if no command fails', () => {
     const [atomic, other] = [filled(), filled()];
     assert.deepEqual(
-      atomic.tellWords([...wordsOf(WRITES), 'atomic']),
-      other.tellWords(wordsOf(WRITES)),
+      atomic.runWords([...wordsOf(WRITES), 'atomic']),
+      other.runWords(wordsOf(WRITES)),
     );
     assert.equal(atomic.machine.hash(), other.machine.hash());
     assert.equal(atomic.plain('TRANSACTION IFREV text 1 2 DEL text ATOMIC'), null);
@@ -61,10 +61,10 @@ describe('TRANSACTION … ATOMIC', () => {
 
   it('undoes strings, collections and scripts if a command fails', () => {
     for (const failure of FAILURES) {
-      const told = filled();
-      const before = contentOf(told);
-      const { revision } = told.machine;
-      const reply = told.tellWords([
+      const kv = filled();
+      const before = contentOf(kv);
+      const { revision } = kv.machine;
+      const reply = kv.runWords([
         ...wordsOf([...WRITES, failure, ['SET', 'other', '2']]),
         'ATOMIC',
       ]);
@@ -72,15 +72,15 @@ describe('TRANSACTION … ATOMIC', () => {
         String(plain(reply)),
         /^EXECABORT command 7 of the transaction failed, so nothing was applied: \S/,
       );
-      assert.deepEqual([contentOf(told), told.changesSince(revision)], [before, []]);
+      assert.deepEqual([contentOf(kv), kv.changesSince(revision)], [before, []]);
     }
   });
 
   it('may replace data above maxmemory, but not add any', () => {
-    const told = filled();
-    told.tell('CONFIG SET maxmemory 1');
-    assert.match(String(told.plain('TRANSACTION 3 SET more 1 3 SET text new ATOMIC')), /^OOM /);
-    assert.deepEqual(told.plain('TRANSACTION 3 SET more 1 2 DEL gone ATOMIC'), ['OK', 1]);
+    const kv = filled();
+    kv.run('CONFIG SET maxmemory 1');
+    assert.match(String(kv.plain('TRANSACTION 3 SET more 1 3 SET text new ATOMIC')), /^OOM /);
+    assert.deepEqual(kv.plain('TRANSACTION 3 SET more 1 2 DEL gone ATOMIC'), ['OK', 1]);
   });
 
   it("refuses what can't be undone", () => {
@@ -90,12 +90,9 @@ describe('TRANSACTION … ATOMIC', () => {
   it('runs no further script once the replies are too long, as the plain form', () => {
     const script = ['EVAL', "return string.rep('x', 1e6)", '0'];
     const words = wordsOf(Array.from({ length: 70 }, () => script));
-    const reply = atLevel(8).tellWords(words);
+    const reply = atLevel(8).runWords(words);
     assert.ok(reply.kind === 'array' && reply.items.at(-1)!.kind === 'error');
-    assert.match(
-      String(plain(atLevel(8).tellWords([...words, 'ATOMIC']))),
-      /^EXECABORT .* not run/,
-    );
+    assert.match(String(plain(atLevel(8).runWords([...words, 'ATOMIC']))), /^EXECABORT .* not run/);
   });
 
   it('needs feature level 8, also in a script', () => {
@@ -103,10 +100,7 @@ describe('TRANSACTION … ATOMIC', () => {
     assert.ok(command.kind === 'transaction');
     assert.equal(levelOf(encodeCommand(command)), 8);
     const script = ['EVAL', "return redis.pcall('TRANSACTION', 2, 'DEL', 'a', 'ATOMIC')", '0'];
-    assert.equal(
-      plain(atLevel(7).tellWords(script)),
-      'ERR value is not an integer or out of range',
-    );
-    assert.deepEqual(plain(atLevel(8).tellWords(script)), [0]);
+    assert.equal(plain(atLevel(7).runWords(script)), 'ERR value is not an integer or out of range');
+    assert.deepEqual(plain(atLevel(8).runWords(script)), [0]);
   });
 });

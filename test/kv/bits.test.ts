@@ -1,42 +1,42 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 // test/real/redis/replies.test.ts compares generated commands with Redis. This is what Redis 7 lacks, or
 // can't show.
 
 test('bits stay within the longest value', () => {
-  const told = new Told({ valueBytesMax: 4 });
+  const kv = new TestMachine({ valueBytesMax: 4 });
   const refused = 'ERR bit offset is not an integer or out of range';
-  assert.equal(told.plain('SETBIT k 31 1'), 0);
-  assert.equal(told.plain('SETBIT k 32 1'), refused);
-  assert.equal(told.plain('GETBIT k 32'), refused);
-  assert.deepEqual(told.plain('BITFIELD k SET u8 24 7'), [1]);
-  assert.equal(told.plain('BITFIELD k SET u8 25 7'), refused);
-  assert.equal(told.plain('STRLEN k'), 4);
+  assert.equal(kv.plain('SETBIT k 31 1'), 0);
+  assert.equal(kv.plain('SETBIT k 32 1'), refused);
+  assert.equal(kv.plain('GETBIT k 32'), refused);
+  assert.deepEqual(kv.plain('BITFIELD k SET u8 24 7'), [1]);
+  assert.equal(kv.plain('BITFIELD k SET u8 25 7'), refused);
+  assert.equal(kv.plain('STRLEN k'), 4);
 });
 
 test('a bit that stays as it is changes nothing, but a longer value does', () => {
-  const told = new Told();
-  told.tell('SETBIT k 7 1');
-  const { revision } = told.machine;
-  told.tell('SETBIT k 7 1');
-  told.tell('BITFIELD k SET u1 7 1 GET u8 0');
-  assert.equal(told.machine.revision, revision);
-  told.tell('SETBIT k 8 0');
-  assert.ok(told.machine.revision > revision);
+  const kv = new TestMachine();
+  kv.run('SETBIT k 7 1');
+  const { revision } = kv.machine;
+  kv.run('SETBIT k 7 1');
+  kv.run('BITFIELD k SET u1 7 1 GET u8 0');
+  assert.equal(kv.machine.revision, revision);
+  kv.run('SETBIT k 8 0');
+  assert.ok(kv.machine.revision > revision);
 });
 
 test('BITOP has the operators of Redis 8.2', () => {
-  const told = new Told();
+  const kv = new TestMachine();
   // X = 11110000, Y = 00111100, Z = 01010101
-  told.tell('BITFIELD x SET u8 0 240');
-  told.tell('BITFIELD y SET u8 0 60');
-  told.tell('BITFIELD z SET u8 0 85');
+  kv.run('BITFIELD x SET u8 0 240');
+  kv.run('BITFIELD y SET u8 0 60');
+  kv.run('BITFIELD z SET u8 0 85');
   const results = { DIFF: 0b10000000, DIFF1: 0b00001101, ANDOR: 0b01110000, ONE: 0b10001001 };
   for (const [operator, result] of Object.entries(results)) {
-    assert.equal(told.plain(`BITOP ${operator} to x y z`), 1, operator);
-    assert.deepEqual(told.plain('BITFIELD_RO to GET u8 0'), [result], operator);
+    assert.equal(kv.plain(`BITOP ${operator} to x y z`), 1, operator);
+    assert.deepEqual(kv.plain('BITFIELD_RO to GET u8 0'), [result], operator);
   }
-  assert.match(String(told.plain('BITOP DIFF to x')), /at least two source keys/);
+  assert.match(String(kv.plain('BITOP DIFF to x')), /at least two source keys/);
 });

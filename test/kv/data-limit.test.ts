@@ -24,7 +24,7 @@ import {
   restoreState,
   takeAll,
 } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
 const OUT_OF_MEMORY = error("OOM command not allowed when used memory > 'maxmemory'.");
 
@@ -54,16 +54,16 @@ describe('the size of the data', () => {
 
 describe('above the limit', () => {
   it('so many long values are not replaced at once that undoing it would need much memory', () => {
-    const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
+    const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
     const keys = Array.from({ length: 66 }, (_, i) => `k${i}`);
     const text = 'x'.repeat(1_048_000);
-    for (const name of keys) told.tellWords(['SET', name, text]);
-    limitTo(told.machine, 1);
+    for (const name of keys) kv.runWords(['SET', name, text]);
+    limitTo(kv.machine, 1);
     const emptied = (names: readonly string[]) => ['MSET', ...names.flatMap((name) => [name, ''])];
-    assert.deepEqual(told.tellWords(emptied(keys)), OUT_OF_MEMORY);
-    assert.equal(told.plain('STRLEN k0'), text.length);
-    assert.deepEqual(told.tellWords(emptied(keys.slice(0, 60))), OK);
-    assert.equal(told.plain('STRLEN k0'), 0);
+    assert.deepEqual(kv.runWords(emptied(keys)), OUT_OF_MEMORY);
+    assert.equal(kv.plain('STRLEN k0'), text.length);
+    assert.deepEqual(kv.runWords(emptied(keys.slice(0, 60))), OK);
+    assert.equal(kv.plain('STRLEN k0'), 0);
   });
 
   it('commands that need memory are refused, and the others work', () => {
@@ -96,19 +96,19 @@ describe('above the limit', () => {
   });
 
   it('a transaction that is refused leaves users and settings as they are', () => {
-    const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
-    told.tell('SET k v');
-    limitTo(told.machine, 1);
+    const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+    kv.run('SET k v');
+    limitTo(kv.machine, 1);
     for (const change of [
       '4 ACL SETUSER ann on',
       '4 CONFIG SET maxmemory 1gb',
       '4 CONFIG SET hz 5',
     ])
-      assert.deepEqual(told.tell(`TRANSACTION ${change} 3 SET l v`), OUT_OF_MEMORY);
-    assert.equal(told.machine.users.find('ann'), undefined);
-    assert.equal(told.machine.dataBytesMax, 1);
-    assert.equal(new Map(told.machine.shownSettings).get('hz'), '10');
-    assert.deepEqual(told.plain('TRANSACTION 4 CONFIG SET maxmemory 0 2 DEL k'), ['OK', 1]);
+      assert.deepEqual(kv.run(`TRANSACTION ${change} 3 SET l v`), OUT_OF_MEMORY);
+    assert.equal(kv.machine.users.find('ann'), undefined);
+    assert.equal(kv.machine.dataBytesMax, 1);
+    assert.equal(new Map(kv.machine.shownSettings).get('hz'), '10');
+    assert.deepEqual(kv.plain('TRANSACTION 4 CONFIG SET maxmemory 0 2 DEL k'), ['OK', 1]);
   });
 
   it('a transaction that exceeds the limit goes on to its end', () => {
@@ -156,23 +156,23 @@ describe('above the limit, from feature level 7 on', () => {
   const OOM = OUT_OF_MEMORY.text;
 
   /** A machine whose data has exceeded its limit. */
-  function fullMachine(...lines: readonly string[]): Told {
-    const told = new Told({}, machineOfLevel(7));
-    for (const line of lines) told.tell(line);
-    limitTo(told.machine, 1);
-    return told;
+  function fullMachine(...lines: readonly string[]): TestMachine {
+    const kv = new TestMachine({}, machineOfLevel(7));
+    for (const line of lines) kv.run(line);
+    limitTo(kv.machine, 1);
+    return kv;
   }
 
   /** Runs each command on a machine of its own. */
   function expect(content: readonly string[], expected: Record<string, unknown>): void {
     for (const [line, reply] of Object.entries(expected)) {
-      const told = fullMachine(...content);
-      const { dataBytes, revision } = told.machine;
-      const hash = told.machine.hash();
-      assert.deepEqual(told.plain(line), reply, line);
-      assert.ok(told.machine.dataBytes <= dataBytes, line);
+      const kv = fullMachine(...content);
+      const { dataBytes, revision } = kv.machine;
+      const hash = kv.machine.hash();
+      assert.deepEqual(kv.plain(line), reply, line);
+      assert.ok(kv.machine.dataBytes <= dataBytes, line);
       if (reply !== OOM) continue;
-      assert.deepEqual([told.machine.revision, told.machine.hash()], [revision, hash], line);
+      assert.deepEqual([kv.machine.revision, kv.machine.hash()], [revision, hash], line);
     }
   }
 
@@ -237,9 +237,9 @@ describe('above the limit, from feature level 7 on', () => {
   });
 
   it('a key that has expired makes room for one of its length', () => {
-    const told = fullMachine('SET k 12345', 'PEXPIRE k 5');
-    told.clockMs = 10;
-    assert.deepEqual(told.plain('SET k 54321 NX PX 1000'), 'OK');
+    const kv = fullMachine('SET k 12345', 'PEXPIRE k 5');
+    kv.clockMs = 10;
+    assert.deepEqual(kv.plain('SET k 54321 NX PX 1000'), 'OK');
   });
 
   it('a transaction is judged as a whole', () => {
@@ -266,8 +266,8 @@ describe('above the limit, from feature level 7 on', () => {
 
   it('the commands of scripts are judged one by one', () => {
     const run = (body: string, argument = '') => {
-      const told = fullMachine('SET k 12345', 'SET l 12345');
-      return plain(told.tellWords(['EVAL', body, '0', argument]));
+      const kv = fullMachine('SET k 12345', 'SET l 12345');
+      return plain(kv.runWords(['EVAL', body, '0', argument]));
     };
     const call = "return redis.call('set', 'k', ARGV[1])";
     for (const start of ['', '#!lua\n', '#!lua flags=allow-stale\n']) {
@@ -393,45 +393,42 @@ describe('CONFIG SET maxmemory', () => {
 });
 
 describe('CONFIG SET with settings of Redis that have no effect', () => {
-  const failure = (told: Told, line: string) => String(told.plain(line));
+  const failure = (kv: TestMachine, line: string) => String(kv.plain(line));
 
   it('shows what was set under each name, also after a snapshot', () => {
-    const told = new Told({}, machineOfLevel(7));
-    told.tell('CONFIG SET hz 20 Hash-Max-Ziplist-Entries 1kb maxmemory 1gb');
-    told.tell('CONFIG SET hz 30 activedefrag YES');
+    const kv = new TestMachine({}, machineOfLevel(7));
+    kv.run('CONFIG SET hz 20 Hash-Max-Ziplist-Entries 1kb maxmemory 1gb');
+    kv.run('CONFIG SET hz 30 activedefrag YES');
     const settingsOf = (machine: StateMachine) => {
       const shown = new Map(machine.shownSettings);
       const names = ['hz', 'hash-max-listpack-entries', 'hash-max-ziplist-entries', 'activedefrag'];
       return [...names, 'hash-max-listpack-value'].map((name) => shown.get(name));
     };
     const expected = ['30', '1kb', '1kb', 'yes', '64'];
-    assert.deepEqual(settingsOf(told.machine), expected);
-    const restored = restoreMachine(takeAll(told.machine.beginSnapshot()));
+    assert.deepEqual(settingsOf(kv.machine), expected);
+    const restored = restoreMachine(takeAll(kv.machine.beginSnapshot()));
     assert.deepEqual(settingsOf(restored), expected);
-    assert.equal(restored.partsDigest, told.machine.partsDigest);
+    assert.equal(restored.partsDigest, kv.machine.partsDigest);
     assert.equal(restored.dataBytesMax, 2 ** 30);
   });
 
   it('leaves limits and events as they are', () => {
-    const told = new Told({}, machineOfLevel(7));
-    told.tell('CONFIG SET notify-keyspace-events KEA maxmemory 1gb');
-    const { keyEvents } = told.machine;
-    told.tell('CONFIG SET hz 20');
-    assert.equal(told.machine.keyEvents, keyEvents);
-    assert.equal(told.machine.dataBytesMax, 2 ** 30);
+    const kv = new TestMachine({}, machineOfLevel(7));
+    kv.run('CONFIG SET notify-keyspace-events KEA maxmemory 1gb');
+    const { keyEvents } = kv.machine;
+    kv.run('CONFIG SET hz 20');
+    assert.equal(kv.machine.keyEvents, keyEvents);
+    assert.equal(kv.machine.dataBytesMax, 2 ** 30);
   });
 
   it('refuses what would be a lie, and values that Redis refuses', () => {
-    const told = new Told({}, machineOfLevel(7));
-    assert.equal(told.plain('CONFIG SET appendonly yes maxmemory-policy noeviction'), 'OK');
-    assert.match(failure(told, 'CONFIG SET appendonly no'), /DKVS always has 'yes'/);
-    assert.match(
-      failure(told, 'CONFIG SET maxmemory-policy allkeys-lru'),
-      /always has 'noeviction'/,
-    );
-    assert.match(failure(told, 'CONFIG SET hz fast'), /must be a number/);
-    assert.match(failure(told, 'CONFIG SET activedefrag 1'), /must be 'yes' or 'no'/);
-    assert.match(failure(told, 'CONFIG SET hz 1 HZ 2'), /duplicate parameter/);
-    assert.match(failure(told, 'CONFIG SET __proto__ 1'), /no such setting/);
+    const kv = new TestMachine({}, machineOfLevel(7));
+    assert.equal(kv.plain('CONFIG SET appendonly yes maxmemory-policy noeviction'), 'OK');
+    assert.match(failure(kv, 'CONFIG SET appendonly no'), /DKVS always has 'yes'/);
+    assert.match(failure(kv, 'CONFIG SET maxmemory-policy allkeys-lru'), /always has 'noeviction'/);
+    assert.match(failure(kv, 'CONFIG SET hz fast'), /must be a number/);
+    assert.match(failure(kv, 'CONFIG SET activedefrag 1'), /must be 'yes' or 'no'/);
+    assert.match(failure(kv, 'CONFIG SET hz 1 HZ 2'), /duplicate parameter/);
+    assert.match(failure(kv, 'CONFIG SET __proto__ 1'), /no such setting/);
   });
 });

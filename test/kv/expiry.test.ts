@@ -8,18 +8,20 @@ import {
   restoreMachine,
   takeAll,
 } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 const NOW = 1_800_000_000_000;
 
 /** Tells each line at its time after NOW, and compares the reply. */
-function check(lines: readonly (readonly [afterMs: number, line: string, reply: unknown])[]): Told {
-  const told = new Told({}, machineOfLevel(3));
+function check(
+  lines: readonly (readonly [afterMs: number, line: string, reply: unknown])[],
+): TestMachine {
+  const kv = new TestMachine({}, machineOfLevel(3));
   for (const [afterMs, line, reply] of lines) {
-    told.clockMs = NOW + afterMs;
-    assert.deepEqual(told.plain(line), reply, `${line} after ${afterMs} ms`);
+    kv.clockMs = NOW + afterMs;
+    assert.deepEqual(kv.plain(line), reply, `${line} after ${afterMs} ms`);
   }
-  return told;
+  return kv;
 }
 
 describe('a key with a deadline', () => {
@@ -42,14 +44,14 @@ describe('a key with a deadline', () => {
   });
 
   it('is hidden before it is removed', () => {
-    const told = new Told();
-    told.clockMs = NOW;
+    const kv = new TestMachine();
+    kv.clockMs = NOW;
     const count = 1000;
-    for (let i = 0; i < count; i++) told.tell(`SET gone:${i} v PX 10`);
-    told.tell('SET stays v');
-    told.clockMs += 11;
-    assert.equal(told.plain('GET gone:999'), null);
-    assert.equal(told.machine.earliestDeadlineMs, NOW + 10, 'most are not removed yet');
+    for (let i = 0; i < count; i++) kv.run(`SET gone:${i} v PX 10`);
+    kv.run('SET stays v');
+    kv.clockMs += 11;
+    assert.equal(kv.plain('GET gone:999'), null);
+    assert.equal(kv.machine.earliestDeadlineMs, NOW + 10, 'most are not removed yet');
     const lines: [string, unknown][] = [
       ['DBSIZE', 1],
       ['KEYS *', ['stays']],
@@ -62,21 +64,21 @@ describe('a key with a deadline', () => {
       ['FLUSHALL', 'OK'],
       ['DBSIZE', 0],
     ];
-    for (const [line, reply] of lines) assert.deepEqual(told.plain(line), reply, line);
-    assert.equal(told.machine.earliestDeadlineMs, Number.POSITIVE_INFINITY);
+    for (const [line, reply] of lines) assert.deepEqual(kv.plain(line), reply, line);
+    assert.equal(kv.machine.earliestDeadlineMs, Number.POSITIVE_INFINITY);
   });
 
   it('is created anew by a write after its deadline', () => {
-    const told = check([
+    const kv = check([
       [0, 'SET k 5 PX 10', 'OK'],
       [10, 'APPEND k 7', 1],
       [10, 'TTL k', -1],
     ]);
-    told.tell('PEXPIRE k 10');
-    const { revision } = told.machine;
-    told.clockMs += 10;
-    told.tell('SET k new');
-    assert.deepEqual(told.changesSince(revision), ['expired k', 'set k']);
+    kv.run('PEXPIRE k 10');
+    const { revision } = kv.machine;
+    kv.clockMs += 10;
+    kv.run('SET k new');
+    assert.deepEqual(kv.changesSince(revision), ['expired k', 'set k']);
   });
 
   it('is deleted at once if the deadline has passed', () => {
@@ -96,19 +98,19 @@ describe('a key with a deadline', () => {
 
 describe('due keys', () => {
   it('are removed with the earliest deadline first, then the oldest key', () => {
-    const told = new Told({}, machineOfLevel(3));
-    told.clockMs = NOW;
+    const kv = new TestMachine({}, machineOfLevel(3));
+    kv.clockMs = NOW;
     for (const [key, ms] of Object.entries({ c: 7, a: 9, d: 5, b: 7 })) {
-      told.tell(`SET ${key} v PX ${ms}`);
+      kv.run(`SET ${key} v PX ${ms}`);
     }
-    told.clockMs += 9;
-    const { revision } = told.machine;
-    told.tell('GET x');
+    kv.clockMs += 9;
+    const { revision } = kv.machine;
+    kv.run('GET x');
     assert.deepEqual(
-      told.changesSince(revision),
+      kv.changesSince(revision),
       ['d', 'c', 'b', 'a'].map((key) => `expired ${key}`),
     );
-    assert.equal(told.machine.revision, revision + 1);
+    assert.equal(kv.machine.revision, revision + 1);
   });
 
   it('are removed at a rate by the time of the log, not by the number of commands', () => {
@@ -117,15 +119,15 @@ describe('due keys', () => {
 });
 
 it('a change of the deadline changes the revision and the hash', () => {
-  const told = new Told();
-  told.clockMs = NOW;
-  told.tell('SET k v');
+  const kv = new TestMachine();
+  kv.clockMs = NOW;
+  kv.run('SET k v');
   const changes = (line: string) => {
-    const { revision } = told.machine;
-    const hash = told.machine.hash();
-    told.tell(line);
-    assert.equal(told.machine.hash() !== hash, told.machine.revision !== revision, line);
-    return told.machine.revision - revision;
+    const { revision } = kv.machine;
+    const hash = kv.machine.hash();
+    kv.run(line);
+    assert.equal(kv.machine.hash() !== hash, kv.machine.revision !== revision, line);
+    return kv.machine.revision - revision;
   };
   assert.deepEqual(
     ['PERSIST k', 'GETEX k', 'GETEX k PERSIST', 'EXPIRE k 5 XX', 'TTL k'].map(changes),
@@ -139,17 +141,16 @@ it('a change of the deadline changes the revision and the hash', () => {
 
 it('a snapshot keeps deadlines, and the keys expire in the same order after it', () => {
   const machine = machineOfLevel2();
-  const told = new Told({}, machine);
-  told.clockMs = NOW;
-  for (let i = 0; i < 500; i++)
-    told.tell(`SET key:${i} v${i % 3 === 0 ? '' : ` PX ${1 + (i % 7)}`}`);
+  const kv = new TestMachine({}, machine);
+  kv.clockMs = NOW;
+  for (let i = 0; i < 500; i++) kv.run(`SET key:${i} v${i % 3 === 0 ? '' : ` PX ${1 + (i % 7)}`}`);
   const pieces = takeAll(machine.beginSnapshot());
   const restored = restoreMachine(pieces);
   assert.deepEqual(contentOf(restored), contentOf(machine));
-  const twin = new Told({}, restored);
-  for (const one of [told, twin]) {
+  const twin = new TestMachine({}, restored);
+  for (const one of [kv, twin]) {
     one.clockMs = NOW + 4;
-    one.tell('GET x');
+    one.run('GET x');
   }
   assert.deepEqual(contentOf(restored), contentOf(machine));
   assert.ok(machine.size < 500);

@@ -27,7 +27,7 @@ import {
   streamOf,
   takeAll,
 } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
 const session: CommandSession = {
   id: Uint8Array.from({ length: 16 }, (_, i) => i),
@@ -177,7 +177,7 @@ describe('a snapshot', () => {
 
 describe('a script in a cluster of the second release', () => {
   const runs = (script: string) =>
-    plain(new Told({}, machineOfLevel(6)).tellWords(['EVAL', script, '0']));
+    plain(new TestMachine({}, machineOfLevel(6)).runWords(['EVAL', script, '0']));
 
   it('knows no newer command, however it is written', () => {
     const newer = replicatedCommands.filter(({ featureLevel }) => featureLevel === 7);

@@ -4,22 +4,22 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { array, bulk, error, integer, NULL, type Reply } from '../../src/base/reply.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
-const newTold = () => new Told({}, machineOfLevel(FEATURE_LEVEL));
+const newKv = () => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
 const integers = (...values: number[]) => array(values.map(integer));
 const bulks = (...values: (string | null)[]) =>
   array(values.map((value) => (value === null ? NULL : bulk(value))));
 
-function answers(told: Told, cases: readonly (readonly [string, Reply])[]): void {
-  for (const [line, expected] of cases) assert.deepEqual(told.tell(line), expected, line);
+function answers(kv: TestMachine, cases: readonly (readonly [string, Reply])[]): void {
+  for (const [line, expected] of cases) assert.deepEqual(kv.run(line), expected, line);
 }
 
 describe('a field with a time to live', () => {
   it('has the replies of Redis 8', () => {
-    const told = newTold();
-    told.clockMs = 1000;
-    answers(told, [
+    const kv = newKv();
+    kv.clockMs = 1000;
+    answers(kv, [
       ['HEXPIRE h 10 FIELDS 1 f', integers(-2)],
       ['HSET h a 1 b 2 c 3 d 4', integer(4)],
       ['HEXPIRE h 10 FIELDS 2 a none', integers(1, -2)],
@@ -61,19 +61,19 @@ describe('a field with a time to live', () => {
     ];
     for (const line of lines) {
       const isLeft = [7, FEATURE_LEVEL].map((level) => {
-        const told = new Told({}, machineOfLevel(level));
-        told.tell('HSETEX h EX 100 FIELDS 1 f v');
-        told.tell(line);
-        return told.plain('EXISTS h');
+        const kv = new TestMachine({}, machineOfLevel(level));
+        kv.run('HSETEX h EX 100 FIELDS 1 f v');
+        kv.run(line);
+        return kv.plain('EXISTS h');
       });
       assert.deepEqual(isLeft, [1, 0], line);
     }
   });
 
   it('has the errors of Redis 8', () => {
-    const told = newTold();
-    told.tell('HSET h f 1');
-    told.tell('SET s v');
+    const kv = newKv();
+    kv.run('HSET h f 1');
+    kv.run('SET s v');
     const place = 'Mandatory argument FIELDS is missing or not at the right position';
     const count = 'The `numfields` parameter must match the number of arguments';
     for (const [line, text] of [
@@ -92,48 +92,48 @@ describe('a field with a time to live', () => {
       ['HSETEX h FIELDS 2 f v g', "wrong number of arguments for 'hsetex' command"],
       ['HSETEX h any FIELDS 1 f v', 'unknown argument: any'],
     ] as const) {
-      const reply = told.tell(line);
+      const reply = kv.run(line);
       assert.ok(reply.kind === 'error', line);
       if (typeof text === 'string') assert.equal(reply.text, `ERR ${text}`, line);
       else assert.match(reply.text, text);
     }
     const wrongType = error('WRONGTYPE Operation against a key holding the wrong kind of value');
-    answers(told, [['HTTL s FIELDS 1 f', wrongType]]);
+    answers(kv, [['HTTL s FIELDS 1 f', wrongType]]);
   });
 
   it('disappears at its deadline, and the key with the last one', () => {
-    const told = newTold();
-    const { machine } = told;
-    told.clockMs = 1;
-    told.tell('HSET h a 1 b 2 c 3');
-    told.tell('HPEXPIREAT h 100 FIELDS 2 a b');
-    told.tell('HPEXPIREAT h 200 FIELDS 1 c');
+    const kv = newKv();
+    const { machine } = kv;
+    kv.clockMs = 1;
+    kv.run('HSET h a 1 b 2 c 3');
+    kv.run('HPEXPIREAT h 100 FIELDS 2 a b');
+    kv.run('HPEXPIREAT h 200 FIELDS 1 c');
     assert.equal(machine.earliestDeadlineMs, 100);
     // The command doesn't see what the same entry removes afterwards.
-    told.clockMs = 100;
-    answers(told, [
+    kv.clockMs = 100;
+    answers(kv, [
       ['HMGET h a b c', bulks(null, null, '3')],
       ['HLEN h', integer(1)],
     ]);
     assert.equal(machine.earliestDeadlineMs, 200);
-    told.clockMs = 200;
+    kv.clockMs = 200;
     const { revision } = machine;
-    told.tell('GET other');
-    assert.deepEqual(told.changesSince(revision), ['del h']);
+    kv.run('GET other');
+    assert.deepEqual(kv.changesSince(revision), ['del h']);
     assert.equal(machine.size, 0);
     assert.equal(machine.earliestDeadlineMs, Number.POSITIVE_INFINITY);
   });
 
   it('is as in a Map with times, also through snapshots and in large hashes', () => {
     const random = new Prng(5);
-    let told = newTold();
+    let kv = newKv();
     const model = new Map<string, { value: string; deadlineMs: number }>();
-    const isThere = (name: string) => (model.get(name)?.deadlineMs ?? 0) > told.clockMs;
+    const isThere = (name: string) => (model.get(name)?.deadlineMs ?? 0) > kv.clockMs;
     let largest = 0;
     for (let step = 0; step < 3000; step++) {
-      told.clockMs += random.below(4);
+      kv.clockMs += random.below(4);
       const name = `field${random.below(200)}`;
-      const deadlineMs = told.clockMs + random.below(1000);
+      const deadlineMs = kv.clockMs + random.below(1000);
       const value = `v${step}`;
       const draw = random.below(10);
       const line = {
@@ -143,24 +143,24 @@ describe('a field with a time to live', () => {
       }[draw];
       const before = isThere(name) ? model.get(name)! : null;
       if (draw === 0) {
-        assert.deepEqual(told.tell(line!), integer(before === null ? 0 : 1));
+        assert.deepEqual(kv.run(line!), integer(before === null ? 0 : 1));
         model.delete(name);
       } else if (draw === 1) {
-        told.tell(line!);
+        kv.run(line!);
         if (before !== null) before.deadlineMs = deadlineMs;
       } else if (draw === 2) {
-        told.tell(line!);
+        kv.run(line!);
         if (before !== null) before.deadlineMs = Number.POSITIVE_INFINITY;
       } else {
         const isNew = integer(before === null ? 1 : 0);
-        const time = draw < 7 ? Number.POSITIVE_INFINITY : told.clockMs + 1 + random.below(300);
-        if (draw < 7) assert.deepEqual(told.tell(`HSET h ${name} ${value}`), isNew);
-        else told.tell(`HSETEX h PXAT ${time} FIELDS 1 ${name} ${value}`);
+        const time = draw < 7 ? Number.POSITIVE_INFINITY : kv.clockMs + 1 + random.below(300);
+        if (draw < 7) assert.deepEqual(kv.run(`HSET h ${name} ${value}`), isNew);
+        else kv.run(`HSETEX h PXAT ${time} FIELDS 1 ${name} ${value}`);
         model.set(name, { value, deadlineMs: time });
       }
-      largest = Math.max(largest, told.machine.dataBytes);
+      largest = Math.max(largest, kv.machine.dataBytes);
       if (step % 40 > 0) continue;
-      const all = told.tell('HGETALL h');
+      const all = kv.run('HGETALL h');
       assert.ok(all.kind === 'map');
       const found = all.entries.map((entry) => entry.map((item) => 'bytes' in item && item.bytes));
       const expected = [...model].filter(([name]) => isThere(name));
@@ -168,21 +168,21 @@ describe('a field with a time to live', () => {
         found.map((entry) => entry.join()).sort(),
         expected.map(([name, { value }]) => `${name},${value}`).sort(),
       );
-      const restored = restoreMachine(takeAll(told.machine.beginSnapshot()), 10_000 + step);
-      assert.deepEqual(contentOf(restored), contentOf(told.machine));
-      assert.equal(restored.earliestDeadlineMs, told.machine.earliestDeadlineMs);
-      const { clockMs } = told;
-      told = new Told({}, restored);
-      told.clockMs = clockMs;
+      const restored = restoreMachine(takeAll(kv.machine.beginSnapshot()), 10_000 + step);
+      assert.deepEqual(contentOf(restored), contentOf(kv.machine));
+      assert.equal(restored.earliestDeadlineMs, kv.machine.earliestDeadlineMs);
+      const { clockMs } = kv;
+      kv = new TestMachine({}, restored);
+      kv.clockMs = clockMs;
     }
     assert.ok(largest > 2000);
   });
 
   it('is removed in steps, so that no entry takes long', () => {
-    const told = newTold();
-    told.clockMs = 1;
+    const kv = newKv();
+    kv.clockMs = 1;
     const fields = Array.from({ length: 2000 }, (_, i) => `f${i}`);
-    told.tellWords([
+    kv.runWords([
       'HSETEX',
       'h',
       'PXAT',
@@ -191,13 +191,13 @@ describe('a field with a time to live', () => {
       '2000',
       ...fields.flatMap((f) => [f, 'v']),
     ]);
-    told.clockMs = 50;
+    kv.clockMs = 50;
     const sizes = [0, 1, 2].map(() => {
-      told.clockMs += 1;
-      const reply = told.tell('HLEN h');
+      kv.clockMs += 1;
+      const reply = kv.run('HLEN h');
       return reply.kind === 'integer' ? Number(reply.value) : 0;
     });
     assert.ok(sizes[0]! >= 1750 && sizes[2]! < sizes[1]! && sizes[1]! < sizes[0]!, `${sizes}`);
-    assert.deepEqual(told.tell('HGETALL h'), { kind: 'map', entries: [] });
+    assert.deepEqual(kv.run('HGETALL h'), { kind: 'map', entries: [] });
   });
 });

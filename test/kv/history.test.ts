@@ -6,7 +6,7 @@ import { type Changes, DEL, History, SET } from '../../src/kv/changes/history.ts
 import { fc } from '../properties.ts';
 import { bytes } from './commands.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 const ALL = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
 
@@ -19,13 +19,13 @@ function textOf(found: Changes): string {
 }
 
 describe('the history of changes', () => {
-  const newTold = () => new Told({}, machineOfLevel(3));
-  const read = (told: Told, from: number, prefix = '') =>
-    textOf(told.machine.changesFrom(bytes(prefix), from, ...ALL));
+  const newKv = () => new TestMachine({}, machineOfLevel(3));
+  const read = (kv: TestMachine, from: number, prefix = '') =>
+    textOf(kv.machine.changesFrom(bytes(prefix), from, ...ALL));
 
   it('has every change once, with the revision of its entry', () => {
-    const told = newTold();
-    told.clockMs = 1000;
+    const kv = newKv();
+    kv.clockMs = 1000;
     for (const line of [
       'SET a 1',
       'SET a 2 NX',
@@ -37,31 +37,31 @@ describe('the history of changes', () => {
       'DEL none b',
       'SET c 1 PX 5',
     ]) {
-      told.tell(line);
+      kv.run(line);
     }
-    told.clockMs += 5;
-    told.tell('SET d 1');
-    told.tell('FLUSHALL');
+    kv.clockMs += 5;
+    kv.run('SET d 1');
+    kv.run('FLUSHALL');
     assert.equal(
-      read(told, 1),
+      read(kv, 1),
       '1 set a 1, 2 set a 2, 2 set b 3, 3 set b 4, 4 del a, 4 set b 2, 5 expire b, 6 del b, ' +
         '7 set c 1, 8 set d 1, 8 expired c, 9 flushall, next 10',
     );
-    assert.equal(read(told, 4, 'b'), '4 set b 2, 5 expire b, 6 del b, 9 flushall, next 10');
-    assert.equal(read(told, 10), 'next 10');
-    assert.equal(read(told, 100), 'next 100');
-    assert.equal(read(told, 0), 'begins at 1');
+    assert.equal(read(kv, 4, 'b'), '4 set b 2, 5 expire b, 6 del b, 9 flushall, next 10');
+    assert.equal(read(kv, 10), 'next 10');
+    assert.equal(read(kv, 100), 'next 100');
+    assert.equal(read(kv, 0), 'begins at 1');
   });
 
   it('is searched in parts', () => {
-    const told = newTold();
-    told.tell('MSET rare 1 other 2');
-    for (let i = 0; i < 100; i++) told.tell(`SET key${i} ${'v'.repeat(100)}`);
-    told.tell('SET rare 2');
+    const kv = newKv();
+    kv.run('MSET rare 1 other 2');
+    for (let i = 0; i < 100; i++) kv.run(`SET key${i} ${'v'.repeat(100)}`);
+    kv.run('SET rare 2');
     const found: string[] = [];
     let parts = 0;
-    for (let from = 1; from <= told.machine.revision; parts++) {
-      const part = told.machine.changesFrom(bytes('rare'), from, ...ALL, 1000);
+    for (let from = 1; from <= kv.machine.revision; parts++) {
+      const part = kv.machine.changesFrom(bytes('rare'), from, ...ALL, 1000);
       assert.ok('next' in part && part.next > from);
       found.push(...part.changes.map(({ revision: at, value }) => `${at} ${value}`));
       from = part.next;
@@ -71,11 +71,11 @@ describe('the history of changes', () => {
   });
 
   it('shows which keys have changed', () => {
-    const told = newTold();
-    for (const line of ['SET a 1', 'MSET b 2 c 3', 'DEL a', 'FLUSHALL']) told.tell(line);
+    const kv = newKv();
+    for (const line of ['SET a 1', 'MSET b 2 c 3', 'DEL a', 'FLUSHALL']) kv.run(line);
     const keysFrom = (from: number) => {
       const keys: string[] = [];
-      const isComplete = told.machine.visitChangedKeys(from, (part, keyFrom, keyTo) => {
+      const isComplete = kv.machine.visitChangedKeys(from, (part, keyFrom, keyTo) => {
         keys.push(byteString(part, keyFrom, keyTo));
       });
       return isComplete ? keys : null;
@@ -86,17 +86,17 @@ describe('the history of changes', () => {
   });
 
   it('survives a snapshot', () => {
-    const told = newTold();
-    for (let i = 0; i < 2000; i++) told.tell(`SET key${i} ${'v'.repeat(i % 100)}`);
-    const copy = new Told({}, restoreMachine(takeAll(told.machine.beginSnapshot())));
-    for (const each of [told, copy]) each.tell('SET after 1');
-    assert.equal(read(copy, 1), read(told, 1));
+    const kv = newKv();
+    for (let i = 0; i < 2000; i++) kv.run(`SET key${i} ${'v'.repeat(i % 100)}`);
+    const copy = new TestMachine({}, restoreMachine(takeAll(kv.machine.beginSnapshot())));
+    for (const each of [kv, copy]) each.run('SET after 1');
+    assert.equal(read(copy, 1), read(kv, 1));
   });
 
   it('begins when the cluster has the feature level', () => {
-    const told = new Told({}, machineOfLevel(2));
-    told.tell('SET a 1');
-    assert.equal(read(told, 2), 'begins at 2');
+    const kv = new TestMachine({}, machineOfLevel(2));
+    kv.run('SET a 1');
+    assert.equal(read(kv, 2), 'begins at 2');
   });
 });
 

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../properties.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
 type Page = [cursor: string, keys: string[]];
 
 /** Runs a whole SCAN, with `between` after each call, and returns all keys. */
-function scanAll(told: Told, options: string, between: () => void = () => {}): string[] {
+function scanAll(kv: TestMachine, options: string, between: () => void = () => {}): string[] {
   const found: string[] = [];
   let cursor = '0';
   do {
-    const [next, keys] = told.plain(`SCAN ${cursor} ${options}`.trimEnd()) as Page;
+    const [next, keys] = kv.plain(`SCAN ${cursor} ${options}`.trimEnd()) as Page;
     assert.match(next, /^\d+$/);
     found.push(...keys);
     cursor = next;
@@ -20,32 +20,32 @@ function scanAll(told: Told, options: string, between: () => void = () => {}): s
   return found;
 }
 
-function filled(count: number, told = new Told()): Told {
-  for (let i = 0; i < count; i++) told.tell(`SET key:${i} ${i}`);
-  return told;
+function filled(count: number, kv = new TestMachine()): TestMachine {
+  for (let i = 0; i < count; i++) kv.run(`SET key:${i} ${i}`);
+  return kv;
 }
 
-const toldOfLevel7 = () => new Told({}, machineOfLevel(7));
+const kvOfLevel7 = () => new TestMachine({}, machineOfLevel(7));
 
 test('SCAN returns every key once, for any COUNT', () => {
   const all = Array.from({ length: 1200 }, (_, i) => `key:${i}`);
-  for (const told of [filled(all.length), filled(all.length, toldOfLevel7())]) {
+  for (const kv of [filled(all.length), filled(all.length, kvOfLevel7())]) {
     for (const options of ['', 'COUNT 1', 'COUNT 7', 'COUNT 1000', 'COUNT 999999999999']) {
-      assert.deepEqual(scanAll(told, options).sort(), [...all].sort(), options);
+      assert.deepEqual(scanAll(kv, options).sort(), [...all].sort(), options);
     }
-    assert.deepEqual(scanAll(told, 'COUNT 100 MATCH key:119?').sort(), all.slice(1190).sort());
-    assert.deepEqual(scanAll(told, 'TYPE string COUNT 50').length, all.length);
-    assert.deepEqual(told.plain('SCAN 0 TYPE list'), ['0', []]);
+    assert.deepEqual(scanAll(kv, 'COUNT 100 MATCH key:119?').sort(), all.slice(1190).sort());
+    assert.deepEqual(scanAll(kv, 'TYPE string COUNT 50').length, all.length);
+    assert.deepEqual(kv.plain('SCAN 0 TYPE list'), ['0', []]);
   }
 });
 
 test('from feature level 7 on, a page of SCAN goes on after COUNT keys', () => {
-  const told = filled(5000, toldOfLevel7());
+  const kv = filled(5000, kvOfLevel7());
   const sizes = (options: string) => {
     const found: number[] = [];
     let cursor = '0';
     do {
-      const [next, keys] = told.plain(`SCAN ${cursor} ${options}`) as Page;
+      const [next, keys] = kv.plain(`SCAN ${cursor} ${options}`) as Page;
       found.push(keys.length);
       cursor = next;
     } while (cursor !== '0');
@@ -57,26 +57,26 @@ test('from feature level 7 on, a page of SCAN goes on after COUNT keys', () => {
   const costly = `MATCH ${'*a'.repeat(20)}`;
   assert.ok(sizes(costly).length < 20);
   const script = "return #redis.call('scan', '0', 'count', '7')[2]";
-  assert.equal(plain(told.tellWords(['EVAL', script, '0'])), 7, 'a script needs no large pages');
+  assert.equal(plain(kv.runWords(['EVAL', script, '0'])), 7, 'a script needs no large pages');
 });
 
 test('a page that goes on after COUNT keys has little data, so that MGET can read all of it', () => {
-  const told = toldOfLevel7();
+  const kv = kvOfLevel7();
   const value = 'v'.repeat(300_000);
-  for (let i = 0; i < 12; i++) told.tell(`SET key:${i} ${value}`);
-  const [, few] = told.plain('SCAN 0') as Page;
+  for (let i = 0; i < 12; i++) kv.run(`SET key:${i} ${value}`);
+  const [, few] = kv.plain('SCAN 0') as Page;
   assert.equal(few.length, 10, 'as many as COUNT asks for');
-  const [, fewer] = told.plain('SCAN 0 COUNT 1') as Page;
+  const [, fewer] = kv.plain('SCAN 0 COUNT 1') as Page;
   assert.equal(fewer.length, 4);
 });
 
 test('a SCAN with large pages returns the remaining keys while others come and go', () => {
-  const told = filled(4000, toldOfLevel7());
+  const kv = filled(4000, kvOfLevel7());
   let page = 0;
-  const found = scanAll(told, '', () => {
+  const found = scanAll(kv, '', () => {
     for (let i = 0; i < 500; i++) {
-      told.tell(`DEL key:${i * 8 + page}`);
-      told.tell(`SET new:${page}:${i} v`);
+      kv.run(`DEL key:${i * 8 + page}`);
+      kv.run(`SET new:${page}:${i} v`);
     }
     page++;
   });
@@ -87,10 +87,10 @@ test('a SCAN with large pages returns the remaining keys while others come and g
 });
 
 test('SCAN visits at most COUNT keys per call, matching or not, and never more than 4096', () => {
-  const told = filled(10_000);
-  const [cursor, keys] = told.plain('SCAN 0 COUNT 100 MATCH none') as Page;
+  const kv = filled(10_000);
+  const [cursor, keys] = kv.plain('SCAN 0 COUNT 100 MATCH none') as Page;
   assert.deepEqual([keys.length, cursor], [0, '9901']);
-  const [, many] = told.plain('SCAN 0 COUNT 10000') as Page;
+  const [, many] = kv.plain('SCAN 0 COUNT 10000') as Page;
   assert.equal(many.length, 4096);
 });
 
@@ -100,12 +100,12 @@ test('SCAN returns a remaining key exactly once while others are created and del
   });
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (steps, count) => {
-      const told = new Told();
-      for (let i = 0; i < 30; i++) told.tell(`SET ${i % 3 === 0 ? 'stays' : 'goes'}:${i} v`);
+      const kv = new TestMachine();
+      for (let i = 0; i < 30; i++) kv.run(`SET ${i % 3 === 0 ? 'stays' : 'goes'}:${i} v`);
       const rest = steps.values();
-      const found = scanAll(told, `COUNT ${count}`, () => {
+      const found = scanAll(kv, `COUNT ${count}`, () => {
         const [what, i] = rest.next().value ?? ['EXISTS', 0];
-        told.tell(what === 'RENAME' ? `RENAME goes:${i} new:${i}` : `${what} goes:${i} v`);
+        kv.run(what === 'RENAME' ? `RENAME goes:${i} new:${i}` : `${what} goes:${i} v`);
       });
       const stayed = found.filter((key) => key.startsWith('stays'));
       assert.deepEqual(stayed.length, 10);
@@ -115,10 +115,10 @@ test('SCAN returns a remaining key exactly once while others are created and del
 });
 
 test('SCAN ends even if keys are created faster than it reads them', () => {
-  const told = filled(50);
+  const kv = filled(50);
   let created = 0;
-  const found = scanAll(told, 'COUNT 1', () => {
-    for (let i = 0; i < 3; i++) told.tell(`SET more:${created++} v`);
+  const found = scanAll(kv, 'COUNT 1', () => {
+    for (let i = 0; i < 3; i++) kv.run(`SET more:${created++} v`);
   });
   assert.deepEqual(found.length, 50);
 });
@@ -132,39 +132,39 @@ test('a cursor has the same meaning on all replicas', () => {
 });
 
 test('KEYS visits only keys with the prefix of its pattern, up to a limit', () => {
-  const told = new Told();
+  const kv = new TestMachine();
   for (let i = 0; i < 40_000; i += 1000) {
     const pairs = Array.from({ length: 1000 }, (_, j) => [`many:${i + j}`, 'v']).flat();
-    told.tellWords(['MSET', ...pairs]);
+    kv.runWords(['MSET', ...pairs]);
   }
-  told.tell('MSET few:b 1 few:a 2 few:c 3');
-  assert.deepEqual(told.plain('KEYS few:*'), ['few:a', 'few:b', 'few:c']);
-  assert.deepEqual(told.plain('KEYS few:[^b]'), ['few:a', 'few:c']);
-  assert.deepEqual(told.plain('KEYS few:b'), ['few:b']);
-  assert.equal((told.plain('KEYS many:1*') as string[]).length, 11_111);
+  kv.run('MSET few:b 1 few:a 2 few:c 3');
+  assert.deepEqual(kv.plain('KEYS few:*'), ['few:a', 'few:b', 'few:c']);
+  assert.deepEqual(kv.plain('KEYS few:[^b]'), ['few:a', 'few:c']);
+  assert.deepEqual(kv.plain('KEYS few:b'), ['few:b']);
+  assert.equal((kv.plain('KEYS many:1*') as string[]).length, 11_111);
   assert.match(
-    told.plain('KEYS *') as string,
+    kv.plain('KEYS *') as string,
     /^ERR KEYS would visit more than 32768 keys: use SCAN/,
   );
 });
 
 test('KEYS rejects patterns and keys that take too long, and SCAN continues later', () => {
-  const told = new Told();
-  for (let i = 0; i < 3; i++) told.tellWords(['SET', `${'a'.repeat(8000)}${i}`, 'v']);
+  const kv = new TestMachine();
+  for (let i = 0; i < 3; i++) kv.runWords(['SET', `${'a'.repeat(8000)}${i}`, 'v']);
   const slow = `*${'a'.repeat(4000)}b`;
   const refusal = 'ERR the pattern takes too long to match: use fewer stars';
-  assert.equal(told.plain(`KEYS ${slow}`), refusal);
-  assert.equal(told.plain(`SCAN 0 MATCH ${slow}`), refusal);
-  assert.deepEqual(scanAll(told, `MATCH *${'a'.repeat(60)}b`), []);
-  for (let i = 0; i < 600; i++) told.tellWords(['SET', `${'b'.repeat(8000)}${i}`, 'v']);
-  assert.equal(told.plain('KEYS b*'), 'ERR KEYS would return more than 4194304 bytes: use SCAN');
-  assert.ok((told.plain('SCAN 0 COUNT 4096') as Page)[1].length < 200);
-  assert.equal(scanAll(told, 'COUNT 4096').length, 603);
+  assert.equal(kv.plain(`KEYS ${slow}`), refusal);
+  assert.equal(kv.plain(`SCAN 0 MATCH ${slow}`), refusal);
+  assert.deepEqual(scanAll(kv, `MATCH *${'a'.repeat(60)}b`), []);
+  for (let i = 0; i < 600; i++) kv.runWords(['SET', `${'b'.repeat(8000)}${i}`, 'v']);
+  assert.equal(kv.plain('KEYS b*'), 'ERR KEYS would return more than 4194304 bytes: use SCAN');
+  assert.ok((kv.plain('SCAN 0 COUNT 4096') as Page)[1].length < 200);
+  assert.equal(scanAll(kv, 'COUNT 4096').length, 603);
 });
 
 test('RANDOMKEY returns the same key on all replicas, and varies with the log index', () => {
   const [one, other] = [filled(100), filled(100)];
-  assert.equal(new Told().plain('RANDOMKEY'), null);
+  assert.equal(new TestMachine().plain('RANDOMKEY'), null);
   const drawn = new Set<unknown>();
   for (let i = 0; i < 200; i++) {
     const key = one.plain('RANDOMKEY');
@@ -175,7 +175,7 @@ test('RANDOMKEY returns the same key on all replicas, and varies with the log in
 });
 
 test('RENAME, RENAMENX and COPY behave as in Redis', () => {
-  const told = new Told();
+  const kv = new TestMachine();
   const lines: [string, unknown][] = [
     ['MSET a 1 b 2', 'OK'],
     ['RENAME none x', 'ERR no such key'],
@@ -197,18 +197,18 @@ test('RENAME, RENAMENX and COPY behave as in Redis', () => {
     ['COPY none d', 0],
     ['DBSIZE', 2],
   ];
-  for (const [line, reply] of lines) assert.deepEqual(told.plain(line), reply, line);
+  for (const [line, reply] of lines) assert.deepEqual(kv.plain(line), reply, line);
 });
 
 test('TTL and similar commands distinguish a key without a deadline from a missing key', () => {
-  const told = new Told();
-  told.tell('SET k v');
+  const kv = new TestMachine();
+  kv.run('SET k v');
   for (const name of ['TTL', 'PTTL', 'EXPIRETIME', 'PEXPIRETIME']) {
-    assert.equal(told.plain(`${name} k`), -1);
-    assert.equal(told.plain(`${name} none`), -2);
+    assert.equal(kv.plain(`${name} k`), -1);
+    assert.equal(kv.plain(`${name} none`), -2);
   }
-  assert.equal(told.plain('TYPE k'), 'string');
-  assert.equal(told.plain('TYPE none'), 'none');
+  assert.equal(kv.plain('TYPE k'), 'string');
+  assert.equal(kv.plain('TYPE none'), 'none');
 });
 
 test('a renamed or copied key has its own deadline, not that of the key that it replaces', () => {
@@ -220,12 +220,12 @@ test('a renamed or copied key has its own deadline, not that of the key that it 
         [5000, 0],
         [5000, 9000],
       ] as const) {
-        const told = new Told({}, machineOfLevel(7));
-        for (const words of [value, 'SET b y']) told.tell(words);
-        if (own > 0) told.tell(`PEXPIRE a ${own}`);
-        if (other > 0) told.tell(`PEXPIRE b ${other}`);
-        told.tell(command);
-        assert.equal(told.plain('PTTL b'), own === 0 ? -1 : own, `${value}, ${command}, ${other}`);
+        const kv = new TestMachine({}, machineOfLevel(7));
+        for (const words of [value, 'SET b y']) kv.run(words);
+        if (own > 0) kv.run(`PEXPIRE a ${own}`);
+        if (other > 0) kv.run(`PEXPIRE b ${other}`);
+        kv.run(command);
+        assert.equal(kv.plain('PTTL b'), own === 0 ? -1 : own, `${value}, ${command}, ${other}`);
       }
     }
   }

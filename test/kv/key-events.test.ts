@@ -5,22 +5,22 @@ import { formatKeyEvents, parseKeyEvents } from '../../src/kv/changes/key-events
 import { configSet, settingsV2 } from '../../src/kv/commands/cluster/settings.ts';
 import { bytes } from './commands.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 test('an overwritten key has an event of its own, as in Redis 8', () => {
-  const told = new Told({}, machineOfLevel(7));
-  const { publications } = told.machine;
+  const kv = new TestMachine({}, machineOfLevel(7));
+  const { publications } = kv.machine;
   publications.isHeard = true;
   const eventsOf = (line: string) => {
-    told.tell(line);
+    kv.run(line);
     return publications.take().map(({ channel, text }) => `${channel.slice(15)} ${text}`);
   };
-  assert.deepEqual(told.plain('CONFIG SET notify-keyspace-events Eo$n'), 'OK');
+  assert.deepEqual(kv.plain('CONFIG SET notify-keyspace-events Eo$n'), 'OK');
   assert.deepEqual(eventsOf('SET a 1'), ['new a', 'set a']);
   assert.deepEqual(eventsOf('SET a 2 KEEPTTL'), ['overwritten a', 'set a']);
   assert.deepEqual(eventsOf('MSET a 1 b 1'), ['overwritten a', 'set a', 'new b', 'set b']);
   assert.deepEqual(eventsOf('INCR a'), ['incrby a']);
-  told.tell('CONFIG SET notify-keyspace-events EA');
+  kv.run('CONFIG SET notify-keyspace-events EA');
   assert.deepEqual(eventsOf('SET a 3'), ['set a'], 'A contains neither n nor o');
 });
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
 installNodeNative();
 
@@ -16,14 +16,14 @@ const lengthOf = (reply: unknown) => (Array.isArray(reply) ? reply.length : repl
 const TOO_LONG = /^ERR the reply would be longer than 62914560 bytes: request fewer elements /;
 
 test('a command whose reply no client could get is refused, and changes nothing', () => {
-  const told = new Told({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
+  const kv = new TestMachine({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
   for (const name of names) {
     const value = megabyteOf(name);
-    told.tellWords(['RPUSH', 'list', value]);
-    told.tellWords(['HSET', 'hash', name, value]);
-    told.tellWords(['SADD', 'set', value]);
-    told.tellWords(['ZADD', 'zset', name, value]);
-    told.tellWords(['XADD', 'stream', `${name}-0`, 'f', value]);
+    kv.runWords(['RPUSH', 'list', value]);
+    kv.runWords(['HSET', 'hash', name, value]);
+    kv.runWords(['SADD', 'set', value]);
+    kv.runWords(['ZADD', 'zset', name, value]);
+    kv.runWords(['XADD', 'stream', `${name}-0`, 'f', value]);
   }
   const refused = [
     ...['LRANGE list 0 -1', 'LPOP list 64', 'LMPOP 1 list LEFT COUNT 64', 'SORT list ALPHA'],
@@ -32,42 +32,42 @@ test('a command whose reply no client could get is refused, and changes nothing'
     ...['SMEMBERS set', 'SUNION set', 'SDIFF set'],
     ...['ZRANGE zset 0 -1', 'ZPOPMIN zset 64', 'ZUNION 1 zset', 'XRANGE stream - +'],
   ];
-  const { revision } = told.machine;
-  for (const line of refused) assert.match(String(told.plain(line)), TOO_LONG, line.slice(0, 40));
-  assert.equal(told.machine.revision, revision);
-  assert.equal(lengthOf(told.plain('HKEYS hash')), COUNT);
-  assert.equal(lengthOf(told.plain('LRANGE list 0 49')), 50);
-  assert.equal(told.plain('SINTERCARD 1 set LIMIT 7'), 7);
-  assert.equal(lengthOf(told.plain('LPOP list 50')), 50);
+  const { revision } = kv.machine;
+  for (const line of refused) assert.match(String(kv.plain(line)), TOO_LONG, line.slice(0, 40));
+  assert.equal(kv.machine.revision, revision);
+  assert.equal(lengthOf(kv.plain('HKEYS hash')), COUNT);
+  assert.equal(lengthOf(kv.plain('LRANGE list 0 49')), 50);
+  assert.equal(kv.plain('SINTERCARD 1 set LIMIT 7'), 7);
+  assert.equal(lengthOf(kv.plain('LPOP list 50')), 50);
 });
 
 test('where the next call returns the others, a command ends early', () => {
-  const told = new Told({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
+  const kv = new TestMachine({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
   for (const name of names) {
-    told.tellWords(['SADD', 'set', megabyteOf(name)]);
-    told.tellWords(['XADD', 'stream', `${name}-0`, 'f', megabyteOf(name)]);
+    kv.runWords(['SADD', 'set', megabyteOf(name)]);
+    kv.runWords(['XADD', 'stream', `${name}-0`, 'f', megabyteOf(name)]);
   }
-  told.tell('XGROUP CREATE stream g 0');
+  kv.run('XGROUP CREATE stream g 0');
   const entriesIn = (line: string) => {
-    const [[, entries]] = plain(told.tell(line)) as [[string, readonly unknown[]]];
+    const [[, entries]] = plain(kv.run(line)) as [[string, readonly unknown[]]];
     return entries.length;
   };
   assert.equal(entriesIn('XREAD STREAMS stream 0'), 16);
   const sizes = Array.from({ length: 4 }, () => entriesIn('XREADGROUP GROUP g c STREAMS stream >'));
   assert.deepEqual(sizes, [16, 16, 16, 16]);
   assert.equal(entriesIn('XREADGROUP GROUP g c STREAMS stream 0'), 16);
-  const [cursor, claimed] = told.plain('XAUTOCLAIM stream g d 0 0') as [string, unknown[]];
+  const [cursor, claimed] = kv.plain('XAUTOCLAIM stream g d 0 0') as [string, unknown[]];
   assert.deepEqual([cursor, claimed.length], ['26-0', 16]);
-  assert.equal(lengthOf(told.plain('SPOP set 64')), 16);
-  assert.equal(told.plain('SCARD set'), 48);
+  assert.equal(lengthOf(kv.plain('SPOP set 64')), 16);
+  assert.equal(kv.plain('SCARD set'), 48);
 });
 
 test('pending entries with the long name of their consumer are as any elements', () => {
-  const told = new Told({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
-  for (const name of names) told.tell(`XADD s ${name}-0 f v`);
-  told.tell('XGROUP CREATE s g 0');
-  told.tellWords(['XREADGROUP', 'GROUP', 'g', megabyteOf('c'), 'STREAMS', 's', '>']);
-  assert.match(String(told.plain('XPENDING s g - + 100')), TOO_LONG);
-  assert.match(String(told.plain('XINFO STREAM s FULL COUNT 0')), TOO_LONG);
-  assert.equal(lengthOf(told.plain('XPENDING s g - + 10')), 10);
+  const kv = new TestMachine({ entryBytesMax: 2 ** 22 }, machineOfLevel(FEATURE_LEVEL));
+  for (const name of names) kv.run(`XADD s ${name}-0 f v`);
+  kv.run('XGROUP CREATE s g 0');
+  kv.runWords(['XREADGROUP', 'GROUP', 'g', megabyteOf('c'), 'STREAMS', 's', '>']);
+  assert.match(String(kv.plain('XPENDING s g - + 100')), TOO_LONG);
+  assert.match(String(kv.plain('XINFO STREAM s FULL COUNT 0')), TOO_LONG);
+  assert.equal(lengthOf(kv.plain('XPENDING s g - + 10')), 10);
 });

@@ -6,7 +6,7 @@ import { StateItemReader } from '../../src/kv/snapshot/state-item-reader.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { bytes } from './commands.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 const RAISE = 2 ** 32;
 
@@ -25,11 +25,11 @@ function raisedStream(machine: StateMachine, pieceBytes = 64 * 1024): Uint8Array
   return [...raised.start, ...pieces.map((piece) => raised.items(piece).slice()), raised.end];
 }
 
-const raisedCopy = (told: Told, pieceBytes?: number): Told =>
-  new Told({}, restoreMachine(raisedStream(told.machine, pieceBytes)));
+const raisedCopy = (kv: TestMachine, pieceBytes?: number): TestMachine =>
+  new TestMachine({}, restoreMachine(raisedStream(kv.machine, pieceBytes)));
 
-const revisionOf = (told: Told, key: string): unknown => {
-  const reply = told.tell(`GETREV ${key}`);
+const revisionOf = (kv: TestMachine, key: string): unknown => {
+  const reply = kv.run(`GETREV ${key}`);
   assert.ok(reply.kind === 'array');
   const [, revision] = reply.items;
   return revision?.kind === 'integer' ? Number(revision.value) : revision;
@@ -38,34 +38,34 @@ const revisionOf = (told: Told, key: string): unknown => {
 describe('a state with a raised revision', () => {
   it('has the same keys with the same revisions, and later writes have higher ones', () => {
     for (const level of [1, 2, 3]) {
-      const told = new Told({}, machineOfLevel(level));
-      for (const line of ['SET a 1', 'SET gone 1', 'SET b 2', 'DEL gone']) told.tell(line);
+      const kv = new TestMachine({}, machineOfLevel(level));
+      for (const line of ['SET a 1', 'SET gone 1', 'SET b 2', 'DEL gone']) kv.run(line);
       for (const pieceBytes of [1, 7, 30, 64 * 1024]) {
-        const copy = raisedCopy(told, pieceBytes);
+        const copy = raisedCopy(kv, pieceBytes);
         assert.equal(copy.machine.featureLevel, level);
         assert.equal(copy.machine.revision, 4 + RAISE);
         for (const key of ['a', 'b', 'gone']) {
-          assert.equal(revisionOf(copy, key), revisionOf(told, key), key);
+          assert.equal(revisionOf(copy, key), revisionOf(kv, key), key);
         }
-        copy.tell('SET lock x NX');
+        copy.run('SET lock x NX');
         assert.equal(revisionOf(copy, 'lock'), 5 + RAISE);
       }
     }
   });
 
   it('is raised again by the next restore', () => {
-    const told = new Told({}, machineOfLevel(3));
-    told.tell('SET a 1');
-    const twice = raisedCopy(raisedCopy(told));
+    const kv = new TestMachine({}, machineOfLevel(3));
+    kv.run('SET a 1');
+    const twice = raisedCopy(raisedCopy(kv));
     assert.equal(twice.machine.revision, 1 + 2 * RAISE);
     assert.equal(revisionOf(twice, 'a'), 1);
   });
 
   it('has a history that begins after the raised revision', () => {
-    const told = new Told({}, machineOfLevel(3));
-    for (let i = 0; i < 9; i++) told.tell(`SET a ${i}`);
-    const copy = raisedCopy(told);
-    copy.tell('SET a new');
+    const kv = new TestMachine({}, machineOfLevel(3));
+    for (let i = 0; i < 9; i++) kv.run(`SET a ${i}`);
+    const copy = raisedCopy(kv);
+    copy.run('SET a new');
     const begin = 10 + RAISE;
     const from = (revision: number) => copy.machine.changesFrom(bytes(''), revision, 9, 99);
     for (const old of [1, 5, 10, 500, begin - 1]) assert.deepEqual(from(old), { begin });
@@ -74,9 +74,9 @@ describe('a state with a raised revision', () => {
   });
 
   it('has a history as soon as its cluster reaches the feature level', () => {
-    const told = new Told({}, machineOfLevel(1));
-    told.tell('SET a 1');
-    const { machine } = raisedCopy(told);
+    const kv = new TestMachine({}, machineOfLevel(1));
+    kv.run('SET a 1');
+    const { machine } = raisedCopy(kv);
     assert.deepEqual(machine.changesFrom(bytes(''), 1, 9, 99), { begin: 2 + RAISE });
   });
 

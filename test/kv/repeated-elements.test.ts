@@ -3,19 +3,19 @@ import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
 installNodeNative();
 
 const LONG = 'x'.repeat(2 ** 20);
-const newTold = () => new Told({}, machineOfLevel(FEATURE_LEVEL));
+const newKv = () => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
 const times = (count: number, word: string) => Array.from({ length: count }, () => word);
 
 test('a command that returns a long element many times is refused, and changes nothing', () => {
-  const told = newTold();
-  told.tellWords(['HSET', 'h', 'f', LONG]);
-  told.tellWords(['SADD', 's', LONG]);
-  told.tellWords(['ZADD', 'z', '1', LONG]);
+  const kv = newKv();
+  kv.runWords(['HSET', 'h', 'f', LONG]);
+  kv.runWords(['SADD', 's', LONG]);
+  kv.runWords(['ZADD', 'z', '1', LONG]);
   const refused = [
     ['HRANDFIELD', 'h', '-17', 'WITHVALUES'],
     ['SRANDMEMBER', 's', '-1000000'],
@@ -23,38 +23,38 @@ test('a command that returns a long element many times is refused, and changes n
     ['HMGET', 'h', ...times(17, 'f')],
     ['HGETEX', 'h', 'EX', '1', 'FIELDS', '17', ...times(17, 'f')],
   ];
-  const { revision } = told.machine;
+  const { revision } = kv.machine;
   for (const words of refused) {
-    const reply = plain(told.tellWords(words));
+    const reply = plain(kv.runWords(words));
     assert.match(
       String(reply).slice(0, 200),
       /^ERR the reply has elements several times/,
       words[0],
     );
   }
-  assert.equal(told.machine.revision, revision);
-  assert.equal((told.plain('HRANDFIELD h -1000') as string[]).length, 1000);
-  assert.equal((told.plain('HMGET h f f') as string[]).length, 2);
+  assert.equal(kv.machine.revision, revision);
+  assert.equal((kv.plain('HRANDFIELD h -1000') as string[]).length, 1000);
+  assert.equal((kv.plain('HMGET h f f') as string[]).length, 2);
 });
 
 test('a long collection can be returned as a whole', () => {
-  const told = newTold();
+  const kv = newKv();
   const names = Array.from({ length: 20 }, (_, i) => `f${i}`);
   for (const name of names) {
-    told.tellWords(['HSET', 'h', name, LONG]);
-    told.tellWords(['SADD', 's', name + LONG.slice(3)]);
+    kv.runWords(['HSET', 'h', name, LONG]);
+    kv.runWords(['SADD', 's', name + LONG.slice(3)]);
   }
-  assert.equal((plain(told.tellWords(['HMGET', 'h', ...names])) as string[]).length, 20);
-  assert.equal((told.plain('HRANDFIELD h 20 WITHVALUES') as string[]).length, 40);
-  assert.equal((told.plain('SRANDMEMBER s 20') as string[]).length, 20);
+  assert.equal((plain(kv.runWords(['HMGET', 'h', ...names])) as string[]).length, 20);
+  assert.equal((kv.plain('HRANDFIELD h 20 WITHVALUES') as string[]).length, 40);
+  assert.equal((kv.plain('SRANDMEMBER s 20') as string[]).length, 20);
 });
 
 test('XCLAIM ends early if it would return the same entries for ever', () => {
-  const told = newTold();
-  told.tellWords(['XADD', 's', '1-0', 'f', LONG]);
-  told.tell('XGROUP CREATE s g 0');
-  told.tell('XREADGROUP GROUP g a STREAMS s >');
-  const claimed = plain(told.tellWords(['XCLAIM', 's', 'g', 'b', '0', ...times(1000, '1-0')]));
+  const kv = newKv();
+  kv.runWords(['XADD', 's', '1-0', 'f', LONG]);
+  kv.run('XGROUP CREATE s g 0');
+  kv.run('XREADGROUP GROUP g a STREAMS s >');
+  const claimed = plain(kv.runWords(['XCLAIM', 's', 'g', 'b', '0', ...times(1000, '1-0')]));
   assert.equal((claimed as string[]).length, 16);
-  assert.deepEqual(told.plain('XPENDING s g'), [1, '1-0', '1-0', [['b', '1']]]);
+  assert.deepEqual(kv.plain('XPENDING s g'), [1, '1-0', '1-0', [['b', '1']]]);
 });

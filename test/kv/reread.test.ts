@@ -14,7 +14,7 @@ import { flipBit, flipValue } from '../../src/sim/faults/memory-flip.ts';
 import { fc } from '../properties.ts';
 import { bytes, commandOver } from './commands.ts';
 import { applyTo, machineOfLevel2 } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 function reread(machine: StateMachine): RereadFindings {
   const findings = new RereadFindings();
@@ -23,12 +23,12 @@ function reread(machine: StateMachine): RereadFindings {
 }
 
 /** One value in each size of cell, from a few bytes to a page of its own. */
-function machineWithAllSizes(): Told {
-  const told = new Told();
+function machineWithAllSizes(): TestMachine {
+  const kv = new TestMachine();
   for (let length = 4; length < 300_000; length = Math.ceil(length * 1.12)) {
-    told.tell(`SET k${length} ${String(length).padEnd(length, '.')}`);
+    kv.run(`SET k${length} ${String(length).padEnd(length, '.')}`);
   }
-  return told;
+  return kv;
 }
 
 test('whatever commands run meanwhile, a walk through intact memory finds nothing', () => {
@@ -57,8 +57,8 @@ test('whatever commands run meanwhile, a walk through intact memory finds nothin
 });
 
 test('a flipped bit is found in a value of any size, and is gone after the next write', () => {
-  const told = machineWithAllSizes();
-  const { machine } = told;
+  const kv = machineWithAllSizes();
+  const { machine } = kv;
   const random = new Prng(1);
   const hash = machine.hash();
   for (const key of [...machine.keysFrom('')]) {
@@ -66,7 +66,7 @@ test('a flipped bit is found in a value of any size, and is gone after the next 
     const { count, difference } = reread(machine);
     assert.equal(count, 1, key);
     assert.notEqual(difference, 0);
-    told.tell(`SET ${key} new`);
+    kv.run(`SET ${key} new`);
     assert.equal(reread(machine).difference, 0, key);
   }
   assert.notEqual(machine.hash(), hash);
@@ -75,18 +75,18 @@ test('a flipped bit is found in a value of any size, and is gone after the next 
 test('a flipped bit is found in any element of a large collection', () => {
   const random = new Prng(2);
   for (let flipped = 0; flipped < 300; flipped += 30) {
-    const told = new Told();
-    for (let i = 0; i < 300; i++) told.tell(`HSET hash field${i} <value${i}>`);
-    assert.equal(reread(told.machine).difference, 0);
+    const kv = new TestMachine();
+    for (let i = 0; i < 300; i++) kv.run(`HSET hash field${i} <value${i}>`);
+    assert.equal(reread(kv.machine).difference, 0);
     const value = `<value${flipped}>`;
-    const isWrong = () => told.plain(`HGET hash field${flipped}`) !== value;
-    assert.ok(flipBit(told.machine, value, random, isWrong));
-    assert.equal(reread(told.machine).count, 1, value);
+    const isWrong = () => kv.plain(`HGET hash field${flipped}`) !== value;
+    assert.ok(flipBit(kv.machine, value, random, isWrong));
+    assert.equal(reread(kv.machine).count, 1, value);
   }
 });
 
 test('a walk reads every part of the state that can be read again', () => {
-  const { machine } = new Told();
+  const { machine } = new TestMachine();
   const { state } = machine as unknown as { state: { parts: Record<string, unknown> } };
   const missing = new Set<string>();
   for (const [name, part] of Object.entries(state.parts)) {
@@ -104,11 +104,11 @@ test('a walk reads every part of the state that can be read again', () => {
 
 test('the same damage of two values gives different findings', () => {
   const differences = ['a', 'b'].map((key) => {
-    const told = new Told();
-    told.tell('SET a value');
-    told.tell('SET b value');
-    flipValue(told.machine, new Prng(7), key);
-    return reread(told.machine).difference;
+    const kv = new TestMachine();
+    kv.run('SET a value');
+    kv.run('SET b value');
+    flipValue(kv.machine, new Prng(7), key);
+    return reread(kv.machine).difference;
   });
   assert.notEqual(differences[0], differences[1]);
 });

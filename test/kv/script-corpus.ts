@@ -1,5 +1,5 @@
-import type { Told } from './told.ts';
-import { plain } from './told.ts';
+import type { TestMachine } from './test-machine.ts';
+import { plain } from './test-machine.ts';
 
 /**
  * Fixed scripts whose replies must never change within a feature level. Don't edit the lists: add new
@@ -104,15 +104,15 @@ const SOURCES = [
 ];
 
 /** Each part returns its replies. */
-export const corpus: readonly (readonly [name: string, run: (told: Told) => unknown])[] = [
+export const corpus: readonly (readonly [name: string, run: (kv: TestMachine) => unknown])[] = [
   ...COMMANDS.map(
     (name) =>
-      [name.toUpperCase(), (told: Told) => evaluate(told, CALLS, name, ...OPERANDS)] as const,
+      [name.toUpperCase(), (kv: TestMachine) => evaluate(kv, CALLS, name, ...OPERANDS)] as const,
   ),
-  ...FUNCTIONS.map((name) => [name, (told: Told) => evaluate(told, LIBRARY(name))] as const),
-  ['sources', (told) => SOURCES.map((source) => evaluate(told, source))],
+  ...FUNCTIONS.map((name) => [name, (kv: TestMachine) => evaluate(kv, LIBRARY(name))] as const),
+  ['sources', (kv) => SOURCES.map((source) => evaluate(kv, source))],
 ];
 
-function evaluate(told: Told, source: string, ...args: string[]): unknown {
-  return plain(told.tellWords(['EVAL', source, '0', ...args]));
+function evaluate(kv: TestMachine, source: string, ...args: string[]): unknown {
+  return plain(kv.runWords(['EVAL', source, '0', ...args]));
 }

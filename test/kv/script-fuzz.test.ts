@@ -6,7 +6,7 @@ import { amount } from '../amount.ts';
 import { ScriptMutator } from '../lua/mutated-scripts.ts';
 import { CommandGenerator } from '../real/redis/generated-commands.ts';
 import { contentOf, machineOfLevel } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 /** For a long run: DKVS_SCRIPTS=100000 DKVS_SEED=7 node --test kv/script-fuzz.test.js */
 const COUNT = amount('DKVS_SCRIPTS', 150, 400);
@@ -54,25 +54,25 @@ class Scripts {
 
 describe('any EVAL', () => {
   it('ends soon with a reply, and changes nothing if it fails', () => {
-    const told = new Told({}, machineOfLevel(3));
+    const kv = new TestMachine({}, machineOfLevel(3));
     const scripts = new Scripts();
     let failed = 0;
     for (let i = 0; i < COUNT; i++) {
       const words = scripts.next();
-      const before = i % 8 === 0 ? contentOf(told.machine) : null;
-      const { dataBytes } = told.machine;
+      const before = i % 8 === 0 ? contentOf(kv.machine) : null;
+      const { dataBytes } = kv.machine;
       const started = process.cpuUsage();
-      const reply = told.tellWords(words);
+      const reply = kv.runWords(words);
       const { user, system } = process.cpuUsage(started);
       const name = `seed ${SEED}, script ${i}: ${JSON.stringify(words).slice(0, 2000)}`;
       assert.ok((user + system) / 1000 < CPU_MS_MAX, `${(user + system) / 1000} ms: ${name}`);
       // A script that returns an error has not failed, and its reply names no place.
       if (reply.kind !== 'error' || !FAILED.test(reply.text)) continue;
       failed++;
-      assert.equal(told.machine.dataBytes, dataBytes, name);
+      assert.equal(kv.machine.dataBytes, dataBytes, name);
       // The script itself is kept, and so is part of the hash.
       if (before !== null)
-        assert.deepEqual(withoutHash(contentOf(told.machine)), withoutHash(before));
+        assert.deepEqual(withoutHash(contentOf(kv.machine)), withoutHash(before));
     }
     assert.ok(failed > COUNT / 10 && failed < COUNT * 0.9, `${failed} failed`);
   });

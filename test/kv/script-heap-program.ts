@@ -3,7 +3,7 @@ import { pack, ReplyCursor } from '../../src/base/packed-reply.ts';
 import type { Reply } from '../../src/base/reply.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 /* A worker of script-heap.test.ts, with a small heap. It applies requests, and posts how each has
  * ended. */
@@ -21,8 +21,8 @@ export interface Result {
 
 installNodeNative();
 const { level, requests }: Task = workerData;
-const told = new Told({}, machineOfLevel(level));
-const { machine } = told;
+const kv = new TestMachine({}, machineOfLevel(level));
+const { machine } = kv;
 machine.publications.isHeard = true;
 
 function firstError(reply: Reply): string | undefined {
@@ -38,7 +38,7 @@ function firstError(reply: Reply): string | undefined {
 
 function resultOf(request: readonly string[]): Result {
   const { revision } = machine;
-  const reply = told.tellWords(request);
+  const reply = kv.runWords(request);
   machine.publications.take();
   const text = firstError(reply);
   return { outcome: text?.slice(0, 200) ?? reply.kind, hasChanged: machine.revision > revision };

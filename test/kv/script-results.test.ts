@@ -6,14 +6,14 @@ import { installNodeNative } from '../../src/host/native.ts';
 import { corpus } from './script-corpus.ts';
 import { golden } from './script-results.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 installNodeNative();
 
-const newTold = (machine = machineOfLevel(3)) => {
-  const told = new Told({}, machine);
-  told.clockMs = 1_800_000_000_000;
-  return told;
+const newKv = (machine = machineOfLevel(3)) => {
+  const kv = new TestMachine({}, machine);
+  kv.clockMs = 1_800_000_000_000;
+  return kv;
 };
 
 const text = (result: unknown): string =>
@@ -27,27 +27,27 @@ describe('the result of a script', () => {
    */
   it('is the same in every build', () => {
     const results = Object.fromEntries(
-      corpus.map(([name, run]) => [name, sha1Hex(bytesOf(escaped(run(newTold())))).slice(0, 8)]),
+      corpus.map(([name, run]) => [name, sha1Hex(bytesOf(escaped(run(newKv())))).slice(0, 8)]),
     );
     assert.deepEqual(results, golden);
   });
 
   it('is the same on nodes that have started in another way, or with another hash key', () => {
-    const old = newTold();
-    const replaying = newTold();
+    const old = newKv();
+    const replaying = newKv();
     replaying.machine.postponeOrder();
-    for (const told of [old, replaying]) {
-      for (const [, run] of corpus) run(told);
+    for (const kv of [old, replaying]) {
+      for (const [, run] of corpus) run(kv);
       for (let i = 0; i < 3000; i++) {
-        told.tell(`SET key${i % 2000} ${i} PX ${1 + ((i * 7919) % 9000)}`);
+        kv.run(`SET key${i % 2000} ${i} PX ${1 + ((i * 7919) % 9000)}`);
       }
     }
     const snapshot = takeAll(old.machine.beginSnapshot());
-    const restored = newTold(restoreMachine(snapshot, old.machine.lastApplied));
+    const restored = newKv(restoreMachine(snapshot, old.machine.lastApplied));
     for (const [name, run] of corpus) {
-      const results = [old, replaying, restored].map((told) => {
-        told.clockMs += 100;
-        return { replies: text(run(told)), hash: told.machine.hash() };
+      const results = [old, replaying, restored].map((kv) => {
+        kv.clockMs += 100;
+        return { replies: text(run(kv)), hash: kv.machine.hash() };
       });
       assert.deepEqual(results[1], results[0], name);
       assert.deepEqual(results[2], results[0], name);
@@ -55,15 +55,15 @@ describe('the result of a script', () => {
   });
 
   it('costs the same on both', () => {
-    const old = newTold();
-    for (let i = 0; i < 100; i++) old.tell(`EVAL return(${i}/7) 0`);
-    const young = newTold(restoreMachine(takeAll(old.machine.beginSnapshot())));
+    const old = newKv();
+    for (let i = 0; i < 100; i++) old.run(`EVAL return(${i}/7) 0`);
+    const young = newKv(restoreMachine(takeAll(old.machine.beginSnapshot())));
     const both = [old, young];
     // Compiling a script costs only a node that hasn't run it.
     for (const [name, run] of corpus) {
-      for (const told of both) run(told);
+      for (const kv of both) run(kv);
       const before = both.map(({ machine }) => machine.work);
-      for (const told of both) run(told);
+      for (const kv of both) run(kv);
       const [a, b] = both.map(({ machine }, i) => machine.work - before[i]!);
       assert.ok(Math.abs(a! - b!) < 1e-3, `${name}: ${a} and ${b} units of work`);
     }

@@ -8,51 +8,51 @@ import type { StateSnapshot } from '../../src/kv/snapshot/state-snapshot.ts';
 import { amount } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
-import { plain, Told } from './told.ts';
+import { plain, TestMachine } from './test-machine.ts';
 
-const newTold = (limits = {}) => new Told(limits, machineOfLevel(3));
-const evaluate = (told: Told, source: string, keys: string[] = [], ...args: string[]) =>
-  plain(told.tellWords(['EVAL', source, String(keys.length), ...keys, ...args]));
+const newKv = (limits = {}) => new TestMachine(limits, machineOfLevel(3));
+const evaluate = (kv: TestMachine, source: string, keys: string[] = [], ...args: string[]) =>
+  plain(kv.runWords(['EVAL', source, String(keys.length), ...keys, ...args]));
 const UNLOCK =
   "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
 
 describe('a script', () => {
   it('reads and writes keys in one entry with one revision', () => {
-    const told = newTold();
-    told.tell('SET lock me');
-    assert.equal(evaluate(told, UNLOCK, ['lock'], 'you'), 0);
-    assert.equal(evaluate(told, UNLOCK, ['lock'], 'me'), 1);
-    const before = told.machine.revision;
+    const kv = newKv();
+    kv.run('SET lock me');
+    assert.equal(evaluate(kv, UNLOCK, ['lock'], 'you'), 0);
+    assert.equal(evaluate(kv, UNLOCK, ['lock'], 'me'), 1);
+    const before = kv.machine.revision;
     const source = "for i = 1, 3 do redis.call('SET', 'k' .. i, i) end return redis.call('DBSIZE')";
-    assert.equal(evaluate(told, source), 3);
-    assert.equal(told.machine.revision, before + 1);
+    assert.equal(evaluate(kv, source), 3);
+    assert.equal(kv.machine.revision, before + 1);
   });
 
   it('gets the time of the log', () => {
-    const told = newTold();
-    told.clockMs = 1_800_000_000_123;
-    assert.deepEqual(evaluate(told, "return redis.call('TIME')"), ['1800000000', '123000']);
+    const kv = newKv();
+    kv.clockMs = 1_800_000_000_123;
+    assert.deepEqual(evaluate(kv, "return redis.call('TIME')"), ['1800000000', '123000']);
   });
 
   it('runs again by its hash, also after a snapshot', () => {
-    const told = newTold();
-    evaluate(told, 'return ARGV[1]', [], 'a');
+    const kv = newKv();
+    evaluate(kv, 'return ARGV[1]', [], 'a');
     const sha = sha1Hex(bytesOf('return ARGV[1]'));
-    const loaded = told.plain('SCRIPT LOAD return(7)') as string;
-    const copy = new Told({}, restoreMachine(takeAll(told.machine.beginSnapshot())));
-    assert.equal(copy.machine.hash(), told.machine.hash());
-    for (const each of [told, copy]) {
+    const loaded = kv.plain('SCRIPT LOAD return(7)') as string;
+    const copy = new TestMachine({}, restoreMachine(takeAll(kv.machine.beginSnapshot())));
+    assert.equal(copy.machine.hash(), kv.machine.hash());
+    for (const each of [kv, copy]) {
       assert.equal(each.plain(`EVALSHA ${sha.toUpperCase()} 0 b`), 'b');
       assert.equal(each.plain(`EVALSHA_RO ${loaded} 0`), 7);
       assert.deepEqual(each.plain(`SCRIPT EXISTS ${sha} ${loaded} x`), [1, 1, 0]);
       assert.equal(each.plain('SCRIPT FLUSH'), 'OK');
       assert.match(String(each.plain(`EVALSHA ${sha} 0 b`)), /^NOSCRIPT /);
     }
-    assert.equal(copy.machine.hash(), told.machine.hash());
+    assert.equal(copy.machine.hash(), kv.machine.hash());
   });
 
   it('is refused with the errors of Redis', () => {
-    const told = newTold();
+    const kv = newKv();
     const cases: [string, RegExp][] = [
       ["return redis.call('NONE')", /^ERR Unknown Redis command called from script script: /],
       ["return redis.call('GET')", /^ERR Wrong number of args calling Redis command from script /],
@@ -62,19 +62,19 @@ describe('a script', () => {
       ['return (', /^ERR Error compiling script \(new function\): /],
       ['while true do end', /^ERR the script takes more than 1000000 steps /],
     ];
-    for (const [source, why] of cases) assert.match(String(evaluate(told, source)), why);
-    const write = told.plain("EVAL_RO redis.call('SET','a','1') 0");
+    for (const [source, why] of cases) assert.match(String(evaluate(kv, source)), why);
+    const write = kv.plain("EVAL_RO redis.call('SET','a','1') 0");
     assert.match(String(write), /^ERR Write commands are not allowed from read-only scripts\. /);
     assert.equal(
-      told.plain('EVAL return(1) 1'),
+      kv.plain('EVAL return(1) 1'),
       "ERR Number of keys can't be greater than number of args",
     );
-    assert.equal(told.plain('EVAL return(1) -1'), "ERR Number of keys can't be negative");
+    assert.equal(kv.plain('EVAL return(1) -1'), "ERR Number of keys can't be negative");
   });
 
   it('in a transaction undoes only its own changes', () => {
-    const told = newTold();
-    told.tell('SET a 0');
+    const kv = newKv();
+    kv.run('SET a 0');
     const words = [
       'TRANSACTION',
       '3',
@@ -91,29 +91,29 @@ describe('a script', () => {
       '2',
     ];
     words[7] = "redis.call('SET', 'a', 'lost') redis.call('DEL', 'a') error('no')";
-    const [first, failed, last] = plain(told.tellWords(words)) as string[];
+    const [first, failed, last] = plain(kv.runWords(words)) as string[];
     assert.deepEqual([first, last], ['OK', 'OK']);
     assert.match(failed!, /^ERR user_script:1: no /);
-    assert.deepEqual(told.plain('MGET a b'), ['1', '2']);
-    assert.deepEqual(told.changesSince(1), ['set a', 'set b']);
+    assert.deepEqual(kv.plain('MGET a b'), ['1', '2']);
+    assert.deepEqual(kv.changesSince(1), ['set a', 'set b']);
   });
 
   it("can't change users and settings in a transaction, because a failure wouldn't undo it", () => {
-    const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
+    const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
     for (const change of ['ACL SETUSER ann on', 'CONFIG SET maxmemory 1gb', 'CONFIG SET hz 5']) {
       const words = change.split(' ').map((word) => `'${word}'`);
       const source = `redis.call('TRANSACTION', 4, ${words.join(', ')}) error('no')`;
-      assert.match(String(evaluate(told, source)), /^ERR This Redis command is not allowed /);
+      assert.match(String(evaluate(kv, source)), /^ERR This Redis command is not allowed /);
     }
-    assert.equal(told.machine.users.find('ann'), undefined);
-    assert.equal(told.machine.dataBytesMax, 0);
+    assert.equal(kv.machine.users.find('ann'), undefined);
+    assert.equal(kv.machine.dataBytesMax, 0);
   });
 
   it('costs what its commands cost', () => {
-    const told = newTold();
-    for (let i = 0; i < 2000; i++) told.tell(`SET key${i} v`);
+    const kv = newKv();
+    for (let i = 0; i < 2000; i++) kv.run(`SET key${i} v`);
     const source = "for i = 1, 1e6 do redis.call('KEYS', '*') end";
-    assert.match(String(evaluate(told, source)), /more than 1000000 steps/);
+    assert.match(String(evaluate(kv, source)), /more than 1000000 steps/);
   });
 });
 
@@ -164,9 +164,9 @@ const RUN = `
 
 describe('a script that fails', () => {
   /** Runs the commands in one script that fails at its end. */
-  const fail = (told: Told, commands: readonly (readonly string[])[]) => {
+  const fail = (kv: TestMachine, commands: readonly (readonly string[])[]) => {
     const words = commands.map((command) => JSON.stringify(command));
-    assert.match(String(evaluate(told, `${RUN} error('the end')`, [], ...words)), /the end/);
+    assert.match(String(evaluate(kv, `${RUN} error('the end')`, [], ...words)), /the end/);
   };
 
   it('changes nothing, whatever it has done', () => {
@@ -175,22 +175,22 @@ describe('a script that fails', () => {
       fc.property(steps, fc.boolean(), (rounds, postponesOrder) => {
         const machine = machineOfLevel(3);
         if (postponesOrder) machine.postponeOrder();
-        const told = new Told({}, machine);
-        const twin = newTold();
-        for (const each of [told, twin]) evaluate(each, `${RUN} error('the end')`);
+        const kv = new TestMachine({}, machine);
+        const twin = newKv();
+        for (const each of [kv, twin]) evaluate(each, `${RUN} error('the end')`);
         machine.publications.isHeard = true;
         for (const [kept, undone, passedMs] of rounds) {
-          for (const each of [told, twin]) {
+          for (const each of [kv, twin]) {
             each.clockMs += passedMs;
-            for (const command of kept) each.tellWords(command);
+            for (const command of kept) each.runWords(command);
           }
           machine.publications.take();
-          fail(told, undone);
+          fail(kv, undone);
           evaluate(twin, `${RUN} error('the end')`);
           assert.deepEqual(machine.publications.take(), []);
           assert.deepEqual(contentOf(machine), contentOf(twin.machine));
-          assert.deepEqual(told.changesSince(0), twin.changesSince(0));
-          assert.deepEqual(told.plain('KEYREV a b c d e f'), twin.plain('KEYREV a b c d e f'));
+          assert.deepEqual(kv.changesSince(0), twin.changesSince(0));
+          assert.deepEqual(kv.plain('KEYREV a b c d e f'), twin.plain('KEYREV a b c d e f'));
           assert.equal(machine.dataBytes, twin.machine.dataBytes);
           assert.equal(machine.earliestDeadlineMs, twin.machine.earliestDeadlineMs);
         }
@@ -210,22 +210,22 @@ describe('a script that fails', () => {
     });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 14 }), (steps) => {
-        const [told, twin] = [newTold(), newTold()];
-        told.machine.postponeOrder();
+        const [kv, twin] = [newKv(), newKv()];
+        kv.machine.postponeOrder();
         let snapshot: StateSnapshot | null = null;
         for (const { kept, undone, passedMs, work, bytesMax } of steps) {
-          if (snapshot === null && bytesMax > 100) snapshot = told.machine.beginSnapshot();
-          for (const each of [told, twin]) {
+          if (snapshot === null && bytesMax > 100) snapshot = kv.machine.beginSnapshot();
+          for (const each of [kv, twin]) {
             each.clockMs += passedMs;
-            for (const command of kept) each.tellWords(command);
+            for (const command of kept) each.runWords(command);
           }
-          fail(told, undone);
+          fail(kv, undone);
           evaluate(twin, `${RUN} error('the end')`);
-          if (work > 0) told.machine.arrange(work);
+          if (work > 0) kv.machine.arrange(work);
           if (snapshot?.next(Math.max(bytesMax, 1)) === null) snapshot = null;
         }
-        assert.equal(told.machine.hash(), twin.machine.hash());
-        assert.deepEqual(contentOf(told.machine), contentOf(twin.machine));
+        assert.equal(kv.machine.hash(), twin.machine.hash());
+        assert.deepEqual(contentOf(kv.machine), contentOf(twin.machine));
       }),
       { numRuns: amount('DKVS_UNDONE', 150, 400), seed: 5 },
     );
@@ -235,14 +235,14 @@ describe('a script that fails', () => {
     const rounds = fc.array(fc.tuple(changes, fc.boolean(), fc.nat(60)), { maxLength: 12 });
     fc.assert(
       fc.property(changes, rounds, (first, list) => {
-        const told = newTold();
-        for (const command of first) told.tellWords(command);
-        const expected = contentOf(told.machine);
-        const snapshot = told.machine.beginSnapshot();
+        const kv = newKv();
+        for (const command of first) kv.runWords(command);
+        const expected = contentOf(kv.machine);
+        const snapshot = kv.machine.beginSnapshot();
         const pieces: Uint8Array[] = [];
         for (const [commands, fails, bytesMax] of list) {
-          if (fails) fail(told, commands);
-          else for (const command of commands) told.tellWords(command);
+          if (fails) fail(kv, commands);
+          else for (const command of commands) kv.runWords(command);
           const piece = bytesMax > 0 && !snapshot.ended ? snapshot.next(bytesMax) : null;
           if (piece !== null) pieces.push(piece.slice());
         }

@@ -6,21 +6,21 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { machineOfLevel } from './snapshots.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 installNodeNative();
 
 const COUNT = 150_000;
 const BATCH = 1000;
-const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
+const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
 
 for (let from = 0; from < COUNT; from += BATCH) {
   const numbers = Array.from({ length: BATCH }, (_, i) => `${(from + i) * 7919}`);
-  told.tellWords(['RPUSH', 'list', ...numbers]);
-  told.tellWords(['RPUSH', 'same', ...numbers.map(() => 'x')]);
-  told.tellWords(['HSET', 'hash', ...numbers.flatMap((number) => [number, 'value'])]);
-  told.tellWords(['SADD', 'set', ...numbers]);
-  for (const number of numbers.slice(0, BATCH / 3)) told.tell(`XADD stream * n ${number}`);
+  kv.runWords(['RPUSH', 'list', ...numbers]);
+  kv.runWords(['RPUSH', 'same', ...numbers.map(() => 'x')]);
+  kv.runWords(['HSET', 'hash', ...numbers.flatMap((number) => [number, 'value'])]);
+  kv.runWords(['SADD', 'set', ...numbers]);
+  for (const number of numbers.slice(0, BATCH / 3)) kv.run(`XADD stream * n ${number}`);
 }
 
 const lines = [
@@ -35,7 +35,7 @@ const lines = [
 ];
 for (const line of lines) {
   parentPort!.postMessage(line);
-  const reply = told.tell(line);
+  const reply = kv.run(line);
   assert.notEqual(reply.kind, 'error');
   new RespWriter().write(reply);
 }

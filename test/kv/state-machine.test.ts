@@ -17,7 +17,7 @@ const NOT_AN_INTEGER = error('ERR value is not an integer or out of range');
 const OVERFLOW = error('ERR increment or decrement would overflow');
 
 /** A machine with short methods for common commands. */
-class Told {
+class TestMachine {
   readonly machine: StateMachine;
 
   constructor(machine = new StateMachine()) {
@@ -55,124 +55,124 @@ class Told {
 }
 
 test('GET returns what SET stored', () => {
-  const told = new Told();
-  assert.deepEqual(told.get('k'), NULL);
-  assert.deepEqual(told.set('k', 'v'), OK);
-  assert.deepEqual(told.get('k'), bulk('v'));
-  assert.deepEqual(told.set('k', ''), OK);
-  assert.deepEqual(told.get('k'), bulk(''));
-  assert.deepEqual(told.set('k', '\r\n\0\xff'), OK);
-  assert.deepEqual(told.get('k'), bulk('\r\n\0\xff'));
+  const kv = new TestMachine();
+  assert.deepEqual(kv.get('k'), NULL);
+  assert.deepEqual(kv.set('k', 'v'), OK);
+  assert.deepEqual(kv.get('k'), bulk('v'));
+  assert.deepEqual(kv.set('k', ''), OK);
+  assert.deepEqual(kv.get('k'), bulk(''));
+  assert.deepEqual(kv.set('k', '\r\n\0\xff'), OK);
+  assert.deepEqual(kv.get('k'), bulk('\r\n\0\xff'));
 });
 
 test('SET NX only creates keys', () => {
-  const told = new Told();
-  assert.deepEqual(told.set('k', 'v', 'nx'), OK);
-  assert.deepEqual(told.set('k', 'w', 'nx'), NULL);
-  assert.deepEqual(told.get('k'), bulk('v'));
+  const kv = new TestMachine();
+  assert.deepEqual(kv.set('k', 'v', 'nx'), OK);
+  assert.deepEqual(kv.set('k', 'w', 'nx'), NULL);
+  assert.deepEqual(kv.get('k'), bulk('v'));
 });
 
 test('SET XX only changes existing keys', () => {
-  const told = new Told();
-  assert.deepEqual(told.set('k', 'v', 'xx'), NULL);
-  assert.deepEqual(told.get('k'), NULL);
-  told.set('k', 'v');
-  assert.deepEqual(told.set('k', 'w', 'xx'), OK);
-  assert.deepEqual(told.get('k'), bulk('w'));
+  const kv = new TestMachine();
+  assert.deepEqual(kv.set('k', 'v', 'xx'), NULL);
+  assert.deepEqual(kv.get('k'), NULL);
+  kv.set('k', 'v');
+  assert.deepEqual(kv.set('k', 'w', 'xx'), OK);
+  assert.deepEqual(kv.get('k'), bulk('w'));
 });
 
 // The following tests of IFEQ and IFNE agree with those of Redis 8.4, tests/unit/type/string.tcl.
 test('SET IFEQ changes a key only if its value is equal, and never creates one', () => {
-  const told = new Told();
-  assert.deepEqual(told.set('k', 'world', 'ifeq', 'hello'), NULL);
-  assert.deepEqual(told.exists('k'), integer(0));
-  told.set('k', 'hello');
-  assert.deepEqual(told.set('k', 'world', 'ifeq', 'different'), NULL);
-  assert.deepEqual(told.get('k'), bulk('hello'));
-  assert.deepEqual(told.set('k', 'world', 'ifeq', 'hello'), OK);
-  assert.deepEqual(told.get('k'), bulk('world'));
-  told.set('k', '');
-  assert.deepEqual(told.set('k', 'world', 'ifeq', ''), OK);
+  const kv = new TestMachine();
+  assert.deepEqual(kv.set('k', 'world', 'ifeq', 'hello'), NULL);
+  assert.deepEqual(kv.exists('k'), integer(0));
+  kv.set('k', 'hello');
+  assert.deepEqual(kv.set('k', 'world', 'ifeq', 'different'), NULL);
+  assert.deepEqual(kv.get('k'), bulk('hello'));
+  assert.deepEqual(kv.set('k', 'world', 'ifeq', 'hello'), OK);
+  assert.deepEqual(kv.get('k'), bulk('world'));
+  kv.set('k', '');
+  assert.deepEqual(kv.set('k', 'world', 'ifeq', ''), OK);
 });
 
 test('SET IFNE changes a key if its value differs, and creates missing keys', () => {
-  const told = new Told();
-  assert.deepEqual(told.set('k', 'hello', 'ifne', 'hello'), OK);
-  assert.deepEqual(told.set('k', 'world', 'ifne', 'hello'), NULL);
-  assert.deepEqual(told.get('k'), bulk('hello'));
-  assert.deepEqual(told.set('k', 'world', 'ifne', 'different'), OK);
-  assert.deepEqual(told.get('k'), bulk('world'));
-  told.set('k', '');
-  assert.deepEqual(told.set('k', 'world', 'ifne', ''), NULL);
+  const kv = new TestMachine();
+  assert.deepEqual(kv.set('k', 'hello', 'ifne', 'hello'), OK);
+  assert.deepEqual(kv.set('k', 'world', 'ifne', 'hello'), NULL);
+  assert.deepEqual(kv.get('k'), bulk('hello'));
+  assert.deepEqual(kv.set('k', 'world', 'ifne', 'different'), OK);
+  assert.deepEqual(kv.get('k'), bulk('world'));
+  kv.set('k', '');
+  assert.deepEqual(kv.set('k', 'world', 'ifne', ''), NULL);
 });
 
 test('SET GET returns the old value, even if the condition fails', () => {
-  const told = new Told();
-  assert.deepEqual(told.setGet('k', 'a'), NULL);
-  assert.deepEqual(told.setGet('k', 'b'), bulk('a'));
-  assert.deepEqual(told.setGet('k', 'c', 'nx'), bulk('b'));
-  assert.deepEqual(told.get('k'), bulk('b'));
-  assert.deepEqual(told.setGet('k', 'c', 'xx'), bulk('b'));
-  assert.deepEqual(told.setGet('new', 'a', 'xx'), NULL);
-  assert.deepEqual(told.setGet('new', 'a', 'nx'), NULL);
-  assert.deepEqual(told.get('new'), bulk('a'));
-  assert.deepEqual(told.setGet('k', 'd', 'ifeq', 'c'), bulk('c'));
-  assert.deepEqual(told.setGet('k', 'e', 'ifeq', 'c'), bulk('d'));
-  assert.deepEqual(told.setGet('k', 'e', 'ifne', 'd'), bulk('d'));
-  assert.deepEqual(told.get('k'), bulk('d'));
-  assert.deepEqual(told.setGet('none', 'a', 'ifeq', 'x'), NULL);
-  assert.deepEqual(told.exists('none'), integer(0));
-  assert.deepEqual(told.setGet('none', 'a', 'ifne', 'x'), NULL);
-  assert.deepEqual(told.get('none'), bulk('a'));
+  const kv = new TestMachine();
+  assert.deepEqual(kv.setGet('k', 'a'), NULL);
+  assert.deepEqual(kv.setGet('k', 'b'), bulk('a'));
+  assert.deepEqual(kv.setGet('k', 'c', 'nx'), bulk('b'));
+  assert.deepEqual(kv.get('k'), bulk('b'));
+  assert.deepEqual(kv.setGet('k', 'c', 'xx'), bulk('b'));
+  assert.deepEqual(kv.setGet('new', 'a', 'xx'), NULL);
+  assert.deepEqual(kv.setGet('new', 'a', 'nx'), NULL);
+  assert.deepEqual(kv.get('new'), bulk('a'));
+  assert.deepEqual(kv.setGet('k', 'd', 'ifeq', 'c'), bulk('c'));
+  assert.deepEqual(kv.setGet('k', 'e', 'ifeq', 'c'), bulk('d'));
+  assert.deepEqual(kv.setGet('k', 'e', 'ifne', 'd'), bulk('d'));
+  assert.deepEqual(kv.get('k'), bulk('d'));
+  assert.deepEqual(kv.setGet('none', 'a', 'ifeq', 'x'), NULL);
+  assert.deepEqual(kv.exists('none'), integer(0));
+  assert.deepEqual(kv.setGet('none', 'a', 'ifne', 'x'), NULL);
+  assert.deepEqual(kv.get('none'), bulk('a'));
 });
 
 test('DEL counts deleted keys, EXISTS counts repeated keys each time', () => {
-  const told = new Told();
-  told.set('a', '1');
-  told.set('b', '2');
-  assert.deepEqual(told.exists('a', 'b', 'c', 'a'), integer(3));
-  assert.deepEqual(told.del('a', 'a', 'c'), integer(1));
-  assert.deepEqual(told.exists('a', 'b'), integer(1));
-  assert.deepEqual(told.del('a'), integer(0));
+  const kv = new TestMachine();
+  kv.set('a', '1');
+  kv.set('b', '2');
+  assert.deepEqual(kv.exists('a', 'b', 'c', 'a'), integer(3));
+  assert.deepEqual(kv.del('a', 'a', 'c'), integer(1));
+  assert.deepEqual(kv.exists('a', 'b'), integer(1));
+  assert.deepEqual(kv.del('a'), integer(0));
 });
 
 test('INCRBY starts at 0 and stores decimal text', () => {
-  const told = new Told();
-  assert.deepEqual(told.incrBy('n', 1), integer(1));
-  assert.deepEqual(told.incrBy('n', 41), integer(42));
-  assert.deepEqual(told.incrBy('n', -50), integer(-8));
-  assert.deepEqual(told.get('n'), bulk('-8'));
-  assert.deepEqual(told.incrBy('zero', 0), integer(0));
-  assert.deepEqual(told.get('zero'), bulk('0'));
+  const kv = new TestMachine();
+  assert.deepEqual(kv.incrBy('n', 1), integer(1));
+  assert.deepEqual(kv.incrBy('n', 41), integer(42));
+  assert.deepEqual(kv.incrBy('n', -50), integer(-8));
+  assert.deepEqual(kv.get('n'), bulk('-8'));
+  assert.deepEqual(kv.incrBy('zero', 0), integer(0));
+  assert.deepEqual(kv.get('zero'), bulk('0'));
 });
 
 test("INCRBY rejects values that aren't decimal 64-bit integers, and keeps them", () => {
-  const told = new Told();
+  const kv = new TestMachine();
   for (const value of ['', ' 1', '1 ', '+1', '01', '-0', '1.5', 'x', '9223372036854775808']) {
-    told.set('n', value);
-    assert.deepEqual(told.incrBy('n', 1), NOT_AN_INTEGER, JSON.stringify(value));
-    assert.deepEqual(told.get('n'), bulk(value));
+    kv.set('n', value);
+    assert.deepEqual(kv.incrBy('n', 1), NOT_AN_INTEGER, JSON.stringify(value));
+    assert.deepEqual(kv.get('n'), bulk(value));
   }
 });
 
 test('INCRBY is exact for all 64-bit integers, and rejects an overflow', () => {
-  const told = new Told();
-  told.set('n', '9007199254740991');
-  assert.deepEqual(told.incrBy('n', 2), integer(9007199254740993n));
-  assert.deepEqual(told.incrBy('n', -2), integer(9007199254740991));
-  told.set('n', '9223372036854775806');
-  assert.deepEqual(told.incrBy('n', 1), integer(9223372036854775807n));
-  assert.deepEqual(told.incrBy('n', 1), OVERFLOW);
-  assert.deepEqual(told.get('n'), bulk('9223372036854775807'));
-  assert.deepEqual(told.incrBy('n', -9223372036854775808n), integer(-1));
-  assert.deepEqual(told.incrBy('n', -9223372036854775808n), OVERFLOW);
-  assert.deepEqual(told.incrBy('n', -9223372036854775807n), integer(-9223372036854775808n));
-  assert.deepEqual(told.incrBy('n', -1), OVERFLOW);
+  const kv = new TestMachine();
+  kv.set('n', '9007199254740991');
+  assert.deepEqual(kv.incrBy('n', 2), integer(9007199254740993n));
+  assert.deepEqual(kv.incrBy('n', -2), integer(9007199254740991));
+  kv.set('n', '9223372036854775806');
+  assert.deepEqual(kv.incrBy('n', 1), integer(9223372036854775807n));
+  assert.deepEqual(kv.incrBy('n', 1), OVERFLOW);
+  assert.deepEqual(kv.get('n'), bulk('9223372036854775807'));
+  assert.deepEqual(kv.incrBy('n', -9223372036854775808n), integer(-1));
+  assert.deepEqual(kv.incrBy('n', -9223372036854775808n), OVERFLOW);
+  assert.deepEqual(kv.incrBy('n', -9223372036854775807n), integer(-9223372036854775808n));
+  assert.deepEqual(kv.incrBy('n', -1), OVERFLOW);
 });
 
 test('each command that changes something increases the revision by one', () => {
-  const told = new Told();
-  const { machine } = told;
+  const kv = new TestMachine();
+  const { machine } = kv;
   const costs = (revisions: number, what: () => Reply) => {
     const before = machine.revision;
     const hash = machine.hash();
@@ -181,18 +181,18 @@ test('each command that changes something increases the revision by one', () => 
     if (revisions === 0) assert.equal(machine.hash(), hash);
     else assert.notEqual(machine.hash(), hash);
   };
-  costs(1, () => told.set('a', '1'));
-  costs(1, () => told.set('a', '1'));
-  costs(0, () => told.get('a'));
-  costs(0, () => told.exists('a'));
-  costs(0, () => told.set('a', '2', 'nx'));
-  costs(0, () => told.set('z', '2', 'xx'));
-  costs(1, () => told.setGet('b', '2'));
-  costs(1, () => told.set('c', 'x'));
-  costs(1, () => told.incrBy('a', 0));
-  costs(0, () => told.incrBy('c', 1));
-  costs(0, () => told.del('none', 'nothing'));
-  costs(1, () => told.del('a', 'b', 'c'));
+  costs(1, () => kv.set('a', '1'));
+  costs(1, () => kv.set('a', '1'));
+  costs(0, () => kv.get('a'));
+  costs(0, () => kv.exists('a'));
+  costs(0, () => kv.set('a', '2', 'nx'));
+  costs(0, () => kv.set('z', '2', 'xx'));
+  costs(1, () => kv.setGet('b', '2'));
+  costs(1, () => kv.set('c', 'x'));
+  costs(1, () => kv.incrBy('a', 0));
+  costs(0, () => kv.incrBy('c', 1));
+  costs(0, () => kv.del('none', 'nothing'));
+  costs(1, () => kv.del('a', 'b', 'c'));
 });
 
 test('a no-op and a configuration only change lastApplied', () => {
@@ -264,7 +264,7 @@ for (const level of [1, FEATURE_LEVEL]) {
       size: 'max',
     });
     const property = fc.property(commands, (commands) => {
-      const { machine } = new Told(machineOfLevel(level));
+      const { machine } = new TestMachine(machineOfLevel(level));
       const reference = new ReferenceMachine();
       reference.raiseFeatureLevel(level);
       let timeMs = 0;

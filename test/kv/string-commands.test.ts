@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { xxh3Hex } from '../../src/kv/commands/strings/xxh3.ts';
 import { bytes } from './commands.ts';
-import { Told } from './told.ts';
+import { TestMachine } from './test-machine.ts';
 
 const TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
 /** Runs each line and compares its reply. */
-function story(told: Told, lines: readonly (readonly [line: string, reply: unknown])[]): void {
-  for (const [line, reply] of lines) assert.deepEqual(told.plain(line), reply, line);
+function story(kv: TestMachine, lines: readonly (readonly [line: string, reply: unknown])[]): void {
+  for (const [line, reply] of lines) assert.deepEqual(kv.plain(line), reply, line);
 }
 
 test('MSET sets all keys, MSETNX all or none, and MGET returns values in order', () => {
-  story(new Told(), [
+  story(new TestMachine(), [
     ['MSET a 1 b 2 a 3', 'OK'],
     ['MGET a none b a', ['3', null, '2', '3']],
     ['MSETNX c 1 b 4', 0],
@@ -25,7 +25,7 @@ test('MSET sets all keys, MSETNX all or none, and MGET returns values in order',
 });
 
 test('SETNX, GETSET and GETDEL behave as in Redis', () => {
-  story(new Told(), [
+  story(new TestMachine(), [
     ['SETNX k v', 1],
     ['SETNX k w', 0],
     ['GETSET k x', 'v'],
@@ -38,7 +38,7 @@ test('SETNX, GETSET and GETDEL behave as in Redis', () => {
 
 test('LCS finds what two values have in common, and refuses to compare for long', () => {
   const long = 'ab'.repeat(2048);
-  story(new Told(), [
+  story(new TestMachine(), [
     ['MSET a ohmytext b mynewtext', 'OK'],
     ['LCS a b', 'mytext'],
     ['LCS a b LEN', 6],
@@ -57,7 +57,7 @@ test('LCS finds what two values have in common, and refuses to compare for long'
 // Debian's Redis doesn't have them.
 test('DELEX and DELIFEQ delete a key only if the condition holds', () => {
   const digest = xxh3Hex(bytes('hello'));
-  story(new Told(), [
+  story(new TestMachine(), [
     ['SET k hello', 'OK'],
     ['DIGEST k', digest],
     ['DIGEST none', null],
@@ -80,7 +80,7 @@ test('DELEX and DELIFEQ delete a key only if the condition holds', () => {
 
 test('SET IFDEQ and IFDNE compare digests, and a missing key has none', () => {
   const digest = xxh3Hex(bytes('hello'));
-  story(new Told(), [
+  story(new TestMachine(), [
     [`SET k v IFDEQ ${digest}`, null],
     ['EXISTS k', 0],
     [`SET k hello IFDNE ${digest}`, 'OK'],
@@ -91,7 +91,7 @@ test('SET IFDEQ and IFDNE compare digests, and a missing key has none', () => {
 });
 
 test('APPEND and SETRANGE extend a value up to the limit in the command', () => {
-  story(new Told({ valueBytesMax: 10 }), [
+  story(new TestMachine({ valueBytesMax: 10 }), [
     ['APPEND k 12345', 5],
     ['APPEND k 67890', 10],
     ['APPEND k x', TOO_LONG],
@@ -110,14 +110,17 @@ test('APPEND and SETRANGE extend a value up to the limit in the command', () => 
 });
 
 test('replicas with different settings agree, because the limit is part of the command', () => {
-  const [small, large] = [new Told({ valueBytesMax: 4 }), new Told({ valueBytesMax: 400 })];
-  for (const told of [small, large]) told.tell('SET k abcd');
+  const [small, large] = [
+    new TestMachine({ valueBytesMax: 4 }),
+    new TestMachine({ valueBytesMax: 400 }),
+  ];
+  for (const kv of [small, large]) kv.run('SET k abcd');
   assert.equal(small.plain('APPEND k e'), TOO_LONG);
   assert.equal(large.plain('APPEND k e'), 5);
 });
 
 test('INCRBYFLOAT is exact', () => {
-  story(new Told({ valueBytesMax: 30 }), [
+  story(new TestMachine({ valueBytesMax: 30 }), [
     ['INCRBYFLOAT k 0.1', '0.1'],
     ['INCRBYFLOAT k 0.2', '0.3'],
     ['SET k 1000.1', 'OK'],
@@ -133,7 +136,7 @@ test('INCRBYFLOAT is exact', () => {
 });
 
 test('GETRANGE counts from both ends', () => {
-  story(new Told(), [
+  story(new TestMachine(), [
     ['SET k Hello', 'OK'],
     ['GETRANGE k 0 -1', 'Hello'],
     ['GETRANGE k -3 -2', 'll'],
@@ -150,21 +153,21 @@ test('GETRANGE counts from both ends', () => {
 });
 
 test('MGET rejects a reply that would be too long, but never a single value', () => {
-  const told = new Told({ valueBytesMax: 32 * 2 ** 20, entryBytesMax: 80 * 2 ** 20 });
-  told.tellWords(['SET', 'k', 'x'.repeat(17 * 2 ** 20)]);
-  assert.equal((told.plain('MGET k') as string[])[0]!.length, 17 * 2 ** 20);
+  const kv = new TestMachine({ valueBytesMax: 32 * 2 ** 20, entryBytesMax: 80 * 2 ** 20 });
+  kv.runWords(['SET', 'k', 'x'.repeat(17 * 2 ** 20)]);
+  assert.equal((kv.plain('MGET k') as string[])[0]!.length, 17 * 2 ** 20);
   const text = 'ERR the values together are longer than 16777216 bytes: request fewer keys at once';
-  assert.equal(told.plain('MGET k none'), text);
+  assert.equal(kv.plain('MGET k none'), text);
 });
 
 test('only commands that change something increase the revision', () => {
-  const told = new Told({ valueBytesMax: 100 });
+  const kv = new TestMachine({ valueBytesMax: 100 });
   const costs = (revisions: number, line: string) => {
-    const { revision } = told.machine;
-    const hash = told.machine.hash();
-    told.tell(line);
-    assert.equal(told.machine.revision - revision, revisions, line);
-    assert.equal(told.machine.hash() === hash, revisions === 0, line);
+    const { revision } = kv.machine;
+    const hash = kv.machine.hash();
+    kv.run(line);
+    assert.equal(kv.machine.revision - revision, revisions, line);
+    assert.equal(kv.machine.hash() === hash, revisions === 0, line);
   };
   costs(1, 'MSET a 1 b 2 c x');
   costs(0, 'MSETNX a 1 z 2');

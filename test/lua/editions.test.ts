@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { machineOfLevel, raiseLevel } from '../kv/snapshots.ts';
-import { plain, Told } from '../kv/told.ts';
+import { plain, TestMachine } from '../kv/test-machine.ts';
 import { cases } from './cases.ts';
 import { evaluate, replyText } from './scripts.ts';
 
@@ -22,10 +22,10 @@ describe('the first edition of Lua', () => {
   });
 
   it('runs until all nodes have feature level 7, whatever was compiled before', () => {
-    const told = new Told({}, machineOfLevel(6));
-    const run = () => plain(told.tellWords(['EVAL', SOURCE, '0']));
+    const kv = new TestMachine({}, machineOfLevel(6));
+    const run = () => plain(kv.runWords(['EVAL', SOURCE, '0']));
     assert.deepEqual(run(), FIRST);
-    raiseLevel(told.machine, 7);
+    raiseLevel(kv.machine, 7);
     assert.deepEqual(run(), [1, 2]);
   });
 });
@@ -34,7 +34,7 @@ describe('a script', () => {
   it('may have any number of calls in one block, from feature level 8 on', () => {
     const source = `${'math.abs(1) '.repeat(300)} return 1`;
     const replyOf = (level: number) =>
-      plain(new Told({}, machineOfLevel(level)).tellWords(['EVAL', source, '0']));
+      plain(new TestMachine({}, machineOfLevel(level)).runWords(['EVAL', source, '0']));
     assert.match(String(replyOf(7)), /too many syntax levels/);
     assert.equal(replyOf(8), 1);
   });
@@ -42,23 +42,23 @@ describe('a script', () => {
   it('pays for compiling, in a transaction with more scripts than a cache holds', () => {
     const sources = ['a', 'b', 'c'].map((name) => `local ${name} ${`${name}=1 `.repeat(8000)}`);
     const limits = { ...defaultLimits, entryWorkMax: 150_000 };
-    const told = new Told({}, new StateMachine(undefined, limits));
-    raiseLevel(told.machine, 8);
+    const kv = new TestMachine({}, new StateMachine(undefined, limits));
+    raiseLevel(kv.machine, 8);
     const calls = sources.map((source) => {
-      const sha = String(plain(told.tellWords(['SCRIPT', 'LOAD', source])));
+      const sha = String(plain(kv.runWords(['SCRIPT', 'LOAD', source])));
       return ['3', 'EVALSHA', sha, '0'];
     });
     const errorsOf = (some: string[][]) => {
       const words = Array.from({ length: 12 }, (_, i) => some[i % some.length]!).flat();
-      return (plain(told.tellWords(['TRANSACTION', ...words])) as unknown[]).filter(Boolean);
+      return (plain(kv.runWords(['TRANSACTION', ...words])) as unknown[]).filter(Boolean);
     };
     assert.deepEqual(errorsOf(calls.slice(1)), []);
     assert.match(String(errorsOf(calls)[0]), /busy for too long/);
   });
 
   it('finds the settings of cjson as they are at first', () => {
-    const told = new Told({}, machineOfLevel(7));
-    const run = (source: string) => plain(told.tellWords(['EVAL', source, '0']));
+    const kv = new TestMachine({}, machineOfLevel(7));
+    const run = (source: string) => plain(kv.runWords(['EVAL', source, '0']));
     assert.equal(run('return cjson.encode_max_depth(5)'), 5);
     assert.equal(run('return cjson.encode_max_depth()'), 1000);
   });
@@ -66,7 +66,7 @@ describe('a script', () => {
   it('runs no other script within a transaction, from feature level 7 on', () => {
     const source = "return redis.call('transaction', '3', 'eval', 'return 1', '0')";
     const replyOf = (level: number) =>
-      plain(new Told({}, machineOfLevel(level)).tellWords(['EVAL', source, '0']));
+      plain(new TestMachine({}, machineOfLevel(level)).runWords(['EVAL', source, '0']));
     assert.deepEqual(replyOf(6), [1]);
     assert.match(String(replyOf(7)), /not allowed from script/);
   });

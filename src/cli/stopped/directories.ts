@@ -69,7 +69,7 @@ function oldCopy({ directory, sequence, state }: MemberData, all: readonly Membe
   const newer = all.find((other) => {
     const isTwin = other.state.nodeId === nodeId && other.directory !== directory;
     if (!isTwin || other.sequence < sequence) return false;
-    // Of two equal copies, one counts.
+    // If two copies are equal, only one of them counts.
     return other.sequence > sequence || other.directory < directory;
   });
   if (newer !== undefined) return `an older copy of ${newer.directory}`;

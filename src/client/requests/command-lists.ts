@@ -32,7 +32,7 @@ xinfo object memory config acl script ping echo quit hello auth reset select cli
 subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe pubsub cluster readonly
 readwrite asking forward command info lolwut role status time wait function backup changes`;
 
-/** Of READS and WRITES, the ones that name no key. */
+/** The commands in READS and WRITES that name no key. */
 export const KEYLESS = `
 keys scan randomkey dbsize flushall flushdb publish spublish`;
 

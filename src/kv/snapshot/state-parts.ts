@@ -13,7 +13,7 @@ import { MalformedState, type StatePart, UnknownState } from './state-stream.ts'
 /** The tags of the parts of a state (state-stream.ts). Released tags never change their meaning. */
 const REMOVALS = 10;
 const SESSIONS = 20;
-/** Of the sessions. */
+/** The part that says which user owns each session. */
 const OWNERS = 25;
 const DATA_BYTES_MAX = 30;
 const SCRIPTS = 40;

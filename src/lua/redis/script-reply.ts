@@ -31,7 +31,7 @@ export class ScriptReply {
   private readonly mayPack: boolean;
   private items = 0;
   private bytes = 0;
-  /** Of errors and statuses. Older editions don't add them to `bytes`. */
+  /** The length of errors and statuses, which older editions leave out of `bytes`. */
   private lineBytes = 0;
 
   constructor(machine: Machine, mayPack: boolean) {

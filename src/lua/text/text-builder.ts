@@ -7,7 +7,7 @@ const SLICE_LENGTH = 16 * 1024;
 /** Makes a string of many short parts. With `+=` or one list of all parts, each of them would take many
  *  times its length. */
 export class TextBuilder {
-  /** Of all parts so far. */
+  /** The length of all parts so far. */
   length = 0;
   private readonly memory: Memory;
   private readonly mark: number;

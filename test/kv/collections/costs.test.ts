@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { machineOfLevel } from '../snapshots.ts';
-import { Told } from '../told.ts';
+import { TestMachine } from '../test-machine.ts';
 
 // What a command costs decides when a script is stopped, and when a node takes its next snapshot.
 
@@ -34,12 +34,12 @@ const ANY_TYPE = [
 ];
 
 function costsWith(elements: number, [add, ...own]: readonly string[]): Map<string, number> {
-  const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
-  for (let i = 0; i < elements; i++) told.tell(add!.replace('#', `${i}`.padStart(100, '0')));
+  const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+  for (let i = 0; i < elements; i++) kv.run(add!.replace('#', `${i}`.padStart(100, '0')));
   const costOf = (line: string) => {
-    const before = told.machine.work;
-    assert.notEqual(told.tell(line).kind, 'error', line);
-    return Math.round(told.machine.work - before);
+    const before = kv.machine.work;
+    assert.notEqual(kv.run(line).kind, 'error', line);
+    return Math.round(kv.machine.work - before);
   };
   return new Map([...ANY_TYPE, add!, ...own].map((line) => [line, costOf(line)]));
 }

@@ -10,7 +10,7 @@ import { arityFits } from '../../../src/kv/commands/command-info.ts';
 import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import { amount } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
-import { Told } from '../told.ts';
+import { TestMachine } from '../test-machine.ts';
 import { loadCountingBuild } from './build.ts';
 import { Checks } from './checks.ts';
 import { START_MS } from './data.ts';
@@ -46,10 +46,10 @@ describe('the rules for all commands hold', () => {
 });
 
 function succeeds(request: readonly string[]): boolean {
-  const told = new Told({}, machineOfLevel(FEATURE_LEVEL));
-  told.clockMs = START_MS;
-  for (const each of SMALL_SETUP) told.tellWords(each);
-  return told.tellWords(request).kind !== 'error';
+  const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+  kv.clockMs = START_MS;
+  for (const each of SMALL_SETUP) kv.runWords(each);
+  return kv.runWords(request).kind !== 'error';
 }
 
 it('the generator makes requests that succeed, for every command', () => {

@@ -4,8 +4,8 @@ import { main } from '../../../src/cli/main.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { contentOf } from '../../cli/key-content.ts';
 import { dataCommands, streamCommands } from '../../cli/rdb-samples.ts';
-import { newTold, serveTold } from '../../cli/told-server.ts';
-import type { Told } from '../../kv/told.ts';
+import { newKv, serveTold } from '../../cli/test-machine-server.ts';
+import type { TestMachine } from '../../kv/test-machine.ts';
 import { missingTool } from '../../tools.ts';
 import { type PortBlock, reservePorts } from '../ports.ts';
 import { RedisServer } from './redis-server.ts';
@@ -32,11 +32,11 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
 
   /** @param from the part of the address before the host, and the database */
   async function copy(
-    told: Told,
+    kv: TestMachine,
     [login, database]: readonly [string, string],
     ...flags: string[]
   ) {
-    const server = await serveTold(told);
+    const server = await serveTold(kv);
     const io = new FakeIo();
     const from = `redis://${login}127.0.0.1:${ports.first}${database}`;
     const argv = ['import', '--connect', server.address, '--from', from, ...flags];
@@ -46,12 +46,12 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
   }
 
   it('copies all keys with their times', async () => {
-    const [expected, told] = [newTold(), newTold()];
-    for (const words of [...dataCommands, ...streamCommands]) expected.tellWords(words);
-    const { code, err } = await copy(told, ['', '']);
+    const [expected, kv] = [newKv(), newKv()];
+    for (const words of [...dataCommands, ...streamCommands]) expected.runWords(words);
+    const { code, err } = await copy(kv, ['', '']);
     assert.deepEqual([code, err], [0, '19 keys set\n']);
     // The clock of this cluster is near 1970, and keys keep the time that they have left.
-    const [content, wanted] = [contentOf(told), contentOf(expected)].map((found) =>
+    const [content, wanted] = [contentOf(kv), contentOf(expected)].map((found) =>
       [...found].map(([key, { type, value, expiresAtMs }]) => [
         key,
         type,
@@ -63,12 +63,12 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
   });
 
   it('logs in, and takes the database of the address', async () => {
-    const told = newTold();
+    const kv = newKv();
     const login = `copier:${encodeURIComponent(PASSWORD)}@`;
-    const { code, err } = await copy(told, [login, '/3']);
+    const { code, err } = await copy(kv, [login, '/3']);
     assert.deepEqual([code, err], [0, '1 key set\n']);
-    assert.equal(told.plain('GET other'), 'database');
-    const refused = await copy(told, ['copier:wrong@', '/3']);
+    assert.equal(kv.plain('GET other'), 'database');
+    const refused = await copy(kv, ['copier:wrong@', '/3']);
     assert.equal(refused.code, 1);
     assert.match(refused.err, /the Redis server refused: WRONGPASS/);
     assert.ok(!refused.err.includes('copier:wrong'));
@@ -82,14 +82,14 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
   });
 
   it('copies many keys and large ones', async () => {
-    const told = newTold();
+    const kv = newKv();
     const many = Array.from({ length: 1500 }, (_, i) => ['SET', `key:${i}`, `${i}`]);
     const elements = Array.from({ length: 3000 }, (_, i) => `${i}`);
     await redis.ask([['SELECT', '2'], ...many, ['RPUSH', 'large', ...elements], ['SELECT', '0']]);
-    const { err } = await copy(told, ['', '/2']);
+    const { err } = await copy(kv, ['', '/2']);
     assert.equal(err, '1501 keys set\n');
-    assert.deepEqual(told.plain('LRANGE large 0 -1'), elements);
-    assert.equal(told.plain('GET key:1499'), '1499');
+    assert.deepEqual(kv.plain('LRANGE large 0 -1'), elements);
+    assert.equal(kv.plain('GET key:1499'), '1499');
   });
 
   it('says what is wrong with an address', async () => {

@@ -7,7 +7,7 @@ import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import { bytes, entryAt } from './commands.ts';
 
 /** A state machine that runs commands written as text, with single spaces between words. */
-export class Told {
+export class TestMachine {
   readonly machine: StateMachine;
   /** The leader's time. */
   clockMs = 0;
@@ -19,11 +19,11 @@ export class Told {
   }
 
   /** @param line `""` stands for an empty argument. */
-  tell(line: string): Reply {
-    return this.tellWords(line.split(' ').map((word) => (word === '""' ? '' : word)));
+  run(line: string): Reply {
+    return this.runWords(line.split(' ').map((word) => (word === '""' ? '' : word)));
   }
 
-  tellWords(words: readonly string[]): Reply {
+  runWords(words: readonly string[]): Reply {
     const args = words.map(bytes);
     const spec = resolveCommand(args);
     if ('kind' in spec) return spec;
@@ -42,7 +42,7 @@ export class Told {
 
   /** The reply as a plain value: text, number, null or a list of them. */
   plain(line: string): unknown {
-    return plain(this.tell(line));
+    return plain(this.run(line));
   }
 }
 
