@@ -10,7 +10,8 @@ import { TestMachine } from './test-machine.ts';
 
 const RAISE = 2 ** 32;
 
-/** The stream of a machine's state with a higher revision. @param pieceBytes the length of the old pieces */
+/** The stream of a machine's state with a higher revision. @param pieceBytes the length of the old
+ *  pieces */
 function raisedStream(machine: StateMachine, pieceBytes = 64 * 1024): Uint8Array[] {
   const pieces = takeAll(machine.beginSnapshot(), pieceBytes);
   const reader = new StateItemReader();
