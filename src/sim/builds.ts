@@ -10,12 +10,14 @@ import type { Plan } from './plan.ts';
 
 /** This share of the runs starts with different builds, and upgrades them one by one. */
 const MIXED_CHANCE = 0.4;
-/** A future build, which announces its level and does the same as this one. */
+/** The level of an imagined future build, which announces a higher level but behaves like this build. */
 const NEWEST_LEVEL: FeatureLevel = FEATURE_LEVEL + 1;
 const UPGRADE_CHANCE = 0.5;
 
-/** The builds that one server runs. It has its own random numbers, so the rest of the run stays the
- *  same. */
+/**
+ * Chooses the builds (feature levels) that one server runs over time, to simulate rolling upgrades. It
+ * has its own random generator, so the rest of the run stays the same.
+ */
 export class Builds {
   featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
   private readonly random: Prng;
@@ -35,7 +37,7 @@ export class Builds {
     this.featureLevel = oldest + this.random.below(newest - oldest + 1);
   }
 
-  /** Called before each start but the first. */
+  /** Perhaps switches to a newer build. Called before each start but the first. */
   mayUpgrade(): void {
     const isUpgraded = this.isMixed && this.random.chance(UPGRADE_CHANCE);
     if (isUpgraded && this.featureLevel < NEWEST_LEVEL) this.featureLevel++;

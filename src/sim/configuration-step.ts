@@ -2,9 +2,9 @@ import type { Index } from '../base/ids.ts';
 import type { RaftLog } from '../raft/log.ts';
 
 /**
- * S20: what is wrong with the configuration that a leader has just appended; null: nothing. Only one
- * may be uncommitted, and two in a row must have quorums that always meet: both have the same voters,
- * or the second one also needs the majority of the first.
+ * Checks S20 for the configuration that a leader has just appended, and returns what is wrong, or null.
+ * Only one configuration may be uncommitted, and two in a row must have quorums that always overlap: both
+ * have the same voters, or the second one also needs the majority of the first.
  */
 export function wrongStep({ configurations }: RaftLog, commitIndex: Index): string | null {
   if (configurations.countAfter(commitIndex) > 1) {

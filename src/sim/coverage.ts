@@ -23,7 +23,7 @@ import {
   type StopKind,
 } from './observer.ts';
 
-/** What happens where the members change, the most frequent first. */
+/** The events that are counted in runs with membership changes, the most frequent first. */
 const MEMBER_EVENTS = [
   'voters changed by joint consensus',
   'learner got a vote',
@@ -170,7 +170,7 @@ export class Coverage extends Observer {
   private readonly pieces = new Set<string>();
   private readonly lastSegment = new Map<number, number>();
   private featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
-  /** In which term a node has received the read. */
+  /** For each read, the term in which its node received it. */
   private readonly readTerms = new WeakMap<SimRead, number>();
 
   count(what: string, times = 1): void {
@@ -320,7 +320,7 @@ export class Coverage extends Observer {
   }
 
   private piece(node: SimNode, { to, snapshot, offset, bytes }: InstallSnapshot): void {
-    // An empty piece asks how much the follower has.
+    // An empty piece of a snapshot only asks how much the follower has.
     if (bytes.length === 0) return;
     const piece = `${node.id} ${to} ${snapshot.id} ${offset}`;
     if (this.pieces.has(piece)) this.count('piece of a snapshot sent again');

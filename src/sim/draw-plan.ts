@@ -26,26 +26,28 @@ import {
 import { pick } from './pick.ts';
 import type { Plan, RunSettings } from './plan.ts';
 
-/** How many runs handle each turn as a separate event, so that other events may come before it. */
+/**
+ * The share of runs that handle each turn as a separate event, so that other events may come before it.
+ */
 const SEPARATE_TURNS_CHANCE = 0.25;
-/** How many runs keep a dead process's ports open for longer than its connections. */
+/** The share of runs that keep a dead process's ports open for longer than its connections. */
 const CLOSING_CHANCE = 0.25;
-/** How many runs limit a turn to so little work that most requests take several turns. */
+/** The share of runs that limit a turn to so little work that most requests take several turns. */
 const SHORT_TURNS_CHANCE = 0.25;
-/** How many runs have followers that forward commands to the leader. */
+/** The share of runs whose followers forward commands to the leader. */
 const PROXY_CHANCE = 0.2;
-/** How many runs use features that the first release doesn't have. */
+/** The share of runs that use "new features": those that the first release doesn't have. */
 const FEATURES_CHANCE = 0.6;
 
-/** How many of the runs with new features forget sessions soon. */
+/** The share of the runs with new features in which sessions expire soon. */
 const SHORT_SESSIONS_CHANCE = 0.3;
 
-/** How many of the runs with new features change the members. */
+/** The share of the runs with new features that change the members. */
 const MEMBERS_CHANCE = 0.5;
 
 /**
- * The seed is subtracted, so that no other draws change. With this number, the seeds that tests name
- * keep their runs.
+ * Offsets from the run's seed for separate random generators, so that no other draws change. They are
+ * chosen so that the seeds that tests name keep their runs.
  */
 const SPACE_SEED = -568 * 2 ** 32;
 const HIDDEN_SEED = -569 * 2 ** 32;
@@ -116,7 +118,7 @@ export function drawPlan(settings: RunSettings): Plan {
     requestTiming: defaultRequestTiming,
     pipe,
     diskDelay,
-    // A scenario strikes between a message and the turn that handles it.
+    // Fault scenarios need separate turns, to strike between a message and the turn that handles it.
     turns: series !== null || hasSeparateTurns ? 'separate' : 'immediate',
     clockRates,
     workload,

@@ -13,12 +13,12 @@ const KIB = 1024;
 export interface DiskDelay {
   readonly minMs: number;
   readonly maxMs: number;
-  /** How often an operation takes up to `longMs` instead. */
+  /** The probability that an operation takes up to `longMs` instead. */
   readonly longChance: number;
   readonly longMs: number;
 }
 
-/** Small limits, so that segments roll, windows fill and entries leave memory within a run. */
+/** Draws small limits, so that segments roll, windows fill and entries leave memory within a run. */
 export function drawLimits(random: Prng): Limits {
   const batchBytesMax = pick(random, [2 * KIB, 4 * KIB, 16 * KIB]);
   return {
@@ -44,11 +44,11 @@ export function drawLimits(random: Prng): Limits {
     snapshotChunkBytesMax: pick(random, [KIB, 16 * KIB]),
     peerFrameBytesMax: 64 * KIB,
     peerOutputBytesMax: 256 * KIB,
-    // Even a state of a few kilobytes takes many slices, so that it changes in between.
+    // Even a state of a few kilobytes is written in many slices, so that it changes during a snapshot.
     snapshotSliceBytes: pick(random, [128, 512, 64 * KIB]),
-    // From some tens of entries per second to all entries at once.
+    // The catch-up rate ranges from some tens of entries per second to all entries at once.
     catchUpBytesPerSecond: pick(random, [16 * KIB, 256 * KIB, 32 * KIB * KIB]),
-    // Reads that end anywhere: in a header, in a body, between two batches.
+    // With these sizes, reads of the log end anywhere: in a header, in a body, between two batches.
     readAheadBytes: pick(random, [0, 100, 700, 128 * KIB]),
     readBackBytesMax: pick(random, [KIB, 64 * KIB]),
     // Nodes with the same data must never stop each other, whatever else happens.
@@ -56,7 +56,9 @@ export function drawLimits(random: Prng): Limits {
   };
 }
 
-/** Few sessions, which are soon forgotten. Otherwise no run would be long enough for that. */
+/**
+ * Draws limits that allow few sessions and expire them soon. No run is long enough for the real limits.
+ */
 export function drawSessionLimits(random: Prng): Pick<Limits, 'sessions'> {
   const sessions = {
     ...defaultLimits.sessions,

@@ -1,6 +1,6 @@
 /** How many events before a failure are reported. */
 const KEPT = 64;
-/** The hash uses microseconds modulo this. */
+/** The hash takes the time of an event in microseconds, modulo this number. */
 const AT_MAX = 0x7fffffff;
 
 /**
@@ -19,7 +19,7 @@ export class EventLog {
     this.print = print;
   }
 
-  /** 16 hexadecimal digits. */
+  /** The hash of all events so far, as 16 hexadecimal digits. */
   get hash(): string {
     return [this.high, this.low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
   }

@@ -11,16 +11,16 @@ const SLOWEST_CORRECTION = 0.9;
 export class ExpiryDelay {
   private readonly commitMs: number;
   private leader: SimServer | null = null;
-  /** The log's clock showed `clockMs` at this time or earlier. */
+  /** The log's clock showed `clockMs` at the simulated time `sinceMs`, or earlier. */
   private clockMs = 0;
   private sinceMs = 0;
 
   constructor({ pipe, diskDelay }: Plan) {
-    // The leader sends the entry, and both sync it. It may have to wait for the entry before.
+    // A commit takes a message and a sync on leader and follower, and may wait for the commit before it.
     this.commitMs = 4 * (pipe.delayMaxMs + diskDelay.maxMs);
   }
 
-  /** Must be called every few milliseconds. */
+  /** Checks the leader's expired keys. Must be called every few milliseconds. */
   judge(leader: SimServer, nowMs: number): void {
     const { clockMs, earliestDeadlineMs } = leader.machine!;
     if (leader !== this.leader || clockMs !== this.clockMs) {

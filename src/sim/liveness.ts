@@ -7,36 +7,41 @@ import { Recoverable } from './recoverable.ts';
 import type { SimServer } from './server.ts';
 import type { Course, World } from './world.ts';
 
-/** Calls end exactly at their deadline, by a timer of their own. */
+/** How late a call may end. Each call has its own timer, so it ends almost exactly at its deadline. */
 const CALL_SLACK_MS = 1;
 const SAMPLE_MS = 250;
-/** How long a fault may last after the healing: a disk that hangs. */
+/** How long a fault, such as a hanging disk, may last after the faults were stopped. */
 const AFTERMATH_MS = 5000;
 const ELECTIONS = 10;
 const COMMIT_MS = 3000;
 const CONVERGE_MS = 8000;
-/** Progress extends a wait, but not beyond this time after the faults. Checks of the state add entries
- *  for ever, so a cluster with a member that is stuck never stands still. */
+/**
+ * A wait is extended while the cluster makes progress, but not beyond this time after the faults. State
+ * checks add entries for ever, so even a cluster with a stuck member always seems to make progress.
+ */
 const PROGRESS_MAX_MS = 20 * 60_000;
 const QUIET_MS = 2000;
-/** An operator repeats what the cluster can't do yet, and waits for each reply. */
+/**
+ * How long a change of the members may go without an outcome or any commit. An operator retries what the
+ * cluster can't do yet, and waits for each reply.
+ */
 const OPERATOR_MS = 15_000;
 const REST_STEP_MS = 20;
-/** More than an operation takes on a good disk. */
+/** An upper bound for the time of one operation on a good disk. */
 const DISK_MS = 100;
-/** Some clocks run at half the speed. */
+/** The rate of the slowest clocks: half the true speed. */
 const SLOWEST_CLOCK = 0.5;
 
 /**
- * Judges liveness. After the faults have stopped, the core must elect a leader, commit, converge
- * and stay stable (L1 to L4), and suspects must be repaired (L11). During the whole run, calls must
- * end (L6), and a leader without a quorum must step down (L5).
+ * Judges liveness. After the faults have stopped, the core (a majority of undamaged, connected nodes)
+ * must elect a leader, commit, converge and stay stable (L1 to L4), and suspects must be repaired (L11).
+ * During the whole run, calls must end (L6), and a leader without a quorum must step down (L5).
  */
 export class Liveness extends Observer {
   private readonly world: World;
   private readonly recoverable: Recoverable;
   private core: readonly SimServer[] = [];
-  /** Judged apart from the core, because it can't hear. */
+  /** A follower that currently receives no messages. It isn't required to keep up with the core. */
   private deaf: SimServer | null = null;
   /** Since when each leader has been without a quorum. Cleared when the network changes. */
   private readonly aloneSince = new Map<SimServer, number>();
@@ -64,7 +69,10 @@ export class Liveness extends Observer {
     this.core = core;
   }
 
-  /** Everything that must happen after the faults. Yields until when the world is to run next. */
+  /**
+   * Checks everything that must happen after the faults. Yields the time up to which the world is to run
+   * next.
+   */
   *judge(): Course {
     const { scheduler, plan, workload } = this.world;
     const electMs = AFTERMATH_MS + ELECTIONS * plan.raftTiming.electionTimeoutMaxMs;
@@ -102,7 +110,7 @@ export class Liveness extends Observer {
     if (operators === null) return;
     const committed = () => this.world.leader?.raftState?.commitIndex ?? 0;
     while (!operators.isDone) {
-      // It may have to wait until an overloaded cluster has committed everything else.
+      // The operator may have to wait until an overloaded cluster has committed everything else.
       const before = committed();
       const makesProgress = () => operators.isDone || committed() > before;
       yield* this.within(
@@ -114,7 +122,7 @@ export class Liveness extends Observer {
     }
   }
 
-  /** L14: the members come to rest. Each learner that runs gets its vote, and removed nodes end. */
+  /** L14: the membership settles. Each running learner becomes a voter, and removed nodes exit. */
   private *judgeMembers(): Course {
     const { operators, roster } = this.world;
     if (operators === null) return;
@@ -135,7 +143,7 @@ export class Liveness extends Observer {
     );
   }
 
-  /** The core of a cluster with other members than before: its sound voters. */
+  /** Updates the core after the members have changed: it now consists of the undamaged voters. */
   private followMembers(): void {
     const { damageLimit, operators, roster, servers } = this.world;
     if (operators === null) return;
@@ -255,8 +263,8 @@ export class Liveness extends Observer {
   }
 
   /**
-   * L4. With small windows and a slow disk, a node that is far behind takes long, but must make
-   * progress.
+   * L4: all nodes of the core catch up. With small windows and a slow disk, a node that is far behind
+   * takes long, but must make progress.
    */
   private *judgeConvergence(): Course {
     // The leader may first have to find out what a follower already has.
@@ -302,7 +310,7 @@ export class Liveness extends Observer {
     throw new Violation('L3', `${then}, ${what}, and now is in ${now}; ${this.describe()}`);
   }
 
-  /** Without load, the cluster does nothing but remove expired keys. */
+  /** Lets the cluster run without load, so that it does nothing but remove expired keys. */
   private *rest(): Course {
     const { plan, scheduler } = this.world;
     const expiry = new ExpiryDelay(plan);
@@ -326,7 +334,7 @@ export class Liveness extends Observer {
       throw new Violation(invariant, `${what}, although entries are committed; ${this.describe()}`);
     }
     const untilMs = scheduler.nowMs + mostMs;
-    // Not checked at each event, because it looks at all nodes.
+    // The condition isn't checked at each event, because it looks at all nodes.
     for (this.followMembers(); !done(); this.followMembers()) {
       if (scheduler.nowMs >= untilMs) {
         throw new Violation(invariant, `${what}, ${mostMs} ms later; ${this.describe()}`);

@@ -18,7 +18,10 @@ import type { DurableState } from '../storage/state/hard-state.ts';
 import type { SimDisk } from './platform/disk.ts';
 import type { ReplyText } from './reference/store.ts';
 
-/** An invariant of SPEC.md is broken: its number, such as "S1", and what was seen. */
+/**
+ * Thrown when an invariant of SPEC.md is broken. It has the invariant's number, such as "S1", and what
+ * was seen.
+ */
 export class Violation extends Error {
   override readonly name = 'Violation';
   readonly invariant: string;
@@ -35,26 +38,33 @@ export class Violation extends Error {
 export interface SimNode {
   readonly id: NodeId;
   readonly name: string;
-  /** Where clients find it. A machine that replaces another one has its name, but a host of its own. */
+  /**
+   * The host at which clients find the node. A replacement machine has the old name, but a host of its
+   * own.
+   */
   readonly host: string;
   /** Counts the node's processes: 1 for the first one. 0: never started. */
   readonly run: number;
   readonly isUp: boolean;
-  /** It runs, and was not told to stop. Otherwise it passes reads on, as other nodes pass writes on. */
+  /**
+   * The node runs, and wasn't told to stop. A node that is stopping forwards reads instead of answering
+   * them.
+   */
   readonly isServing: boolean;
-  /** It has closed its connections, and at most waits for its disk before it ends. */
+  /** The node has closed its connections, and at most waits for its disk before it exits. */
   readonly isClosed: boolean;
   /** How fast its clock runs now: 1 is true time. */
   readonly clockRate: number;
   /** The time of day as its host shows it, in ms since 1970. It may be wrong by a day. */
   readonly wallMs: number;
-  /** What the build of this run, or of the last one, supports. */
+  /** The feature level that the build of the current or last process supports. */
   readonly featureLevel: FeatureLevel;
   /**
-   * Null while the process is down, and while a node with a new directory waits for its admission.
+   * The state of the Raft core. Null while the process is down, and while a node with a new directory
+   * waits for its admission.
    */
   readonly raftState: RaftState | null;
-  /** Null while the process is down. */
+  /** The state machine; null while the process is down. */
   readonly machine: Pick<
     StateMachine,
     'lastApplied' | 'revision' | 'size' | 'hash' | 'partsDigest' | 'changesFrom'
@@ -77,7 +87,7 @@ export interface SimDamage {
    * never serve again under its name.
    */
   lost: boolean;
-  /** A value in the memory of its process has changed. */
+  /** A fault has flipped a bit of a value in the memory of the node's process. */
   memory: boolean;
 }
 
@@ -86,12 +96,12 @@ export interface SimWorldView {
   readonly seed: number;
   /** True time. The nodes' clocks drift from it. */
   readonly nowMs: number;
-  /** By id: nodes[id - 1]. */
+  /** All nodes, ordered by id: nodes[id - 1]. */
   readonly nodes: readonly SimNode[];
   readonly limits: Limits;
 }
 
-/** What a start has found. The objects belong to the replica. */
+/** What a node recovered from its disk when it started. The objects belong to the replica. */
 export interface SimRecovery {
   readonly recovered: Recovered;
   readonly state: DurableState;
@@ -112,10 +122,10 @@ export type StopKind =
  *  `directory` reports their names. */
 export interface DurableChange {
   readonly inode: number;
-  /** Its current name; '' if it has been removed. */
+  /** The file's current name; '' if it has been removed. */
   readonly path: string;
   readonly offset: number;
-  /** Valid only during the call. Empty if only the file's length changes. */
+  /** The new bytes, valid only during the call. Empty if only the file's length changes. */
   readonly bytes: Uint8Array;
   /**
    * The whole file after the change. It belongs to the disk, and is valid until the next change.
@@ -130,7 +140,7 @@ export interface SimOperation {
   /** Unique, and ascending in the order of invocation. */
   readonly id: number;
   readonly client: number;
-  /** As byte strings: ['SET', key, value]. */
+  /** The command's words as byte strings: ['SET', key, value]. */
   readonly args: readonly string[];
   readonly deadlineMs: number;
   readonly invokedAtMs: number;
@@ -143,11 +153,11 @@ export interface SimRead {
   readonly level: ReadLevel;
 }
 
-/** What a client was told at level `stale`. Such reads are no operations. */
+/** The result of a read at level `stale`. Such reads aren't part of the history of operations. */
 export interface SimStaleRead {
-  /** Unique for each connection. So it belongs to one process of one node. */
+  /** Identifies the connection, and so also one process of one node. */
   readonly connection: number;
-  /** Its host. */
+  /** The host of the node that answered. */
   readonly node: string;
   readonly sentAtMs: number;
   /** The age of the state, as the node states it; null: it didn't. */
@@ -156,26 +166,31 @@ export interface SimStaleRead {
   readonly seen: readonly { readonly args: readonly string[]; readonly reply: ReplyText }[];
 }
 
-/** A client knows which replies it must get, and has compared them with those that it got. */
+/**
+ * A check that a client has made itself: it knows which replies it must get, and has compared them with
+ * those that it got.
+ */
 export interface SimClaim {
-  /** From this time on, it relies on keys that only it uses. FLUSHALL deletes them, too. */
+  /**
+   * From this time on, the claim relies on keys that only this client uses. A later FLUSHALL voids it.
+   */
   readonly sinceMs: number;
-  /** Its number in SPEC.md. */
+  /** The invariant's number in SPEC.md. */
   readonly invariant: string;
   readonly holds: boolean;
-  /** What was seen, if it doesn't hold. */
+  /** Describes what was seen, if the claim doesn't hold. */
   text(): string;
-  /** What has happened here, for the coverage; null: nothing rare. */
+  /** The rare event that this check has exercised, for coverage.ts; null if there is none. */
   readonly covers: string | null;
 }
 
-/** A client listens to a channel or a pattern. Each time that it subscribes, it is another one. */
+/** A client's subscription to a channel or a pattern. Subscribing again creates a new object. */
 export interface SimSubscription {
   /** The client's host. */
   readonly client: string;
   /** The node's host. */
   readonly node: string;
-  /** Null: `default`. */
+  /** The user that the client logged in as; null for `default`. */
   readonly user: string | null;
   readonly kind: 'channel' | 'pattern' | 'shard';
   readonly name: string;
@@ -184,7 +199,7 @@ export interface SimSubscription {
 export interface SimScan {
   /** When the first of the anchors was written. */
   readonly sinceMs: number;
-  /** In the order of the replies. */
+  /** The keys that the scan returned, in the order of the replies. */
   readonly keys: readonly string[];
   /** Keys that existed before the scan began, and that no client deletes. */
   readonly anchors: readonly string[];
@@ -203,14 +218,14 @@ export interface SimBackup {
   /** A write that was acknowledged before the backup began. */
   readonly args: readonly string[];
   readonly node: number;
-  /** The whole file. */
+  /** The contents of the whole backup file. */
   readonly bytes: Uint8Array;
 }
 
 /** A client has taken a lock and read the revision of that write, its fencing token. */
 export interface SimLock {
   readonly name: string;
-  /** Unique for each time that the lock is taken. */
+  /** The value written to the lock, which is unique for each time that it is taken. */
   readonly holder: string;
   readonly token: number;
 }
@@ -249,7 +264,7 @@ export interface SimDamageReport {
     | 'wiped'
     | 'restored'
     | 'rolled-back';
-  /** Empty if the whole directory is affected. */
+  /** The damaged file; empty if the whole directory is affected. */
   readonly path: string;
   readonly offset: number;
   readonly length: number;
@@ -313,10 +328,10 @@ export abstract class Observer {
 
   claimed(_claim: SimClaim): void {}
 
-  /** The client subscribes, or asks the node for a sign of life. */
+  /** A subscriber has sent its node a subscribe command or a ping. */
   listenerAsked(_subscription: SimSubscription): void {}
 
-  /** The node has answered that. Everything that it had sent before has arrived. */
+  /** The node has answered the subscriber's command, so all messages that it sent before have arrived. */
   listenerAnswered(_subscription: SimSubscription): void {}
 
   messageHeard(_subscription: SimSubscription, _channel: string, _text: string): void {}
@@ -330,7 +345,7 @@ export abstract class Observer {
   /** A client asks the node at this host to keep a snapshot for it. */
   backupBegins(_host: string): void {}
 
-  /** That node has confirmed that it has released the snapshot. */
+  /** The node at this host has confirmed that it has released the snapshot of a backup. */
   backupEnded(_host: string): void {}
 
   /** A client has received a whole backup. */
@@ -338,10 +353,13 @@ export abstract class Observer {
 
   locked(_report: SimLock): void {}
 
-  /** An operator begins to ask for this, and repeats it until there is an outcome. */
+  /** An operator begins to request this change of the members, and retries until there is an outcome. */
   membersAsked(_change: SimMemberChange): void {}
 
-  /** @param isCertain whether no earlier attempt may have succeeded */
+  /**
+   * The cluster has made or refused the change.
+   * @param isCertain whether no earlier attempt may have succeeded
+   */
   membersAnswered(_change: SimMemberChange, _reply: RespValue, _isCertain: boolean): void {}
 
   changesRead(_report: SimChanges): void {}

@@ -21,7 +21,7 @@ export function observers(all: readonly Observer[]): Observer {
   return Object.fromEntries(passing) as unknown as Observer;
 }
 
-/** No event has more than three arguments. */
+/** Combines listeners into one function. It passes three arguments, because no event has more. */
 function passTo(all: readonly Tell[]): Tell {
   return (first, second, third) => {
     for (const tell of all) tell(first, second, third);

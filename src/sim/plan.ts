@@ -12,9 +12,9 @@ export interface RunSettings {
   readonly seed: number;
   /** Simulated time with faults and load. The cluster's recovery comes on top. */
   readonly seconds: number;
-  /** 0: drawn from the seed. */
+  /** The number of nodes; 0: drawn from the seed. */
   readonly nodes: number;
-  /** On average. */
+  /** The average rate of all clients together. */
   readonly operationsPerSecond: number;
   /** The numbers of the planned faults that happen; null: all of them. */
   readonly onlyFaults: readonly number[] | null;
@@ -43,13 +43,15 @@ export interface Plan {
   /** By node: how fast its clock runs. */
   readonly clockRates: readonly number[];
   readonly workload: WorkloadPlan;
-  /** Null: all reads go through the log. */
+  /** How reads without log entries are used; null if all reads go through the log. */
   readonly reads: ReadPlan | null;
   /**
    * With `proxy`, every second client is an ordinary Redis client, whose commands are forwarded.
    */
   readonly follower: FollowerMode;
-  /** Whether clients use new features, and most builds have them (builds.ts). */
+  /**
+   * Whether clients use features added after the first release. Most builds then have them (builds.ts).
+   */
   readonly hasFeatures: boolean;
   /** Machines join, leave and are replaced (members/). */
   readonly changesMembers: boolean;

@@ -4,8 +4,8 @@ import type { SimServer } from './server.ts';
 import type { World } from './world.ts';
 
 /**
- * A node explains the missing leader after a command has waited for a second. Clients with a
- * shorter deadline never hear it.
+ * Only calls with at least this deadline must learn why there is no leader, because a node gives the
+ * reason only after a command has waited for a second.
  */
 const EXPLAINS_MS = 1500;
 const NO_LEADER = /CLUSTERDOWN (\S+) knows of no leader/;
@@ -18,7 +18,7 @@ const NO_LEADER = /CLUSTERDOWN (\S+) knows of no leader/;
  */
 export class Recoverable extends Observer {
   private readonly world: World;
-  /** From this time on, clients must be told the reason. Infinity: not yet. */
+  /** From this time on, errors must tell clients why there is no leader. Infinity: not yet. */
   private sinceMs = Number.POSITIVE_INFINITY;
   private answers: readonly string[] = [];
 
@@ -27,7 +27,10 @@ export class Recoverable extends Observer {
     this.world = world;
   }
 
-  /** The sound nodes that are connected with all other sound nodes. Empty: they are no majority. */
+  /**
+   * The sound (undamaged) nodes that are connected with all other sound nodes; empty if they are no
+   * majority.
+   */
   sound(): readonly SimServer[] {
     const { servers } = this.world;
     const sound = servers.filter(({ raftState, damage }) => {
@@ -55,7 +58,7 @@ export class Recoverable extends Observer {
     this.answers = [...this.answers, outcome.reason];
   }
 
-  /** No majority is sound: the errors since `listen` must name the suspects. */
+  /** Checks, for a cluster without a sound majority, that the errors since `listen` name the suspects. */
   judgeErrors(): void {
     const { servers, plan } = this.world;
     let explained = 0;
@@ -78,7 +81,10 @@ export class Recoverable extends Observer {
     );
   }
 
-  /** A sound node learns of suspects by asking for votes. A suspect asks for none. */
+  /**
+   * The suspects that this node can know of. A sound node learns of them by asking for votes, which a
+   * suspect never does.
+   */
   private suspectsKnownTo(node: SimServer): readonly SimServer[] {
     return node.raftState?.isSuspect === true ? [node] : this.suspectsBeside(node);
   }

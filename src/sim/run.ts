@@ -10,7 +10,7 @@ export interface RunResult {
   readonly settings: RunSettings;
   readonly nodes: number;
   readonly failure: RunFailure | null;
-  /** The same for the same settings and code, on every machine. */
+  /** A hash of all events. It is the same for the same settings and code, on every machine. */
   readonly hash: string;
   readonly simulatedMs: number;
   readonly events: number;

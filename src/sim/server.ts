@@ -33,7 +33,7 @@ export interface ServerWorld {
   readonly observer: Observer;
   readonly plan: Plan;
   readonly members: readonly Member[];
-  /** By id: where the member is now. */
+  /** All servers by id, to look up where a member is now. */
   readonly servers: readonly SimServer[];
 }
 
@@ -65,19 +65,19 @@ export class SimServer implements SimNode, ProcessHost {
   clock: SimClock | null = null;
   /** Why the last process ended itself or refused to start. */
   failure: Failure | null = null;
-  /** It is never started again. */
+  /** The server is never started again. */
   abandoned = false;
-  /** It was removed from the cluster, and knows it. */
+  /** The node was removed from the cluster, and knows it. */
   hasLeft = false;
   /** The configuration with which it joins a running cluster. Null: it is one of the first members. */
   private joined: Uint8Array | null = null;
   readonly usualDiskDelay: DiskDelay;
   diskDelay: DiskDelay;
-  /** Its disk has reported an error since its last start. */
+  /** The disk has reported an error since the node's last start. */
   erred = false;
-  /** No operation of the disk ends earlier. */
+  /** The disk hangs: none of its operations ends before this time. */
   diskHangsUntilMs = 0;
-  /** The disk's next operation doesn't end earlier; those after it may. */
+  /** The disk's next operation doesn't end before this time; those after it may. */
   nextOperationUntilMs = 0;
   /** When all operations that have begun will have ended. */
   diskBusyUntilMs = 0;
@@ -135,7 +135,7 @@ export class SimServer implements SimNode, ProcessHost {
     return this.wallClock.nowMs();
   }
 
-  /** Machines that join later have exact clocks. */
+  /** The rate of the clock without faults. Machines that join later have exact clocks. */
   private get usualClockRate(): number {
     return this.world.plan.clockRates[this.id - 1] ?? 1;
   }
@@ -188,14 +188,14 @@ export class SimServer implements SimNode, ProcessHost {
     });
   }
 
-  /** A new machine, which the cluster has just added. */
+  /** Prepares a new machine, which the cluster has just added, to join with this configuration. */
   joins(configuration: Uint8Array, clusterLevel: FeatureLevel): void {
     this.joined = configuration;
     this.builds.draw(clusterLevel);
     this.abandoned = false;
   }
 
-  /** It has joined, but never had a directory: a crash came first. */
+  /** Whether the machine was added, but crashed before it had created its data directory. */
   get isUnused(): boolean {
     return this.joined !== null && !this.damage.lost && Storage.isEmpty(this.disk);
   }
@@ -207,7 +207,7 @@ export class SimServer implements SimNode, ProcessHost {
     this.kill();
   }
 
-  /** Someone starts it although it has left. */
+  /** Starts the node again although it was removed from the cluster. */
   startAgain(): void {
     this.abandoned = false;
     this.startLater(1);
@@ -241,7 +241,7 @@ export class SimServer implements SimNode, ProcessHost {
     this.restart?.cancel();
     this.restart = this.world.scheduler.after(afterMs, () => {
       this.restart = null;
-      // Another machine may have its address by now.
+      // An abandoned server stays down, because another machine may have its address by now.
       if (!this.abandoned) this.start();
     });
   }
@@ -296,16 +296,18 @@ export class SimServer implements SimNode, ProcessHost {
     });
   }
 
-  /** Once the first node of a cluster isn't alone any more, its operator starts it with `--join`, too.
-   *  With its first command, it could begin another cluster after it has lost its directory. */
+  /**
+   * Whether the node starts with `--join`. Once a cluster's first node isn't alone any more, it does so
+   * too: with its original command, it could begin another cluster after losing its directory.
+   */
   private get usesJoin(): boolean {
     const { members, servers } = this.world;
     return this.joined !== null || (members.length === 1 && servers.length > 1);
   }
 
   /**
-   * As an operator writes them on the command line: the members when this machine was new, where they
-   * are now.
+   * The members that an operator lists on the command line: those from when this machine was new, at
+   * their current addresses.
    */
   private get knownMembers(): readonly Member[] {
     const { members, servers } = this.world;

@@ -86,7 +86,7 @@ class Shrinker {
   private try(change: Partial<RunSettings>): boolean {
     if (this.runs >= RUNS_MAX) return false;
     this.runs++;
-    // Fixed from now on, so that the command line names the size of the cluster.
+    // The number of nodes is fixed from now on, so that the printed command line names it.
     const { nodes } = this.best;
     const result = this.run({ ...this.best.settings, nodes, ...change });
     const { failure } = result;

@@ -125,7 +125,7 @@ export class TraceLog extends Observer {
   }
 }
 
-// Called later or never, so their arguments must not change.
+// The functions below format events later or never, so their arguments must not change meanwhile.
 
 function sayTo(message: Message): string {
   return `-> n${message.to} ${sayMessage(message)}`;

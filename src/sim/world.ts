@@ -36,7 +36,7 @@ const RESTART_MAX_MS = 2500;
 /** How often a node that refuses to start is started again. */
 const REFUSALS_MAX = 2;
 
-/** What a world does in its run. Yields until when the scheduler has to run before it continues. */
+/** The steps of a run, as a generator. It yields the time up to which the scheduler must run next. */
 export type Course = Generator<number, void, void>;
 
 /**
@@ -50,9 +50,9 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
   readonly network: SimNetwork;
   readonly observer: Observer;
   readonly coverage = new Coverage();
-  /** The first members. */
+  /** The members with which the cluster starts. */
   readonly members: readonly Member[];
-  /** By id: servers[id - 1]. */
+  /** All servers, ordered by id: servers[id - 1]. */
   readonly servers: SimServer[];
   /** Where clients find each server. */
   readonly addresses: Address[];
@@ -64,7 +64,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
   private readonly faults: FaultInjector;
   private readonly liveness: Liveness;
   readonly fleet: Fleet;
-  /** They change the members. Null: these stay the same. */
+  /** The operators who change the members; null in runs whose members stay the same. */
   readonly operators: FleetOperators | null;
   private readonly refusals = new Map<string, number>();
   /** The faults have stopped. Processes that end are restarted at once. */
@@ -130,7 +130,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     return leader;
   }
 
-  /** Runs the whole course. @throws Violation from any judge. */
+  /** Runs the simulation from start to end. @throws Violation from any judge. */
   run(): void {
     for (const untilMs of this.course()) this.scheduler.run(untilMs);
   }
@@ -191,12 +191,12 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     const core = this.drawCore();
     // A node in its first start needs nearly all others (docs/internals/admission.md).
     const needAll = !core.every(isEstablished);
-    // Members that change must stay connected: one that is repaired counts as sound again.
+    // With membership changes, all members stay connected, because a repaired one counts as sound again.
     const isNeeded = ({ id }: SimServer) => this.operators !== null && this.roster.has(id);
     for (const server of servers) {
       const isCore = core.includes(server);
       server.calm();
-      // Another machine may stand in its place.
+      // An abandoned server stays down, because another machine may have its address.
       if (this.operators !== null && server.abandoned && !server.isUp) continue;
       const fate =
         isCore || needAll || isNeeded(server)
@@ -221,7 +221,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     this.observer.healed(core);
   }
 
-  /** A random majority of undamaged nodes. Empty: they are no majority. */
+  /** Draws the core: a random majority of undamaged nodes. Empty if these are no majority. */
   private drawCore(): readonly SimServer[] {
     const core = this.damageLimit.undamaged().slice();
     if (this.operators !== null) return core.filter(({ id }) => this.roster.has(id));
@@ -262,7 +262,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     if (reasons[code] !== true) {
       throw new Violation('D2', `${server.name} ended without a reason: ${code}, ${message}`);
     }
-    // The next start may succeed.
+    // After these errors the next start may succeed.
     if (code === 'disk' || code === 'io' || code === 'diverged' || server.erred) return;
     const refusals = (this.refusals.get(server.name) ?? 0) + 1;
     this.refusals.set(server.name, refusals);

@@ -4,8 +4,9 @@ import { NIL } from '../reference/store.ts';
 const ATTEMPTS: ReadonlySet<string> = new Set(['LMOVE', 'BLPOP', 'BRPOP']);
 
 /**
- * Whether a blocking pop has found nothing, or one of its attempts. One command may leave any number of
- * such attempts in the log, and at most one that takes an element (docs/internals/waiting.md).
+ * Whether this reply means that a blocking pop, or one attempt of it, found no element. One command may
+ * leave any number of such attempts in the log, and at most one that takes an element
+ * (docs/internals/waiting.md).
  */
 export const findsNothing = ([name]: readonly string[], reply: string | null): boolean =>
   reply === NIL && ATTEMPTS.has(name!);

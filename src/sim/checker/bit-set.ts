@@ -1,9 +1,9 @@
 /** A set of numbers from 0 up to a fixed limit. */
 export class BitSet {
   private readonly words: Uint32Array;
-  /** All words before this one are full. */
+  /** All words of bits before this index have every bit set. */
   private low = 0;
-  /** All words from here on are empty. */
+  /** All words of bits from this index on are zero. */
   private high = 0;
 
   constructor(size: number) {
@@ -29,8 +29,8 @@ export class BitSet {
   }
 
   /**
-   * Equal for equal sets of the same size, and only for those. Short if the set is almost a run of
-   * numbers from 0 on, like the linearized operations of a history.
+   * A text that is equal for two sets with the same limit exactly if they have the same members. It is
+   * short if the set is almost a run of numbers from 0 on, like the linearized operations of a history.
    */
   fingerprint(): string {
     let text = `${this.low}:`;

@@ -7,16 +7,16 @@ export interface Operation<I, O> {
    * or never. An operation that certainly took no effect isn't part of the history.
    */
   readonly output: O | null;
-  /** In the same order of events, or on the same clock, for all clients. */
+  /** When the client sent the operation. All clients share one clock or one order of events. */
   readonly invokedAt: number;
-  /** Infinity if the output is null. */
+  /** When the client got the reply; Infinity if the output is null. */
   readonly returnedAt: number;
 }
 
 /** A statement about one key: it holds this value. */
 export interface Fact {
   readonly key: string;
-  /** Null if the key doesn't exist. */
+  /** The key's value; null if the key doesn't exist. */
   readonly value: string | null;
 }
 
@@ -25,7 +25,7 @@ export interface Fact {
  * operation after the other.
  */
 export interface Model<S, I, O> {
-  /** States are immutable and never null. */
+  /** The state before the first operation. States are immutable and never null. */
   readonly initial: S;
   /**
    * The state after the operation, or null if it can't have this output in this state. An output of
@@ -49,17 +49,17 @@ export interface Model<S, I, O> {
    * null, whether it may with any output. Returning true is always correct.
    */
   mayEstablish(input: I, output: O | null, fact: Fact): boolean;
-  /** Equal for equal states, and only for those. */
+  /** A text that is equal for two states exactly if the states are equal. */
   fingerprint(state: S): string;
   /**
-   * The keys that it touches. Operations without a common key are independent, so each group of
+   * The keys that an operation touches. Operations without a common key are independent, so each group of
    * keys that operations connect is checked separately.
    */
   keysOf(input: I): readonly string[];
   describe(input: I, output: O | null): string;
 }
 
-/** The same operation, with an unknown outcome. */
+/** Returns a copy of the operation whose outcome is unknown. */
 export function weakened<I, O>(operation: Operation<I, O>): Operation<I, O> {
   return { ...operation, output: null, returnedAt: Number.POSITIVE_INFINITY };
 }

@@ -77,7 +77,7 @@ export function mayEstablish(
   }
 }
 
-/** Whether the options of SET after its condition are nothing but a time to live. */
+/** Whether the options of a SET that follow its condition are empty or only give a TTL. */
 function isAtMostTime(options: readonly string[]): boolean {
   return options.length === 0 || (options.length === 2 && inCapitals(options[0]!) === 'PX');
 }

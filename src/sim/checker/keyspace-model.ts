@@ -10,14 +10,14 @@ import { joinTransaction, splitTransaction } from '../reference/transactions.ts'
 import type { Model } from './history.ts';
 import { EXPIRED, FLUSHED, factsSeen, mayEstablish } from './keyspace-facts.ts';
 
-/** A script has used a command for which a member is too old. */
+/** The error of a script that calls a command which the cluster's oldest member doesn't support. */
 const UNKNOWN_IN_SCRIPT = '-ERR Unknown Redis command called from script';
 
 interface Value {
   readonly text: string;
-  /** Null for a string. */
+  /** The elements, if the value is a collection; null for a string. */
   readonly collection: Collection | null;
-  /** It has a deadline, at a time that clients can't know. */
+  /** The key has a TTL. Clients can't know when exactly it expires. */
   readonly isMortal: boolean;
 }
 
@@ -47,8 +47,8 @@ export const keyspace: Model<State, readonly string[], ReplyText> = {
     // Clients don't know which scripts and commands the cluster has.
     if (output?.startsWith('-NOSCRIPT') || output?.startsWith(UNKNOWN_IN_SCRIPT)) return state;
     const [command, isGuarded] = withoutRevision(words);
-    // The guard's revision has passed, or it hasn't: the reply tells, and an unknown outcome may be
-    // either.
+    // The model has no revisions, so only the reply shows whether the IFREV condition held. With an
+    // unknown outcome, both are possible.
     if (isGuarded && (output === NIL || output === ':0')) return state;
     const reply = execute(store, command);
     return output !== null && visible(words, reply) !== visible(words, output) ? null : store.state;
@@ -102,14 +102,14 @@ function visible(words: readonly string[], reply: ReplyText): ReplyText {
       return reply.startsWith(':-') ? reply : ':later';
     case 'EVAL':
     case 'EVALSHA':
-      // Errors tell where the script has failed.
+      // An error also says where the script failed. That part isn't compared.
       return reply.startsWith('-') ? reply.split(' ')[0]! : reply;
     default:
       return reply;
   }
 }
 
-/** Copies the state before the first change. */
+/** A writable view of an immutable state. It copies the state before the first change. */
 class Overlay implements Store {
   readonly nowMs = 0;
   state: State;

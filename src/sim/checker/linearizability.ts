@@ -2,7 +2,7 @@ import { components, type Model, type Operation } from './history.ts';
 import { type Answer, Search } from './search.ts';
 import { smallestWindow } from './window.ts';
 
-/** An unknown verdict is no pass: callers must treat it as a failure. */
+/** The result of the check. `unknown` is not a pass: callers must treat it as a failure. */
 export type Verdict<I, O> =
   | { readonly kind: 'linearizable'; readonly steps: number }
   | {

@@ -65,7 +65,7 @@ export class Outlook<S, I, O> {
     return this.facts.some((_, fact) => this.isLost(fact, state));
   }
 
-  /** The same, given that it was false before this operation led to this state. */
+  /** A faster `isHopeless`, for a search that wasn't hopeless before this operation led to this state. */
   hasBecomeHopeless(operation: number, state: S): boolean {
     return this.near[operation]!.some((fact) => this.isLost(fact, state));
   }

@@ -7,11 +7,13 @@ export type Answer = 'linearizable' | 'not linearizable' | 'unknown';
 
 /** An operation that the search has appended to the order. */
 interface Frame<S> {
-  /** A call in the list; from `firstOptional` on, an optional operation. */
+  /**
+   * Which operation was chosen: a call in the linked list or, from `firstOptional` on, an optional one.
+   */
   readonly choice: number;
   /** The state before the operation. */
   readonly state: S;
-  /** No alternative needs to be tried in its place. */
+  /** The choice was forced, so backtracking needn't try another operation in its place. */
   readonly forced: boolean;
 }
 
@@ -178,7 +180,7 @@ export class Search<S, I, O> {
       const fits =
         this.isNeutral[node >>> 1]! && this.step(this.state, this.required[node >>> 1]!) !== null;
       if (fits) this.take(node, this.state, true);
-      // Without its return, more calls may precede the first return.
+      // Lifting an operation also removes its return, so more calls may now precede the first return.
       node = fits ? this.next[this.head]! : this.next[node]!;
     }
     this.cursor = this.next[this.head]!;

@@ -15,7 +15,7 @@ export function isLinearization<S, I, O>(
   let state = model.initial;
   let latestInvocation = Number.NEGATIVE_INFINITY;
   for (const operation of order) {
-    // Each operation once, and only those of this history.
+    // The order may contain only operations of this history, and each only once.
     if (!missing.delete(operation) || operation.returnedAt < latestInvocation) return false;
     latestInvocation = Math.max(latestInvocation, operation.invokedAt);
     const after = model.step(state, operation.input, operation.output);

@@ -10,13 +10,13 @@ const REPLIES = 12;
 const BLOCK_MS = 200;
 const REPLY_MS = 1000;
 
-/** Follows the changes of all keys with a prefix. It often continues on another node. */
+/** Follows the change feed of all keys with a prefix, and often continues on another node. */
 export function* followChanges(operator: Operator): ClientScenario {
   const { nodes, observer, random } = operator;
   const prefix = pick(random, ['', 'r', 's', '{account.']);
   const count = pick(random, ['1', '5', '100']);
   let node = random.below(nodes.length);
-  // The history is short here, so it rarely reaches back to its first revision.
+  // Simulated nodes keep a short history of changes, so revision 1 is rarely still available.
   let from = random.chance(0.1) ? '1' : 'NOW';
   for (let i = 0; i < REPLIES; i++) {
     const options = ['COUNT', count, 'BLOCK', `${from === 'NOW' ? 1 : BLOCK_MS}`];
@@ -25,7 +25,7 @@ export function* followChanges(operator: Operator): ClientScenario {
     const [, begin] = /^TOOOLD .* FROM (\d+)$/.exec(reply.kind === 'error' ? reply.text : '') ?? [];
     const [next, items] = reply.kind === 'array' ? reply.items : [];
     if (begin !== undefined) {
-      // With NOW, a node has installed a snapshot since then.
+      // TOOOLD for NOW only means that the node has installed a snapshot meanwhile.
       if (from !== 'NOW') observer.changesLost({ from: Number(from), begin: Number(begin) });
       from = begin;
     } else if (next?.kind === 'integer' && items?.kind === 'array') {

@@ -2,22 +2,25 @@ import { byteString, concatBytes } from '../../base/bytes.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Command, Operator, Pause } from './operator.ts';
 
-/** Several commands in a row. It yields each command, and continues with the reply. */
+/**
+ * A client scenario is a sequence of commands that depend on earlier replies. It is a generator that
+ * yields each command and is resumed with the reply. `Operator` runs it (operator.ts).
+ */
 export type ClientScenario = Generator<Command | Pause, void, RespValue>;
 
 /**
- * What the operator of a cluster does. A row changes the runs of all seeds. What applications do
- * with new features is in feature-scenarios.ts.
+ * The scenarios of a cluster's operator. Adding one changes the runs of all seeds. The scenarios of
+ * applications are in feature-scenarios.ts.
  */
 export const SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [scan, wait, backup];
 
-/** Keys that exist before a scan begins, and that no client deletes. */
+/** How many anchors a scan has: keys that exist before it begins, and that no client deletes. */
 const ANCHORS = 3;
-/** A node may have to write a snapshot first. */
+/** How long to wait for a reply during a backup. The node may have to write a snapshot first. */
 const BACKUP_REPLY_MS = 15_000;
 const REPLY_MS = 2000;
 
-/** SCAN from the first page to the last, across changes of leader. */
+/** Runs SCAN from the first page to the last, across changes of leader. */
 function* scan(operator: Operator): ClientScenario {
   const sinceMs = operator.nowMs;
   const anchors: string[] = [];
@@ -34,7 +37,7 @@ function* scan(operator: Operator): ClientScenario {
   operator.observer.scanned({ keys, anchors, sinceMs });
 }
 
-/** WAIT, for one other node or for all of them. */
+/** Writes a key, and sends WAIT for one other node or for all of them. */
 function* wait(operator: Operator): ClientScenario {
   const args = yield* operator.write('waited');
   const node = operator.leader;

@@ -6,20 +6,20 @@ import type { ClientScenario } from './client-scenarios.ts';
 import type { Operator } from './operator.ts';
 import { run } from './script-scenarios.ts';
 
-// What clients do with hashes, sets, sorted sets and lists. They share a few keys, and return to them.
+// Client scenarios for hashes, sets, sorted sets and lists. The clients share and reuse a few keys.
 
-/** How long they use the same keys. */
+/** Clients use the same keys for this long, and then new ones. */
 const LIFE_MS = 5000;
 const COMMANDS = 6;
 const ELEMENTS = ['1', '2', '30', '-4', 'a', 'b', 'c', 'd', 'e', 'f'] as const;
 /** Some collections have long elements, and so become large (kv/collections/stored.ts). */
 const LONG_BYTES = 140;
-/** Entries have a limit (environment.ts). */
+/** The largest transaction that is sent, because log entries have a size limit (environment.ts). */
 const TRANSACTION_BYTES_MAX = 600;
 const SCORES = ['1', '2', '-3.5', '1e9'] as const;
 const ENDS = ['LEFT', 'RIGHT'] as const;
 
-/** All equally likely. */
+/** The scenarios for collections, all equally likely. */
 export const COLLECTION_SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [
   useHashes,
   useSets,
@@ -29,7 +29,7 @@ export const COLLECTION_SCENARIOS: readonly ((operator: Operator) => ClientScena
   takeJobs,
 ];
 
-/** The keys of one type, and elements for them. */
+/** Draws keys for collections of one type, and elements for them. */
 class Drawer {
   private readonly random: Prng;
   private readonly isLong: boolean;
@@ -40,7 +40,7 @@ class Drawer {
     this.random = random;
     this.type = type;
     this.period = Math.floor(nowMs / LIFE_MS);
-    // The same for all clients, so that a collection has only long elements or none.
+    // All clients decide this alike, so that a collection has only long elements or only short ones.
     this.isLong = this.period % 2 === 0;
   }
 
@@ -58,7 +58,7 @@ class Drawer {
     return Array.from({ length: 1 + this.random.below(max) }, () => this.element());
   }
 
-  /** One of several commands. */
+  /** Draws one of these commands. */
   command(...commands: readonly (() => readonly string[])[]): readonly string[] {
     return pick(this.random, commands)();
   }
@@ -135,7 +135,7 @@ function* useLists(operator: Operator): ClientScenario {
   yield* send(operator, () => listCommand(one, operator.random));
 }
 
-/** Keys that are copied, renamed, deleted, and created again with another type. */
+/** Copies, renames and deletes keys, and creates them again with another type. */
 function* useAnyType(operator: Operator): ClientScenario {
   const { random } = operator;
   const one = new Drawer(operator, 'any');

@@ -12,10 +12,10 @@ import { shareJobs } from './stream-scenario.ts';
 import { changeUsers, loseRight } from './user-scenario.ts';
 import { watchAgain } from './watch-scenario.ts';
 
-// What clients do with locks, sessions, transactions and scripts. Only runs with new features have them
-// (plan.ts).
+// Client scenarios for locks, sessions, transactions and scripts. They occur only in runs that use
+// features added after the first release (`hasFeatures` in plan.ts).
 
-/** All equally likely. */
+/** The scenarios of applications, all equally likely. */
 export const FEATURE_SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [
   lock,
   countOnce,
@@ -42,7 +42,7 @@ function* lock(operator: Operator): ClientScenario {
   const holder = operator.uniqueName('holder');
   const lifeMs = pick(random, ['200', '1000', '3000']);
   const taken = yield* operator.call(['SET', name, holder, 'NX', 'GET', 'PX', lifeMs]);
-  // Otherwise it is the holder.
+  // Only nil means that the lock was taken. If it wasn't free, the reply names its holder.
   if (outcomeText(taken) !== NIL) return;
   if (!(yield* reportLock(operator, name, holder))) return;
   if (random.chance(0.3)) return;
@@ -70,7 +70,7 @@ export function* flush(operator: Operator): ClientScenario {
   if (operator.random.chance(0.1)) yield* operator.call(['FLUSHALL']);
 }
 
-/** WATCH, a read, and MULTI … EXEC. */
+/** Runs an optimistic transaction: WATCH, a read, and MULTI … EXEC. */
 function* watch(operator: Operator): ClientScenario {
   const [watched, other] = accountsOf(operator) as [string, string];
   const value = `${operator.random.below(1000)}`;

@@ -5,9 +5,9 @@ const NOT_APPENDED =
   /^(ERR .* needs feature level \d+: |EXECABORT |NOPERM |NOAUTH |WRONGPASS |MISCONF )/;
 
 /**
- * What the judges are told of an outcome. A cluster with an old member refuses new commands, and
- * transactions with them, so they are never applied. Neither are those of a user without the right,
- * or those that need space on full disks.
+ * Converts an outcome to the form that the judges see, in which some errors mean "never applied". A
+ * cluster with an old member refuses new commands, and transactions with them. It also refuses commands
+ * that the user has no permission for, and those that need space on full disks.
  */
 export function judgedOutcome(outcome: Outcome): Outcome {
   if (outcome.kind !== 'refused' || !NOT_APPENDED.test(outcome.text)) return outcome;

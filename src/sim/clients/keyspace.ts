@@ -9,11 +9,14 @@ const REGISTERS = 4;
 const COUNTERS = 2;
 const SETS = 2;
 const SET_KEYS = 3;
-/** Commands that name several keys join the histories of these keys, so the keys live shortly. */
+/**
+ * How long keys for multi-key commands stay in use. It is short, because these commands join the
+ * histories of their keys, which makes the linearizability check slower.
+ */
 const SET_LIFE_MS = 1000;
-/** Short enough for appended values to stay within the limit. */
+/** How long clients append to the same key: briefly, so that its value stays within the size limit. */
 const LIST_LIFE_MS = 250;
-/** Two of them don't fit into a sector. */
+/** The length of a long value. Two of them don't fit into one disk sector. */
 const LONG_VALUE_BYTES = 250;
 
 /**
@@ -34,7 +37,7 @@ export class Keyspace {
     this.plan = plan;
   }
 
-  /** A key of single values, which compare-and-set uses too. */
+  /** Draws a key that is used as a register: clients read it, overwrite it and compare-and-set it. */
   register(): string {
     return `r${this.random.below(REGISTERS)}.${this.period(this.plan.keyLifeMs)}`;
   }

@@ -12,9 +12,9 @@ import { CHANNELS, loginOf, SHARD_CHANNELS } from './message-scenarios.ts';
 
 const PAUSE_MAX_MS = 400;
 const REPLY_MS = 2000;
-/** Its name is also the rule that allows it. */
+/** The pattern that listeners subscribe to. The ACL rule that permits it has the same text. */
 const PATTERN = 'news.*';
-/** The commands to listen to each kind. */
+/** The command that subscribes, for each kind of subscription. */
 const COMMANDS = { channel: 'SUBSCRIBE', pattern: 'PSUBSCRIBE', shard: 'SSUBSCRIBE' } as const;
 const MESSAGES: Readonly<Record<string, SimSubscription['kind']>> = {
   message: 'channel',
@@ -23,25 +23,26 @@ const MESSAGES: Readonly<Record<string, SimSubscription['kind']>> = {
 };
 
 interface ListenerWorld {
-  /** Its host. */
+  /** The name of the listener's host. */
   readonly name: string;
   readonly network: Network;
   readonly clock: SimClock;
   readonly nodes: readonly Address[];
   readonly random: Prng;
   readonly observer: Observer;
-  /** Null: `default`. */
+  /** The user that the listener logs in as; null for `default`. */
   readonly user: string | null;
 }
 
 /**
- * A client that subscribes to channels and patterns, leaves them and returns to them, on one node after
- * the other. Again and again it asks the node for a sign of life.
+ * A pub/sub client. It subscribes to channels and patterns, unsubscribes and subscribes again, on one
+ * node after the other. It also pings the node regularly: all earlier messages must arrive before the
+ * reply.
  */
 export class Listener implements StreamHandlers {
   private readonly world: ListenerWorld;
   private readonly subscriptions = new Map<string, SimSubscription>();
-  /** What happens with the replies, oldest first. */
+  /** The callbacks for the replies that are still expected, oldest first. */
   private readonly asked: ((reply: RespValue) => void)[] = [];
   private stream: Stream | null = null;
   private node = '';
@@ -100,7 +101,7 @@ export class Listener implements StreamHandlers {
     });
   }
 
-  /** Subscribes to a channel, or leaves it. */
+  /** Subscribes to a channel, or unsubscribes from it. */
   private change(): void {
     const { name: client, observer, random, user } = this.world;
     const { node } = this;

@@ -2,7 +2,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Command, Operator } from './operator.ts';
 
-// What clients share that use transactions and scripts.
+// Helpers for locks and accounts, shared by the client scenarios for transactions and for scripts.
 
 export const LOCKS = 2;
 export const ACCOUNTS = 3;
@@ -21,8 +21,10 @@ export function* reportLock(
   return true;
 }
 
-/** They change with time, so that the history of each is short. All are in one hash slot, so they share
- *  the revision of the last removal. */
+/**
+ * The keys of the accounts. They change with time, so that the history of each is short. All are in one
+ * hash slot, so they share the revision of the last removal.
+ */
 export function accountsOf(operator: Operator): readonly string[] {
   const period = Math.floor(operator.nowMs / ACCOUNT_LIFE_MS);
   return Array.from({ length: ACCOUNTS }, (_, at) => `{account.${period}}.${at}`);

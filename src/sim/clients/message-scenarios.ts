@@ -4,7 +4,7 @@ import type { ClientScenario } from './client-scenarios.ts';
 import type { Operator } from './operator.ts';
 import { hashOf } from './user-scenario.ts';
 
-// What clients publish, and what listeners may hear (listener.ts).
+// Client scenarios that publish messages, and change which channels listeners may use (listener.ts).
 
 export const CHANNELS = ['news.0', 'news.1'] as const;
 export const SHARD_CHANNELS = ['shard.0', 'shard.1'] as const;
@@ -13,7 +13,10 @@ const RULES: readonly (readonly string[])[] = [['&*'], ['&news.*', '&shard.0'], 
 
 export const loginOf = (user: string): Login => ({ user, password: `password of ${user}` });
 
-/** In a transaction, PUBLISH doesn't return how many clients one node has. */
+/**
+ * Publishes a few messages. Each is sent in a transaction, because there the reply of PUBLISH doesn't
+ * depend on how many subscribers one node has.
+ */
 export function* publish(operator: Operator): ClientScenario {
   const { random } = operator;
   for (let i = 0; i < 3; i++) {
@@ -24,7 +27,7 @@ export function* publish(operator: Operator): ClientScenario {
   }
 }
 
-/** An administrator changes what a listener may hear. */
+/** An administrator changes which channels a listener may subscribe to. */
 export function* changeChannels(operator: Operator): ClientScenario {
   const { random } = operator;
   const user = pick(random, LISTENING_USERS);

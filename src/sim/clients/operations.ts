@@ -7,10 +7,11 @@ interface OperationRow {
   /** How often it is drawn, compared with the others. */
   readonly weight: number;
   /**
-   * Without it, a fifth of the runs leave the operation out, and the others draw a smaller weight.
+   * Every run uses this operation at its full weight. Without this flag, a fifth of the runs leave the
+   * operation out, and the others draw a smaller weight.
    */
   readonly isAlwaysOn?: true;
-  /** Only runs with new features send it (plan.ts). The other runs stay as they were. */
+  /** The operation is sent only in runs that use features added after the first release (plan.ts). */
   readonly isNew?: true;
   /** @param id the operation's number, which makes written values unique. */
   readonly args: (keys: Keyspace, random: Prng, id: number) => readonly string[];
@@ -100,7 +101,7 @@ export const OPERATIONS = {
   },
 } satisfies Record<string, OperationRow>;
 
-/** From less than a round trip to longer than an election. */
+/** Draws a TTL, from less than a round trip to longer than an election. */
 function drawLifeMs(random: Prng): string {
   return `${pick(random, [5, 100, 1000, 3000])}`;
 }
@@ -111,12 +112,12 @@ export const OPERATION_KINDS = Object.keys(OPERATIONS) as readonly OperationKind
 
 /** The load of a run. */
 export interface WorkloadPlan {
-  /** On average. */
+  /** The average rate of all clients together. */
   readonly operationsPerSecond: number;
   /** Operations come in bursts, from up to this many clients at once. */
   readonly burstMax: number;
   readonly deadlineMs: number;
-  /** How many values are about half a sector long. */
+  /** The probability that a value is about half a disk sector long. */
   readonly longValueChance: number;
   /** Clients use the same keys for this long, and then new ones. */
   readonly keyLifeMs: number;

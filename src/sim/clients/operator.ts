@@ -13,10 +13,12 @@ import { placeOf } from './redis-client.ts';
 import { type Answer, RedisConnection } from './redis-connection.ts';
 
 const REPLY_MS = 2000;
-/** The leader answers a change of the members after the commit, or after five seconds. */
+/**
+ * How long to wait for the reply to MEMBER. The leader answers after the commit, or after five seconds.
+ */
 const INSISTING_MS = 6000;
 const INSISTING_PAUSE_MS = 100;
-/** How often a read looks for the leader. */
+/** How many times a read is attempted while the operator looks for the leader. */
 const ATTEMPTS_MAX = 20;
 
 export interface OperatorWorld {
@@ -25,9 +27,9 @@ export interface OperatorWorld {
   readonly nodes: readonly Address[];
   readonly random: Prng;
   readonly observer: Observer;
-  /** Unique among the operators. */
+  /** A name that no other operator has. */
   readonly name: string;
-  /** What it does, one scenario at a time, all equally likely. */
+  /** The scenarios that the operator runs, one at a time, all equally likely. */
   readonly scenarios: readonly ((operator: Operator) => ClientScenario)[];
   /** The longest time between two scenarios. */
   readonly pauseMaxMs: number;
@@ -41,13 +43,13 @@ class GaveUp extends Error {
 }
 
 export interface Command {
-  /** nodes[node] gets it. */
+  /** The position in `nodes` of the node that receives the command. */
   readonly node: number;
   readonly args: readonly string[];
   readonly withinMs: number;
-  /** The user who sends it; undefined: `default`. */
+  /** The user who sends the command; undefined for `default`. */
   readonly login?: Login | undefined;
-  /** It is sent over a second connection, as by another client. */
+  /** The command is sent over a second connection, as if by another client. */
   readonly isElsewhere?: boolean;
 }
 
@@ -56,22 +58,22 @@ export interface Pause {
 }
 
 /**
- * Runs scenarios (client-scenarios.ts) over ordinary Redis connections: what applications do less often,
- * such as scans and backups. It reports the results, and the judges compare them with the truth.
+ * A client that runs scenarios (client-scenarios.ts) over ordinary Redis connections, one after the other
+ * with pauses between them. Scenarios cover what takes several commands, such as scans and backups. The
+ * operator reports the results, and the judges compare them with what really happened.
  */
 export class Operator {
   private readonly world: OperatorWorld;
-  /** By node and user. */
+  /** The open connections, by node and user. */
   private readonly connections: Map<string, RedisConnection> = new Map();
   /** The node that was the leader when it last replied. */
   leader = 0;
-  /** How often it has connected, apart from second connections. A new one has lost what the last one
-   *  watched. */
+  /** Counts the connections opened so far, second ones aside. A new connection has no watched keys. */
   connected = 0;
   private written = 0;
   private isStopped = false;
   private isLastScenario = false;
-  /** Whether it has ended its last scenario. */
+  /** Whether the operator has ended its last scenario. */
   isDone = false;
 
   constructor(world: OperatorWorld) {
@@ -217,7 +219,7 @@ export class Operator {
     return outcome;
   }
 
-  /** Sends a command that no log entry holds. It ends the scenario if the command fails. */
+  /** Sends a command that doesn't go through the log. If it fails, the scenario ends. */
   *local(...args: string[]): Generator<Command, RespValue, RespValue> {
     const reply = yield { node: this.leader, args, withinMs: REPLY_MS };
     if (reply.kind !== 'error') return reply;

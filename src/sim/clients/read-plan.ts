@@ -2,27 +2,30 @@ import { Prng } from '../../base/prng.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import { pick } from '../pick.ts';
 
-/** How many of the runs with new features have reads without log entries: 40 % of all runs. */
+/** The share of the runs with new features that have reads without log entries: 40 % of all runs. */
 const CHANCE = 0.67;
 
 /** Added to the seed, so that the runs without such reads stay as they were. */
 const READS_SEED = 1_000_211;
 
-/** Reads that need no log entry. */
+/** How a run uses reads that need no log entry (levels `index` and `stale`). */
 export interface ReadPlan {
   /** How many clients use all read levels (reader.ts). */
   readonly readers: number;
-  /** How the nodes answer clients that ask for no level. */
+  /** The nodes' default read level, for clients that don't choose one. */
   readonly nodeLevel: Exclude<ReadLevel, 'stale'>;
-  /** How often a reader asks for `stale`. */
+  /** The probability that a reader asks for level `stale`. */
   readonly staleChance: number;
-  /** All nodes can answer reads without log entries. Otherwise, many clusters never get that far. */
+  /**
+   * All nodes run a build that can answer reads without log entries. With mixed builds, many clusters
+   * never reach that feature level.
+   */
   readonly hasEqualBuilds: boolean;
-  /** For what else these runs have of their own. */
+  /** The seed for all further random choices that only these runs make. */
   readonly seed: number;
 }
 
-/** @returns null: this run has none */
+/** Draws the read plan of a seed. @returns null if all reads of this run go through the log */
 export function drawReads(seed: number): ReadPlan | null {
   const random = new Prng(seed + READS_SEED);
   if (!random.chance(CHANCE)) return null;

@@ -16,7 +16,7 @@ import { type Answer, RedisConnection } from './redis-connection.ts';
 
 const REPLY_MS = 2000;
 const PAUSE_MAX_MS = 150;
-/** Readers have numbers from here on. */
+/** The first client number of readers. */
 export const READERS = 300;
 
 export interface ReaderWorld {
@@ -36,7 +36,7 @@ type Way = 'connection' | 'readonly' | 'command' | 'default';
 
 /** A connection to one process of a node. */
 interface Link {
-  /** Unique among all readers. */
+  /** A number that no other connection of any reader has. */
   readonly number: number;
   /** Where the node was when the connection began. */
   readonly host: string;
@@ -63,7 +63,7 @@ export class Reader {
   private links = 0;
   private written = 0;
   private own: OwnKey;
-  /** Why the last step got no reply; null: it did. */
+  /** The reason why the last step got no reply; null if it got one. */
   private refusal: string | null = null;
   private isStopped = false;
 
@@ -86,7 +86,7 @@ export class Reader {
     const { nodes, random } = this.world;
     const { refusal } = this;
     this.refusal = null;
-    // It often stays on a follower, which answers reads, but no writes.
+    // A reader often stays on a follower, which answers reads, but no writes.
     if (refusal?.startsWith('MOVED ') && random.chance(0.5)) this.leave(placeOf(nodes, refusal));
     else if (this.isStopped || random.chance(refusal === null ? 0.1 : 0.5)) {
       this.leave(random.below(nodes.length));
@@ -152,7 +152,9 @@ export class Reader {
     }
   }
 
-  /** Two commands at once. The read must see a write before it, and must not see one after it. */
+  /**
+   * Pipelines a read and a write. The read must see a write sent before it, but not one sent after it.
+   */
   private readAndWrite(link: Link): void {
     const { observer, random } = this.world;
     const { own } = this;
@@ -188,7 +190,7 @@ export class Reader {
     }
   }
 
-  /** Every node must know a write that was answered. */
+  /** Reads from another node, which must also see a write that was acknowledged. */
   private readElsewhere(read: readonly string[]): void {
     this.leave(this.world.random.below(this.world.nodes.length));
     const link = this.linked();
@@ -201,11 +203,14 @@ export class Reader {
     return { name, sinceMs: this.world.clock.now(), value: NIL };
   }
 
-  /** Reads that aren't linearizable are no operations. */
+  /**
+   * Reads at level `stale`. That isn't linearizable, so it is reported apart from the history of
+   * operations.
+   */
   private readStale(link: Link): void {
     const { clock, observer } = this.world;
     const args = this.drawRead();
-    // The reference has no revisions of earlier states.
+    // GETREV can't be checked, because the reference machine keeps no revisions of earlier states.
     const command = args[0] === 'GETREV' ? ['GET', args[1]!] : args;
     const sentAtMs = clock.now();
     this.ask(link, command, (answer) => {
@@ -258,7 +263,7 @@ export class Reader {
   }
 }
 
-/** MGET as one GET for each key. */
+/** Splits an MGET and its reply into one GET for each key. */
 function each(command: readonly string[], reply: RespValue) {
   const items = reply.kind === 'array' ? reply.items : [];
   return command.slice(1).map((key, at) => ({ args: ['GET', key], reply: items[at] }));

@@ -34,7 +34,8 @@ export class RedisClient {
     const timer = this.clock.timer(this.clock.now() + deadlineMs, () => connection.close());
     connection.ask(args, (answer) => {
       timer.cancel();
-      // A connection that was lost says so while it closes: `done` may ask the next question at once.
+      // Deferred, because a lost connection answers while it is still closing, and `done` may send the
+      // next command at once.
       this.clock.soon(() => done(this.outcomeOf(answer)));
     });
   }

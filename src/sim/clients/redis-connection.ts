@@ -9,7 +9,7 @@ import {
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 
-/** The reply; `unsent`: the node never got the command; `lost`: it may have. */
+/** The result of a command: its reply, `unsent` if the node never got it, or `lost` if it may have. */
 export type Answer = RespValue | 'unsent' | 'lost';
 
 interface Question extends PipelinedCommand {
@@ -21,7 +21,7 @@ interface Question extends PipelinedCommand {
  * follower answers MOVED or forwards its commands.
  */
 export class RedisConnection extends CommandConnection<Question> {
-  /** @param login null: it sends the commands of `default` */
+  /** @param login null: the connection doesn't log in, and acts as the user `default` */
   constructor(network: Network, clock: Clock, address: Address, login: Login | null = null) {
     super(network, clock, address, () => (login === null ? [] : [loginRequest(login)]));
   }
@@ -31,7 +31,7 @@ export class RedisConnection extends CommandConnection<Question> {
     else this.enqueue({ command: encodeRequest(args), isSent: false, done });
   }
 
-  /** Ends every question without an answer as `unsent` or `lost`. */
+  /** Closes the connection. Every unanswered command ends as `unsent` or `lost`. */
   close(): void {
     this.destroy('closed by the client');
   }

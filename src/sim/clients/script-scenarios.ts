@@ -6,11 +6,11 @@ import { outcomeText } from './judged-outcome.ts';
 import { accountsOf, LOCKS, reportLock } from './locks-and-accounts.ts';
 import type { Command, Operator } from './operator.ts';
 
-// What clients do with scripts (reference/scripts.ts).
+// Client scenarios that run scripts. The scripts themselves are in reference/scripts.ts.
 
 const PERIOD_MS = 1000;
 
-/** As client libraries do: EVALSHA, and EVAL if the cluster doesn't have the script. */
+/** Runs a script as client libraries do: with EVALSHA, and with EVAL if the cluster doesn't have it. */
 export function* run(
   operator: Operator,
   { sha, source }: { readonly sha: string; readonly source: string },
@@ -59,7 +59,7 @@ export function* pay(operator: Operator): ClientScenario {
   if (random.chance(0.2)) yield* run(operator, SCRIPTS.keepLast, keys);
 }
 
-/** The cluster forgets its scripts, so that clients have to send them again. */
+/** Flushes the cluster's scripts, so that clients have to send them again. */
 export function* forgetScripts(operator: Operator): ClientScenario {
   yield* operator.call(['SCRIPT', 'FLUSH']);
 }

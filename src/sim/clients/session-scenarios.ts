@@ -5,11 +5,11 @@ import type { ClientScenario } from './client-scenarios.ts';
 import { outcomeText } from './judged-outcome.ts';
 import type { Operator } from './operator.ts';
 
-// Commands that take effect once (ONCE), however often a client sends them.
+// Client scenarios for sessions (ONCE), whose commands take effect once, however often they are sent.
 
-/** Commands of one session. */
+/** How many commands a client sends in one session. */
 const COUNT = 4;
-/** How often a client sends the same command, until it has a reply. */
+/** How many times a client sends the same command at most, while it gets no reply. */
 const ATTEMPTS_MAX = 8;
 
 /**
@@ -21,7 +21,7 @@ export function* countOnce(operator: Operator): ClientScenario {
   const session = respText(yield* operator.local('ONCE', 'OPEN')).slice(1);
   const counter = operator.uniqueName('once');
   const isCollection = random.chance(0.3);
-  // Both return how often they were applied.
+  // Both commands return how many times they have been applied.
   const counting =
     isCollection && random.chance(0.5) ? ['RPUSH', counter, 'x'] : ['HINCRBY', counter, 'n', '1'];
   for (let sequence = 1; sequence <= COUNT; sequence++) {
@@ -35,11 +35,11 @@ export function* countOnce(operator: Operator): ClientScenario {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const outcome = yield* operator.call([...once, ...command]);
       const reply = outcomeText(outcome);
-      // Sessions expire, or there are too many of them.
+      // The session has expired, or the cluster has too many sessions.
       if (reply.startsWith('-NOSESSION') || reply.startsWith('-ONCEFULL')) return;
-      // The cluster can't have collections yet.
+      // The cluster's feature level is still too low for collections.
       if (isCollection && reply.startsWith('-ERR ')) return;
-      // It was refused before, because the disks were full.
+      // An earlier attempt was refused, because the disks were full.
       if (reply.startsWith('-CANCELLED') && replies.length === 0) return;
       if (reply !== '') replies.push(reply);
       if (replies.length > 0 && random.chance(0.7)) break;
@@ -67,7 +67,7 @@ export function* repeatLate(operator: Operator): ClientScenario {
   if (outcomeText(yield* operator.call(command)) !== ':1') return;
   yield { pauseMs: pick(random, [10, 1000, 5000]) };
   const again = outcomeText(yield* operator.call(command));
-  // The history that is checked doesn't have the commands of sessions, so this read isn't part of it.
+  // The linearizability check leaves out the commands of sessions, so it must not see this read either.
   const value = respText(yield* operator.read('GET', counter));
   const isForgotten = again.startsWith('-NOSESSION');
   observer.claimed({

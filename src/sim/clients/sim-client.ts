@@ -36,12 +36,12 @@ export class SimClient {
   readonly number: number;
   readonly process: SimProcess;
   readonly sender: Sender;
-  /** Null for a Redis client. */
+  /** The transport of the client library; null for an ordinary Redis client. */
   readonly transport: SimClientTransport | null = null;
   isBusy = false;
-  /** It sends nothing more, but may still wait for an answer. */
+  /** The client sends nothing more, but may still wait for a reply. */
   isRetired = false;
-  /** Replies that came from a follower. */
+  /** Counts the replies that came from a follower. */
   forwarded = 0;
 
   constructor(number: number, world: ClientWorld) {

@@ -6,7 +6,7 @@ import type { Operator } from './operator.ts';
 
 const QUEUES = 2;
 const LENGTH_MAX = '20';
-/** How often a client sends the same command, until it has a reply. */
+/** How many times a client sends the same command at most, while it gets no reply. */
 const ATTEMPTS_MAX = 5;
 
 /** Adds jobs to a stream, and takes some as a consumer of a group that others share. Each command is

@@ -14,7 +14,7 @@ const RULES: readonly (readonly string[])[] = [
   ['reset', '%R~log:*', '&news', '+@all', '-@admin'],
   ['off', 'resetkeys'],
 ];
-/** Ways to take away the right to write. */
+/** ACL rules that take away a user's permission to write. */
 const LIMITS: readonly (readonly string[])[] = [['-@write'], ['resetkeys'], ['off']];
 
 /** An administrator changes users. Clients that haven't logged in don't notice. */
@@ -25,7 +25,7 @@ export function* changeUsers(operator: Operator): ClientScenario {
   if (random.chance(0.3)) yield* operator.call(['ACL', 'DELUSER', name]);
 }
 
-/** A user logs in and writes. Then an administrator takes this right away, and the user tries again. */
+/** A user logs in and writes. Then an administrator revokes that permission, and the user tries again. */
 export function* loseRight(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const user = operator.uniqueName('user');
@@ -56,6 +56,6 @@ export function* loseRight(operator: Operator): ClientScenario {
 
 const isDone = ({ kind }: Outcome): boolean => kind === 'reply';
 
-/** As SimPasswords does, so that the judges know the words of the log. */
+/** Hashes a password as SimPasswords does, so that the judges recognize the command in the log. */
 export const hashOf = (password: string): string =>
   `fake$1$${hex(sha256(sha256(utf8Encode(password)))).slice(0, 16)}`;

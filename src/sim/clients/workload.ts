@@ -19,17 +19,20 @@ import { WAITING_SCENARIOS } from './waiting-scenarios.ts';
 const CLIENTS_MAX = 64;
 /** The operator's number among the clients. */
 const OPERATOR = 0;
-/** The longest time between two of its scenarios. */
+/** The longest time between two scenarios of the operator. */
 const OPERATOR_PAUSE_MS = 6000;
-/** Applications have numbers from here on. */
+/** The first client number of applications. */
 const APPLICATIONS = 100;
-/** So have listeners. */
+/** The first client number of pub/sub listeners. */
 const LISTENERS = 400;
-/** And those that use collections. */
+/** The first client number of clients that use collections. */
 const COLLECTORS = 500;
-/** And those that use blocking pops. */
+/** The first client number of clients that use blocking pops. */
 const WAITERS = 600;
-/** Fewer applications work faster, so that their load stays the same. */
+/**
+ * The longest pause between scenarios is this times the number of applications, so the total load is
+ * fixed.
+ */
 const APPLICATION_PAUSE_MS = 200;
 
 /**
@@ -74,7 +77,7 @@ export class Workload {
     return this.operations;
   }
 
-  /** How many of them have no outcome yet. */
+  /** How many of the operations sent have no outcome yet. */
   get pending(): number {
     return this.unanswered;
   }
@@ -160,7 +163,10 @@ export class Workload {
     });
   }
 
-  /** Clients that do one scenario after the other. @param first the number of the first one */
+  /**
+   * Creates clients that run one scenario after the other.
+   * @param first the client number of the first one
+   */
   private makeApplications(
     first: number,
     count: number,
@@ -222,12 +228,17 @@ export class Workload {
     });
   }
 
-  /** The members have other addresses than before. Operators tell new clients, but not those that run. */
+  /**
+   * Replaces the clients after the members' addresses have changed: only new clients get the new
+   * addresses.
+   */
   renewClients(): void {
     for (const client of this.clients) client.isRetired = true;
   }
 
-  /** Null: all clients are busy, and there are enough of them. */
+  /**
+   * Finds or creates a client without a pending operation; null if all are busy and no more are allowed.
+   */
   private idleClient(): SimClient | null {
     const current = this.clients.filter(({ isRetired }) => !isRetired);
     const idle = current.filter(({ isBusy }) => !isBusy);

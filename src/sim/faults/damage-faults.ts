@@ -15,9 +15,11 @@ import { durableState, isEstablished, stateIn } from './durable-state.ts';
 import { anyUp, type Fault, type FaultWorld } from './fault.ts';
 import { whileWriting } from './power.ts';
 
-// Synced data is destroyed, on as many nodes as the damage limit allows.
+// Faults that destroy synced data, on as many nodes as the damage limit allows (damage-limit.ts).
 
-/** What many drives write as one piece, even if they offer sectors of 512 bytes. */
+/**
+ * The physical sector of many drives, which they write as one piece even if they offer 512-byte sectors.
+ */
 const DRIVE_SECTOR_BYTES = 4096;
 const COPY_AGE_MAX_MS = 6000;
 
@@ -39,8 +41,8 @@ function damageLog(
 }
 
 /**
- * A slot is only damaged while the other one is good. Without both, a node would lose promises that
- * it can't notice while it runs, so this holds even where anything goes.
+ * Corrupts one slot of the hard state, but only while the other one is good. With both gone, a running
+ * node would lose its promises without noticing, so this rule holds even in runs without a damage limit.
  */
 function damageSlot(world: FaultWorld, random: Prng): void {
   const server = pick(random, world.servers);
@@ -75,7 +77,10 @@ function tearDriveSector(world: FaultWorld, random: Prng): void {
   });
 }
 
-/** The node forgets its promises, and may never serve again under its name. */
+/**
+ * Replaces a node's data directory. The node forgets its promises, and may never serve again under its
+ * name.
+ */
 function replaceDirectory(
   world: FaultWorld,
   server: SimServer,
@@ -134,8 +139,8 @@ export const DAMAGE_FAULTS = {
     world.later(1000 + COPY_AGE_MAX_MS * random.float(), () => {
       const then = stateIn((name) => copy.get(name) ?? null)?.incarnation ?? 0;
       const now = durableState(server)?.incarnation ?? 0;
-      // Once it has left, no member may be left that knows it. An old copy from a time when it was the
-      // only voter would then lead a cluster of its own, and no other node would stop it.
+      // After this node is removed, no member that knows it may be left. An old copy from a time when it
+      // was the only voter would then lead a cluster of its own, and no other node would stop it.
       if (!world.roster.isStaying(server.id)) return;
       if (then === 0 || then === now || !isKnownToAll(world, server)) return;
       if (mayForget(world, server)) replaceDirectory(world, server, 'restored', copy);

@@ -29,8 +29,8 @@ export class DamageLimit {
   }
 
   /**
-   * `claim` for an emptied or outdated directory. The node can't notice it alone, so a majority
-   * that remembers is always left.
+   * Like `claim`, for a directory that is emptied or replaced by an old copy. The node can't notice that
+   * alone, so a majority with intact directories must always be left.
    */
   claimForgetting(server: SimServer): boolean {
     if (!this.mayDamage(server)) return false;
@@ -55,8 +55,9 @@ export class DamageLimit {
   }
 
   /**
-   * A slot is repaired by the next write of the hard state: after it, either slot alone is enough.
-   * A log is repaired once the judge of D3 finds nothing missing, and the node durably trusts it.
+   * Stops counting repaired nodes as damaged. A slot is repaired by the next write of the hard state:
+   * after it, either slot alone is enough. A log is repaired once the judge of D3 finds nothing missing,
+   * and the node durably trusts it.
    */
   private releaseRepaired(): void {
     for (const server of this.servers) {

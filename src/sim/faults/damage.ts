@@ -18,7 +18,7 @@ import type { SimServer } from '../server.ts';
 import type { FaultWorld } from './fault.ts';
 
 const SECTOR_BYTES = 512;
-/** About a second of a busy log. */
+/** How much of the log's end counts as recent: about a second of writes under load. */
 const RECENT_BYTES = 8 * 1024;
 
 /** Bytes to be replaced on a disk. The judges hear of it before it happens. */
@@ -32,7 +32,7 @@ export function inflict(world: FaultWorld, server: SimServer, damage: Damage): v
   server.disk.damage(damage.path, damage.offset, damage.bytes);
 }
 
-// Each of these returns null if the disk has nothing to damage.
+// Each function below draws one kind of damage, or returns null if the disk has nothing to damage.
 
 /** A bit of the log flips, or a whole sector turns to garbage. */
 export function corruptLog(server: SimServer, random: Prng): Damage | null {
@@ -136,7 +136,8 @@ function segmentsOf(server: SimServer): readonly Segment[] {
 }
 
 /**
- * A function of its own: V8 discards the optimized code of a loop in a closure with the closure.
+ * This is a separate function for speed: V8 discards the optimized code of a loop in a closure together
+ * with the closure.
  */
 function endOf(bytes: Uint8Array): number {
   let end = bytes.length;

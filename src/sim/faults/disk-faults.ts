@@ -4,7 +4,7 @@ import type { DiskOperation } from '../platform/disk.ts';
 import type { SimServer } from '../server.ts';
 import { anyUp, duration, type Fault, type FaultWorld } from './fault.ts';
 
-// Disks that work badly. What they have synced stays (but see damage-faults.ts).
+// Faults that make disks slow, full or failing. Synced data stays intact (but see damage-faults.ts).
 
 const SECTOR_BYTES = 512;
 const SLOW_MAX_MS = 8000;

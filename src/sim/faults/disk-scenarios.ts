@@ -19,14 +19,14 @@ import {
 
 /** A batch of this many entries is longer than a sector, so it can tear. */
 const TORN_ENTRIES_MIN = 3;
-/** The operations of a disk for both slots of the hard state and a batch. */
+/** How many disk operations it takes to write both slots of the hard state and one batch. */
 const ROUND_OPERATIONS = 8;
 /** Long enough for a leader to give up on its disk, however slow its clock is. */
 const HANG_MS = 4000;
-/** Enough for a follower to need entries that its leader no longer has in memory. */
+/** After this long away, a follower needs entries that its leader no longer has in memory. */
 const LAG_MS = 1500;
 
-/** How many entries its disk hasn't written yet. */
+/** How many entries of the node's log aren't durable yet. */
 function pendingEntries({ raftState }: SimServer): number {
   return raftState === null ? 0 : raftState.log.lastIndex - raftState.durability.stableIndex;
 }
@@ -72,7 +72,7 @@ function termWithEntries(world: FaultWorld, random: Prng): void {
   const followers = servers.filter((server) => server !== leader && server.isUp);
   if (leader === null || followers.length === 0) return;
   const follower = pick(random, followers);
-  // Isolated, it doesn't learn the term from a request for its vote.
+  // While it is isolated, the follower can't learn the new term from a vote request.
   cutOff(world, follower);
   restart(leader);
   once(world, 'role', isLeaderBut(follower), () => {
@@ -100,7 +100,7 @@ function suspectNeeded(world: FaultWorld, random: Prng): void {
   inflict(world, suspect, damage);
   suspect.kill();
   const others = followers.filter((server) => server !== suspect);
-  // With the leader and the suspect, these are exactly a majority.
+  // Together with the leader and the suspect, the nodes kept connected are exactly a majority.
   const kept = others.slice(0, Math.floor(servers.length / 2) - 1);
   once(world, 'append', isThis(leader), () => {
     world.coverage.count('suspect needed for a majority');

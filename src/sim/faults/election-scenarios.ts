@@ -16,9 +16,9 @@ import {
 
 // Scenarios around elections, which random faults would cause once in many thousands of runs.
 
-/** Enough for an isolated leader to step down, with the timing of these runs. */
+/** Long enough for an isolated leader to step down, with the timeouts of these runs. */
 const STEP_DOWN_MS = 500;
-/** Enough for an election, even with split votes. */
+/** Long enough for an election, even with split votes. */
 const ELECTION_MS = 1500;
 
 /**

@@ -9,7 +9,7 @@ import type { Scheduler } from '../platform/scheduler.ts';
 import type { SimServer } from '../server.ts';
 import type { DamageLimit } from './damage-limit.ts';
 
-/** What faults can reach. */
+/** The parts of the simulated world that faults can act on. */
 export interface FaultWorld {
   readonly scheduler: Scheduler;
   readonly network: SimNetwork;
@@ -45,7 +45,7 @@ export function anyUp(world: FaultWorld, random: Prng): SimServer | null {
   return up.length === 0 ? null : pick(random, up);
 }
 
-/** Mostly short, sometimes long. */
+/** Draws how long a fault lasts: mostly a short time, sometimes up to `mostMs`. */
 export function duration(random: Prng, mostMs: number): number {
   return (random.chance(0.5) ? 0.2 : 1) * mostMs * random.float();
 }

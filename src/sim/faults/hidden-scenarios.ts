@@ -8,11 +8,14 @@ import { anyUp, type Fault, type FaultWorld } from './fault.ts';
 import { flipValue, readValue } from './memory-flip.ts';
 import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 
-// Damage that nothing needs at the moment, so that only a search can find it.
+// Scenarios that damage data which nothing reads at the moment, so only background checks can find it.
 
 /** How long an idle node may take to verify all of its files, and to repair one. */
 const REPAIRED_WITHIN_MS = 8000;
-/** With more entries in that time, a node was busy for some of it, and read ten times more slowly. */
+/**
+ * A node that gets more entries than this meanwhile wasn't idle, and a busy node verifies ten times
+ * slower.
+ */
 const IDLE_ENTRIES_MAX = 400;
 
 /** Keeps a node from leading, because clients would read its wrong data. */

@@ -17,14 +17,14 @@ import { SPACE_SCENARIOS } from './space-scenarios.ts';
 
 // Everything that can go wrong in a run. A new fault or scenario is a row in one of these tables.
 
-/** One event each, at random times (schedule.ts). */
+/** Faults that are a single event, and happen at random times (schedule.ts). */
 const SINGLE_FAULTS = {
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
   ...DISK_FAULTS,
   ...DAMAGE_FAULTS,
 };
-/** Several steps each, in runs of their own (series.ts). */
+/** Fault scenarios, which have several steps and happen in runs of their own (series.ts). */
 const SCENARIOS = {
   ...ELECTION_SCENARIOS,
   ...DISK_SCENARIOS,
@@ -47,7 +47,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
 };
 
 export const FAULT_KINDS = kindsOf(SINGLE_FAULTS);
-/** Some runs have these in addition (schedule.ts). */
+/**
+ * Faults that slow down all disks and links. Some runs have them besides their other faults
+ * (schedule.ts).
+ */
 export const SLOW_FAULT_KINDS = kindsOf(SLOW_FAULTS);
 export const ELECTION_SCENARIO_KINDS = kindsOf(ELECTION_SCENARIOS);
 export const DISK_SCENARIO_KINDS = kindsOf(DISK_SCENARIOS);

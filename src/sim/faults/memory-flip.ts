@@ -20,8 +20,10 @@ export function flipValue(machine: StateMachine, random: Prng, key?: string): st
   return isFlipped ? chosen : null;
 }
 
-/** Flips a bit in a copy of these bytes that matters: other copies are in the history of changes.
- *  @returns false if there is none */
+/**
+ * Flips a bit in the copy of these bytes that clients read. Other copies are in the history of changes.
+ * @returns false if there is no such copy
+ */
 export function flipBit(
   machine: StateMachine,
   value: string,
@@ -46,7 +48,7 @@ export function readValue(machine: StateMachine, key: string): string {
   return reply?.kind === 'bulk' ? reply.bytes : '';
 }
 
-/** All memory that an object holds, itself or through others. */
+/** All byte arrays that can be reached from this object. */
 function byteArraysOf(root: object): readonly Uint8Array[] {
   const seen = new Set<object>([root]);
   const buffers = new Set<ArrayBufferLike>();
@@ -61,7 +63,7 @@ function byteArraysOf(root: object): readonly Uint8Array[] {
   return [...buffers].map((buffer) => new Uint8Array(buffer));
 }
 
-/** Where the bytes of `value` are from this place on; -1: nowhere. */
+/** The first position of `value` in `bytes` from this offset on; -1 if there is none. */
 function find(bytes: Uint8Array, value: string, from: number): number {
   const first = value.charCodeAt(0);
   for (let at = bytes.indexOf(first, from); at >= 0; at = bytes.indexOf(first, at + 1)) {

@@ -9,7 +9,7 @@ const REFUSE_MAX_MS = 2000;
 
 type Pair = readonly [from: string, to: string];
 
-/** Cuts each pair in one direction, for a while. */
+/** Cuts the link of each pair of hosts in one direction, for a while. */
 function cut(world: FaultWorld, random: Prng, what: string, pairs: readonly Pair[]): void {
   world.coverage.count(what);
   for (const [from, to] of pairs) world.network.cutOneWay(from, to);
@@ -28,7 +28,7 @@ const hostOf = (server: SimServer): string => server.member.host;
 
 function isolate(world: FaultWorld, random: Prng, server: SimServer): void {
   const others = world.servers.filter((other) => other !== server).map(hostOf);
-  // Half of the time, clients can still reach it.
+  // Half of the time, clients can still reach the isolated node.
   const hosts = random.chance(0.5) ? [...others, ...world.clientHosts] : others;
   const pairs = hosts.flatMap((host) => both(hostOf(server), host));
   cut(world, random, 'isolation', pairs);
@@ -45,7 +45,7 @@ export const NETWORK_FAULTS = {
     const pairs = left.flatMap((a) => right.flatMap((b) => both(a, b)));
     cut(world, random, 'split', pairs);
   },
-  // Two halves that only one node can reach.
+  // Splits the cluster into two halves, with one node that still reaches both.
   bridge: (world, random) => {
     const bridge = pick(random, world.servers);
     const others = world.servers.filter((server) => server !== bridge).map(hostOf);

@@ -3,7 +3,7 @@ import type { SimServer } from '../server.ts';
 import type { FaultWorld } from './fault.ts';
 
 const SECTOR_BYTES = 512;
-/** How often a disk is checked for an unsynced write, and how many times. */
+/** The interval at which a disk is checked for an unsynced write, and the number of checks. */
 const CHECK_MS = 0.05;
 const CHECKS_MAX = 200;
 

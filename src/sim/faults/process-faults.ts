@@ -61,7 +61,7 @@ export const PROCESS_FAULTS = {
     if (server === null || server.isPaused) return;
     world.coverage.count('clean stop');
     server.stop();
-    // Its supervisor starts it again when it has ended.
+    // The node's supervisor restarts it once it has ended.
   },
   // Disks are idle most of the time. So half of the power cuts wait for a write that can tear.
   power: (world, random) => {
@@ -77,7 +77,7 @@ export const PROCESS_FAULTS = {
     if (server === null) return;
     world.coverage.count('power cut at an operation of the disk');
     server.disk.cutPowerAt = server.disk.operations + 1 + random.below(30);
-    // Half of the time during a start.
+    // Half of the time the node is killed first, so that the power may fail during its next start.
     if (random.chance(0.5)) kill(world, server);
   },
   blackout: (world) => {

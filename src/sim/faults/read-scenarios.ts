@@ -12,14 +12,14 @@ import {
   SCENARIO_MAX_MS,
 } from './scenario-steps.ts';
 
-// Scenarios around reads without a log entry: a leader answers clients that another one has deposed.
+// Fault scenarios for reads without a log entry, such as a deposed leader that still answers clients.
 
-/** How long both nodes believe that they lead, at most. */
+/** The longest time for which the old and the new leader both believe that they lead. */
 const DEPOSED_MS = 600;
-/** Shorter than an election timeout, with the timing of these runs. */
+/** How long the leader's messages are delayed: less than an election timeout of these runs. */
 const LATE_MS = 80;
 const LATE_EVERY_MS = 150;
-/** Shorter than the shortest election timeout of these runs. */
+/** How long a new leader hears nothing: less than the shortest election timeout of these runs. */
 const UNSETTLED_MS = 85;
 const LATE_TIMES = 30;
 

@@ -3,8 +3,8 @@ import { Violation } from '../observer.ts';
 import type { SimServer } from '../server.ts';
 import type { FaultWorld } from './fault.ts';
 
-// The steps of scenarios: faults in a row, each at the transition of the core where it does the most
-// harm.
+// Building blocks for fault scenarios. A scenario causes several faults in a row, each at the transition
+// of the Raft core where it does the most harm, and may then require that the cluster makes progress.
 
 /** How long a scenario waits for its next step. */
 const STEP_MAX_MS = 2500;
@@ -12,7 +12,8 @@ const STEP_MAX_MS = 2500;
 export const SCENARIO_MAX_MS = 4500;
 
 /**
- * Calls `act` after the next such transition of a node for which `holds`, unless it takes too long.
+ * Calls `act` after the next transition of this kind on a node for which `holds` is true. Gives up if
+ * none comes in time.
  */
 export function once(
   world: FaultWorld,
@@ -62,7 +63,8 @@ export function rejoin(
   for (const other of servers) {
     if (other === server || not.includes(other)) continue;
     network.heal(server.member.host, other.member.host);
-    // A new connection is faster than the old one's next retransmission.
+    // Resets the old connection, because reconnecting is faster than waiting for TCP's next
+    // retransmission.
     network.breakOff(server.member.host, other.member.host, () => true);
   }
 }
@@ -116,8 +118,10 @@ export function demandSuccessor(
   });
 }
 
-/** Calls `judge` after this time, unless the members have changed by then, or an operator has stopped one
- *  of those that are needed. */
+/**
+ * Calls `judge` after this time, unless the members have changed by then, or an operator has stopped one
+ * of the nodes that are needed.
+ */
 function whileMembersStay(
   world: FaultWorld,
   needed: readonly SimServer[],

@@ -4,12 +4,12 @@ import type { PlannedFault } from '../plan.ts';
 import { FAULT_KINDS, type FaultKind, SLOW_FAULT_KINDS } from './kinds.ts';
 
 const FAULTS_MIN = 5;
-/** How many kinds of faults a run leaves out. */
+/** The probability that a run leaves out a kind of fault. */
 const OFF_CHANCE = 0.4;
 /** Most power cuts find nothing to tear, so they are three times as likely as other faults. */
 const FREQUENT: readonly FaultKind[] = ['power', 'power-when', 'power-at-operation'];
 
-/** How many runs are slow everywhere for a while, and how often. */
+/** The share of runs in which all disks and links are slow for a while, and how often that happens. */
 const SLOW_CHANCE = 0.15;
 const SLOW_TIMES = 2;
 
@@ -29,7 +29,7 @@ export function withSlowTimes(
   return [...faults, ...added];
 }
 
-/** Single faults at random times, each kind with its own weight. */
+/** Draws single faults at random times, each kind with its own weight. */
 export function drawFaults(random: Prng, untilMs: number): readonly PlannedFault[] {
   const weights = FAULT_KINDS.map((kind) => ({
     kind,

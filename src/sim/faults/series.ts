@@ -19,11 +19,11 @@ import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 /** Some runs have scenarios of one kind instead of single faults, and an environment in which the
  *  scenarios succeed. */
 export interface ScenarioSeries {
-  /** How many of the runs are such a series. */
+  /** The probability that a run is such a series. */
   readonly chance: number;
   /** The time from one scenario to the next. */
   readonly everyMs: number;
-  /** Those that need the most luck are listed twice. */
+  /** The scenarios to draw from. Those that succeed least often are listed twice. */
   readonly kinds: readonly ScenarioKind[];
   readonly environment: (plan: Plan) => Partial<Plan>;
 }
@@ -63,7 +63,7 @@ const LOADING_SERIES: ScenarioSeries = {
   environment: withShortLogs,
 };
 
-/** Drawn from a generator of its own. */
+/** Scenarios with full disks. Whether a run has them is drawn from a separate random generator. */
 export const SPACE_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 6000,
@@ -71,7 +71,7 @@ export const SPACE_SERIES: ScenarioSeries = {
   environment: withShortLogs,
 };
 
-/** Only for runs whose builds compare their data. */
+/** Scenarios with hidden damage, only for runs whose builds compare their data between nodes. */
 export const HIDDEN_SERIES: ScenarioSeries = {
   chance: 0.05,
   everyMs: 10_000,
@@ -79,7 +79,7 @@ export const HIDDEN_SERIES: ScenarioSeries = {
   environment: withFrequentChecks,
 };
 
-/** Only for runs with reads that need no log entry. */
+/** Scenarios for reads without a log entry, only for runs that have such reads. */
 export const READ_SERIES: ScenarioSeries = {
   chance: 0.15,
   everyMs: 5000,
@@ -87,7 +87,9 @@ export const READ_SERIES: ScenarioSeries = {
   environment: withManyReads,
 };
 
-/** Drawn from a generator of its own. */
+/**
+ * Scenarios with slow disks and links. Whether a run has them is drawn from a separate random generator.
+ */
 export const SLOW_SERIES: ScenarioSeries = {
   chance: 0.06,
   // The lost leader has time to return.
@@ -96,13 +98,13 @@ export const SLOW_SERIES: ScenarioSeries = {
   environment: withUsualWrites,
 };
 
-// Drawn one after the other. `drawPlan` draws `ADDED_SERIES` from a generator of its own: a series at
-// its end changes only the runs that it takes over.
+// The series that are drawn first, one after the other. `drawPlan` draws `ADDED_SERIES` from a separate
+// random generator, so a series appended there changes only the runs that it takes over.
 export const EARLY_SERIES: readonly ScenarioSeries[] = [ELECTION_SERIES, DISK_SERIES];
 export const LATE_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SERIES];
 export const ADDED_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SOURCE_SERIES, LOADING_SERIES];
 
-/** Null: this run is none of these series. */
+/** Draws one of these series for a run; null if the run gets none of them. */
 export function drawSeries(random: Prng, from: readonly ScenarioSeries[]): ScenarioSeries | null {
   return from.find(({ chance }) => random.chance(chance)) ?? null;
 }
@@ -121,8 +123,10 @@ export function drawScenarios(
   return faults;
 }
 
-/** A scenario ends while clients still wait for replies. Messages have one entry each, so that the next
- *  step can come between two entries. */
+/**
+ * Makes the cluster fast, so that a scenario ends while clients still wait for replies. Messages have one
+ * entry each, so that the next step can come between two entries.
+ */
 function fast({ limits, pipe }: Plan): Partial<Plan> {
   return {
     limits: { ...limits, appendEntriesBytesMax: 1 },
@@ -137,8 +141,10 @@ function fast({ limits, pipe }: Plan): Partial<Plan> {
   };
 }
 
-/** Only the scenario delays anything. As on real nodes, one batch takes everything that waits and
- *  segments last, so a vote doesn't queue behind many writes. */
+/**
+ * Adjusts a plan so that only the scenario delays anything. As on real nodes, one batch takes everything
+ * that waits and segments last long, so a vote doesn't queue behind many writes.
+ */
 function withUsualWrites(plan: Plan): Partial<Plan> {
   return {
     ...fast(plan),
@@ -159,7 +165,7 @@ function withManyReads(plan: Plan): Partial<Plan> {
   return { ...fast(plan), reads: plan.reads && { ...plan.reads, readers: 16 } };
 }
 
-/** Batches have many sectors, and memory holds only a small part of the log. */
+/** Adjusts a plan so that batches have many sectors, and memory holds only a small part of the log. */
 function withLargeBatches(plan: Plan): Partial<Plan> {
   const { limits, workload } = plan;
   return {

@@ -8,19 +8,22 @@ import { cutOff, demandSuccessor, healServers } from './scenario-steps.ts';
 
 const SYNC_MS = [0, 120, 250, 700] as const;
 const ONE_WAY_MS = [0, 0, 40, 100] as const;
-/** L15: a lost leader is replaced within this many syncs, and this much more. */
+/** L15: a lost leader is replaced within the time of this many syncs, plus `SLACK_MS`. */
 const SYNCS_MAX = 10;
 const SLACK_MS = 3000;
-/** The same in messages one after the other, with a split vote. */
+/** How many messages in a row replacing a leader may take in addition, including a split vote. */
 const MESSAGES_MAX = 14;
-/** The disks are busy with slow writes when the leader is lost. */
+/**
+ * How long everything is slow before the leader is lost, so that the disks are busy with slow writes
+ * then.
+ */
 const BEFORE_MAX_MS = 1000;
 const SLOW_MAX_MS = 15_000;
 
 export const SLOW_SCENARIO_MAX_MS: number =
   BEFORE_MAX_MS + SYNCS_MAX * SYNC_MS[3] + SLACK_MS + MESSAGES_MAX * ONE_WAY_MS[3];
 
-/** @returns the longest sync, and the delay of a message */
+/** Slows down all disks and links. @returns the longest sync, and the delay of a message */
 function slowDown(world: FaultWorld, random: Prng): readonly [syncMs: number, oneWayMs: number] {
   const syncMs = pick(random, SYNC_MS);
   const oneWayMs = syncMs === 0 ? ONE_WAY_MS[3] : pick(random, ONE_WAY_MS);
@@ -39,7 +42,7 @@ function speedUp({ network, servers }: FaultWorld): void {
   network.slowDown(0);
 }
 
-/** Among the other faults of a run. Only safety is required meanwhile. */
+/** Slows everything down while the other faults of the run go on. Only safety is required meanwhile. */
 function slowEverywhere(world: FaultWorld, random: Prng): void {
   world.coverage.count('all disks and links slow');
   slowDown(world, random);

@@ -23,25 +23,25 @@ import {
 
 // Scenarios around snapshots: something happens while a follower receives or installs one.
 
-/** Enough for the leader to take two snapshots and truncate its log. */
+/** How long a follower is isolated: enough for the leader to take two snapshots and truncate its log. */
 const AWAY_MS = 3000;
-/** Often enough for that, while clients still wait for their replies. */
+/** A shorter isolation, which often suffices too, and ends while clients still wait for their replies. */
 const SHORTLY_AWAY_MS = 1300;
-/** The operations of a disk for the hard state and a reset of the log. */
+/** How many disk operations it takes to write the hard state and reset the log. */
 const RESET_OPERATIONS = 14;
-/** Enough to reset the log durably on a good disk. */
+/** Long enough to reset the log durably on a good disk. */
 const RESET_MS = 50;
-/** Enough to send and install a snapshot. */
+/** Long enough to send and install a snapshot. */
 const INSTALL_MS = 1000;
-/** How long a node with much data needs to load it. */
+/** How long a node with much data needs to load a snapshot. */
 const LOAD_MS = 4000;
-/** Enough to hand over the leadership, or for several elections, but not to load much data. */
+/** Long enough to transfer the leadership, or for several elections, but not to load much data. */
 const SERVE_MS = 1500;
-/** Enough to acknowledge one piece of a snapshot and receive the next one. */
+/** Long enough to acknowledge one piece of a snapshot and receive the next one. */
 const PIECE_MS = 3;
 /** How long a transfer is disturbed. */
 const TRANSFER_MS = 300;
-/** Enough for two elections, but too short for a node to give up on its disk. */
+/** Long enough for two elections, but too short for a node to give up on its disk. */
 const ELECTIONS_MS = 1000;
 
 /**
@@ -233,7 +233,7 @@ function corruptSnapshotSource(world: FaultWorld, random: Prng): void {
     const corrupt = (file: string) => {
       if (isOver) return;
       isOver = true;
-      // After the current call, and before the disk ends the read.
+      // The damage happens after the current call, but before the disk completes the read.
       world.later(0, () => {
         const damage = corruptSnapshotFile(leader, file, random);
         if (damage === null || !world.damageLimit.claim(leader)) return;
@@ -247,8 +247,8 @@ function corruptSnapshotSource(world: FaultWorld, random: Prng): void {
 }
 
 /**
- * A follower has received a snapshot, and takes long to load it. Meanwhile the leader stops in
- * order, or its process dies. The next leader must be able to serve clients.
+ * A follower has received a snapshot, and takes long to load it. Meanwhile the leader shuts down cleanly,
+ * or its process dies. The next leader must be able to serve clients.
  */
 function leaderGoesDuringLoad(world: FaultWorld, random: Prng): void {
   const isStop = random.chance(0.5);

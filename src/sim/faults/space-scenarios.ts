@@ -5,7 +5,7 @@ import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 
 // Scenarios around disks that fill up together, so that no node can help the others.
 
-/** All files but the log and the snapshots. */
+/** Room for all files other than the log and the snapshots. */
 const OTHER_BYTES = 8 * 1024;
 
 /** The length of the longest file whose name begins like this. */
@@ -15,8 +15,8 @@ function longest({ disk }: SimServer, prefix: string): number {
 }
 
 /**
- * All disks have just become too small for more data, or for what is there, and perhaps a node
- * restarts on its own.
+ * Shrinks all disks at once, so that they are too small for more data, or even for what they hold.
+ * Sometimes a node also restarts.
  */
 function fullTogether(world: FaultWorld, random: Prng): void {
   const { servers } = world;

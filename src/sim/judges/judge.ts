@@ -1,7 +1,11 @@
 import { Observer } from '../observer.ts';
 import type { Chronicle } from './chronicle/chronicle.ts';
 
-/** Checks invariants of SPEC.md against the chronicle. The chronicle hears of each event first. */
+/**
+ * The base class of invariant checkers ("judges"). Each checks invariants of SPEC.md against the
+ * chronicle, which records the history of the run and sees each event first, and throws a Violation if
+ * one is broken.
+ */
 export abstract class Judge extends Observer {
   protected readonly chronicle: Chronicle;
 

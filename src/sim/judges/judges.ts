@@ -81,7 +81,7 @@ export function allJudges(): readonly Observer[] {
   ];
 }
 
-/** Judges what clients saw and nothing else, for builds that are known to break other invariants. */
+/** Only the judges of what clients saw, for builds that are known to break other invariants. */
 export function clientJudges(): readonly Observer[] {
   return [new LinearizabilityJudge(null)];
 }

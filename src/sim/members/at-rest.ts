@@ -5,8 +5,8 @@ import type { SimServer } from '../server.ts';
 import type { World } from '../world.ts';
 
 /**
- * Whether no change of the members is left to do: the last one is committed, each learner that runs
- * or is about to has its vote, and removed nodes that reach the leader have ended.
+ * Whether the membership has settled: the last change is committed, each learner that runs or is about to
+ * start has become a voter, and removed nodes that can reach the leader have exited.
  */
 export function areAtRest(world: World, recoverable: Recoverable): boolean {
   const { damageLimit, leader, roster, servers } = world;

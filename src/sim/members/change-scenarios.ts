@@ -64,8 +64,8 @@ function* replaceLost(fleet: Fleet, operator: Operator): ClientScenario {
 
 function* rebuild(fleet: Fleet, operator: Operator, old: SimServer): ClientScenario {
   if (!old.abandoned) {
-    // The cluster gives the id of a machine that it has never heard to the next one. Here, each id has
-    // one machine.
+    // If a member has never contacted the cluster, its replacement gets the same id. The simulator has
+    // one machine per id, so it avoids that case.
     if (!isVoter(fleet, old) && !fleet.hasHeard(old)) return;
     if (!fleet.mayDestroy(old)) return;
     old.destroy();
@@ -100,8 +100,10 @@ function* transfer(fleet: Fleet, operator: Operator): ClientScenario {
   if (reply.kind === 'bulk') fleet.count('leadership transferred by an operator');
 }
 
-/** A machine gets another address. The cluster hears of it once the machine is back. Until then, no other
- *  one may move: two that have moved can't find each other. */
+/**
+ * A machine gets another address. The cluster learns of it once the machine is back. Until then, no other
+ * machine may move, because two that have both moved can't find each other.
+ */
 function* move(fleet: Fleet, operator: Operator): ClientScenario {
   const { random } = operator;
   const server = pick(random, fleet.members);
@@ -134,7 +136,10 @@ function* goBack(fleet: Fleet, { random }: Operator): ClientScenario {
   yield { pauseMs: 1 };
 }
 
-/** @returns whether the member was added. Then its machine starts. */
+/**
+ * Asks the cluster to add a member, and starts its machine if that succeeds.
+ * @returns whether it was added
+ */
 function* add(
   fleet: Fleet,
   operator: Operator,

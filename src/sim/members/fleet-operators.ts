@@ -22,8 +22,10 @@ const HOST = 'members-operator';
 const PAUSE_MAX_MS = 4000;
 const ALONE_CHANCE = 0.4;
 
-/** People who change the members of a cluster, each one change after the other. They don't know of each
- *  other. */
+/**
+ * The operators who change the members of a cluster. Each makes one change after the other, without
+ * coordinating with the others.
+ */
 export class FleetOperators {
   private readonly all: readonly Operator[];
 

@@ -21,7 +21,7 @@ export interface FleetWorld {
   readonly roster: Roster;
   readonly damageLimit: DamageLimit;
   readonly servers: readonly SimServer[];
-  /** The machine of a member that some log names for the first time. It doesn't run yet. */
+  /** Creates the machine of a member that some log names for the first time. It doesn't run yet. */
   addServer(member: Member): void;
   /** Where clients find each server. */
   readonly addresses: Address[];
@@ -55,17 +55,20 @@ export class Fleet extends Observer {
     return this.world.servers;
   }
 
-  /** The members by the last committed configuration. */
+  /** The members according to the last committed configuration. */
   get members(): readonly SimServer[] {
     return this.servers.filter(({ id }) => this.roster.has(id));
   }
 
-  /** Before that, an operator upgrades all nodes. */
+  /**
+   * Whether the cluster's feature level allows membership changes. Until it does, operators upgrade
+   * nodes.
+   */
   get canChange(): boolean {
     return this.clusterLevel >= LEVEL_WITH.memberChanges;
   }
 
-  /** Only one operator at a time can work on a machine. */
+  /** Reserves a machine for one operator. Returns false if another operator is working on it. */
   occupy(server: SimServer): boolean {
     const isFree = !this.occupied.has(server);
     this.occupied.add(server);
@@ -127,18 +130,18 @@ export class Fleet extends Observer {
     this.world.restartLater(server);
   }
 
-  /** Whether the leader has heard this member. */
+  /** Whether the leader has received a message from this member. */
   hasHeard({ id }: SimServer): boolean {
     const leader = this.servers.find(({ raftState }) => raftState?.role === 'leader');
     return (leader?.raftState?.peer(id)?.matchIndex ?? 0) > 0;
   }
 
-  /** The machine is gone for good, with its disk. */
+  /** Whether the damage limit allows this machine to be lost with its disk. If so, it counts as lost. */
   mayDestroy(server: SimServer): boolean {
     return this.world.damageLimit.claimForgetting(server);
   }
 
-  /** Whether the member may leave. If so, its leaving counts from now on. */
+  /** Whether the member may be removed. If so, it counts as leaving from now on. */
   mayRemove(server: SimServer): boolean {
     const { damageLimit, roster } = this.world;
     // The others must still know a member that is about to start with an old copy of its directory.

@@ -10,8 +10,10 @@ interface Appended {
   readonly membership: Membership;
 }
 
-/** The voters, by all logs of a run: the last committed configuration, and every later one that some
- *  log may still have. */
+/**
+ * Tracks who the voters may be, across all logs of a run: it keeps the last committed configuration, and
+ * every later one that some log may still have. Faults ask it whether a majority would be left.
+ */
 export class Roster {
   private readonly first: Membership;
   private committed: Appended | null = null;
@@ -24,17 +26,17 @@ export class Roster {
     this.first = { voters: first, outgoing: [], learners: [] };
   }
 
-  /** By the last committed configuration. */
+  /** The members according to the last committed configuration. */
   get membership(): Membership {
     return this.committed?.membership ?? this.first;
   }
 
-  /** The last committed one; null before the first. */
+  /** The last committed configuration; null before the first. */
   get configuration(): Configuration | null {
     return this.committed?.configuration ?? null;
   }
 
-  /** Some log has a configuration that may not be committed. */
+  /** Whether some log has a configuration that may not be committed. */
   get isChanging(): boolean {
     return this.later.length > 0;
   }
@@ -44,18 +46,18 @@ export class Roster {
     return voters.includes(id) || outgoing.includes(id) || learners.includes(id);
   }
 
-  /** A member, and no command to remove it has begun. */
+  /** Whether the node is a member, and no command to remove it has been sent. */
   isStaying(id: NodeId): boolean {
     return this.has(id) && !this.leaving.has(id);
   }
 
-  /** By the last configuration in a log, committed or not. */
+  /** The members according to the last configuration in a log, committed or not. */
   latestIn(isThere: (index: number, term: number) => boolean): Membership {
     const latest = this.later.findLast(({ index, term }) => isThere(index, term));
     return latest?.membership ?? this.membership;
   }
 
-  /** A node has this entry. */
+  /** Records that a node has appended this configuration entry. */
   appended(index: number, term: number, payload: Uint8Array): Configuration {
     const known = this.later.find((one) => one.index === index && one.term === term);
     if (known !== undefined) return known.configuration;
@@ -67,8 +69,10 @@ export class Roster {
     return configuration;
   }
 
-  /** A node has committed its log up to this entry. Only the first to commit an entry is asked about
-   *  it: the others may have a snapshot in its place. */
+  /**
+   * Records that a node has committed its log up to this entry. Only the log of the first node to commit
+   * an entry is looked at: the others may have a snapshot in its place.
+   */
   committedUpTo(index: number, isThere: (index: number, term: number) => boolean): void {
     const from = this.commitIndex;
     this.commitIndex = Math.max(from, index);

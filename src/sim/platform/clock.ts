@@ -116,7 +116,7 @@ class SimTimer implements Timer {
     const { callback } = this;
     if (callback === null) return;
     if (this.clock.now() < this.atMs) {
-      // The division by the rate was rounded down.
+      // The event came slightly early, because the division by the clock's rate was rounded down.
       this.scheduled = this.clock.schedule(this.atMs + 0.001, this.due);
       return;
     }

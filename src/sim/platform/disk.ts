@@ -16,7 +16,7 @@ export class PowerCut extends Error {
   override readonly name = 'PowerCut';
 }
 
-/** Is told when something becomes durable or is lost. */
+/** A listener that is notified when data on the disk becomes durable or is lost. */
 export interface DiskWatch {
   durable(change: DurableChange): void;
   /** @param names a copy, which the watch may keep. */
@@ -65,7 +65,7 @@ export class SimDisk implements Disk {
   operations = 0;
   /** The power fails before the operation with this number. */
   cutPowerAt = Number.POSITIVE_INFINITY;
-  /** Called once, during the first operation that no longer happens. */
+  /** Called once, by the first operation that the power cut prevents. */
   onPowerCut: () => void = () => {};
   faults: DiskFaults | null = null;
 
@@ -102,7 +102,7 @@ export class SimDisk implements Disk {
     this.change('create', name);
     const existing = this.names.get(name);
     if (existing !== undefined) {
-      // Emptied at once and durably, as some file systems do.
+      // An existing file is emptied at once and durably, as on some file systems.
       existing.cached = EMPTY_BYTES;
       existing.durable = EMPTY_BYTES;
       existing.pending = [];
@@ -159,7 +159,7 @@ export class SimDisk implements Disk {
     this.planned.push({ operation, code, file, after: 0 });
   }
 
-  /** `failNext`, after this many successful operations of the same kind. */
+  /** Like `failNext`, but only after this many successful operations of the same kind. */
   failLater(operation: DiskOperation, code: string, after: number): void {
     this.planned.push({ operation, code, file: '', after });
   }
@@ -180,7 +180,7 @@ export class SimDisk implements Disk {
     return null;
   }
 
-  /** The length of the longest unsynced write to such a file; 0: none. */
+  /** The length of the longest unsynced write to a file for which `isWanted` holds; 0: none. */
   longestUnsynced(isWanted: (name: string) => boolean): number {
     let longest = 0;
     for (const [name, { pending }] of this.names) {
@@ -261,7 +261,7 @@ export class SimDisk implements Disk {
     return new Map([...this.names].map(([name, inode]) => [name, inode.cached.slice()]));
   }
 
-  /** A disk with exactly these files, all durable. */
+  /** Creates a disk with exactly these files, all durable. */
   static of(
     image: ReadonlyMap<string, Uint8Array>,
     later: (callback: () => void) => void,
@@ -377,7 +377,7 @@ export class SimDisk implements Disk {
   }
 }
 
-/** A function of its own, so that a closure is created only if faults are planned. */
+/** This is a separate function for speed: a closure is created only if faults are planned. */
 function plannedFor(planned: readonly Fault[], operation: DiskOperation, file: string): number {
   return planned.findIndex(
     (fault) => fault.operation === operation && (fault.file === '' || fault.file === file),

@@ -125,7 +125,8 @@ export class SimFile implements DiskFile {
   private settle(writes: readonly PendingWrite[]): void {
     const { inode } = this;
     for (const { offset, bytes } of writes) {
-      // Saves a copy for the first sync of a file, which often has a whole segment of zeros.
+      // A write of the whole file is kept without copying it. The first sync often has a segment of
+      // zeros.
       const isWhole = offset === 0 && bytes.length >= inode.durable.length;
       inode.durable = isWhole ? bytes : overwritten(inode.durable, offset, bytes);
       this.disk.tell(inode, offset, bytes, 'sync');

@@ -11,11 +11,11 @@ export interface PendingWrite {
 
 /** The contents of a file. */
 export class Inode {
-  /** Unique on its disk. */
+  /** The inode number, which is unique on its disk. */
   readonly number: number;
-  /** Its current name; '' after it was removed. */
+  /** The file's current name; '' after it was removed. */
   path: string;
-  /** What a crash certainly leaves. */
+  /** The synced contents, which certainly survive a crash. */
   durable: Uint8Array = EMPTY_BYTES;
   /** The page cache, which reads see. */
   cached: Uint8Array = EMPTY_BYTES;
@@ -30,7 +30,7 @@ export class Inode {
     this.path = path;
   }
 
-  /** As reads see it. */
+  /** The file's length, as reads see it. */
   get size(): number {
     return this.cached.length;
   }
@@ -46,11 +46,13 @@ export function overwritten(old: Uint8Array, offset: number, bytes: Uint8Array):
 
 /** From this size on, a file that grows gets twice the memory. */
 const ROOMY_BYTES_MIN = 1024 * 1024;
-/** Memory that has only zeros after the end of its file. */
+/** Buffers with spare capacity, which hold only zeros after the end of their file. */
 const roomy = new WeakSet<ArrayBufferLike>();
 
-/** The same bytes, and then zeros. A segment of the log grows in many pieces, so not each of them may
- *  copy the file. */
+/**
+ * Extends the contents with zeros. A log segment grows in many steps, so large files get spare capacity
+ * instead of being copied each time.
+ */
 function grown(old: Uint8Array, length: number): Uint8Array {
   if (length <= old.buffer.byteLength && roomy.has(old.buffer)) {
     return new Uint8Array(old.buffer, 0, length);

@@ -12,7 +12,7 @@ const PAGE_BYTES = 16 * 1024;
 export class MemoryDisk implements Disk {
   private readonly later: (callback: () => void) => void;
   private readonly files = new Map<string, Contents>();
-  /** Grows with each killed process, whose operations never call back. */
+  /** Grows with each kill. Operations that began in an earlier epoch never call back. */
   private epoch = 0;
 
   /** @param later decides when an operation ends. */
@@ -60,7 +60,7 @@ export class MemoryDisk implements Disk {
     this.soon(() => done(null));
   }
 
-  /** The process that uses the disk is gone. */
+  /** Simulates the death of the process that uses the disk: its pending operations never call back. */
   kill(): void {
     this.epoch++;
   }
@@ -178,10 +178,10 @@ class Contents {
 
 interface Piece {
   readonly page: number;
-  /** Its place in the page. */
+  /** Where the piece begins within its page. */
   readonly from: number;
   readonly to: number;
-  /** Its place in the whole. */
+  /** Where the piece begins within the bytes that are read or written. */
   readonly at: number;
 }
 

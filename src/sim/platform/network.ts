@@ -32,7 +32,7 @@ export class SimNetwork {
   readonly options: PipeOptions;
   /** Counts cuts, repairs and clogs. */
   changes = 0;
-  /** What each process gets. May put something of its own between the process and this network. */
+  /** A hook that returns the network which a process gets. It may wrap the simulated one. */
   between: (network: Network, host: string, process: SimProcess) => Network = (network) => network;
   private readonly drawnOptions: { -readonly [K in keyof PipeOptions]: PipeOptions[K] };
   private readonly usualOptions: PipeOptions;
@@ -85,7 +85,7 @@ export class SimNetwork {
     else cuts.add(to);
   }
 
-  /** Connections that are still open continue with TCP's next retransmission. */
+  /** Restores the link between two hosts. Open connections continue with TCP's next retransmission. */
   heal(a: string, b: string): void {
     this.healOneWay(a, b);
     this.healOneWay(b, a);
@@ -142,7 +142,7 @@ export class SimNetwork {
     return this.clogs.size === 0 ? 0 : (this.clogs.get(from)?.get(to) ?? 0);
   }
 
-  /** Undefined: there is no host with this name. */
+  /** The host with this name; undefined if there is none. */
   host(name: string): SimHost | undefined {
     return this.hosts.get(name);
   }
@@ -160,9 +160,9 @@ export class SimHost implements Network {
   readonly process: SimProcess;
   readonly listeners = new Map<number, SimListener>();
   readonly streams = new Set<SimStream>();
-  /** Set by `SimNetwork.refuse`. */
+  /** New connections are refused until this time (`SimNetwork.refuse`). */
   refusesUntilMs = 0;
-  /** Its process has died, but its ports are still open: see `PipeOptions.closingMs`. */
+  /** Until this time the ports of a dead process are still open: see `PipeOptions.closingMs`. */
   closingUntilMs = 0;
   private nextPort = EPHEMERAL_PORT_FIRST;
 

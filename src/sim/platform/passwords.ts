@@ -5,7 +5,7 @@ import type { Passwords } from '../../platform/passwords.ts';
 
 const HASH_MS = 20;
 
-/** Takes simulated time and no real time. Its hashes protect nothing. */
+/** Password hashing for simulated nodes. It takes simulated time but no real time, and isn't secure. */
 export class SimPasswords implements Passwords {
   private readonly clock: Clock;
   private salts = 0;

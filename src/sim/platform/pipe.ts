@@ -12,9 +12,9 @@ export interface PipeOptions {
   readonly chunkBytesMax: number;
   /** How much both kernels buffer for one direction: sent, but not yet read. */
   readonly windowBytes: number;
-  /** How often sent data is split at a random place into two packets. */
+  /** The probability that sent data is split at a random place into two packets. */
   readonly splitChance: number;
-  /** How often a delay is up to `delayLongMs`, as when a lost packet is sent again. */
+  /** The probability that a delay is up to `delayLongMs`, as when a lost packet is sent again. */
   readonly longChance: number;
   readonly delayLongMs: number;
   /**
@@ -30,7 +30,7 @@ export interface PipeEnds {
   passesForward(): boolean;
   /** Whether packets from the receiver's host reach the sender's. */
   passesBack(): boolean;
-  /** No packet arrives earlier, because the link is clogged. 0: it isn't. */
+  /** The link is clogged, and no packet arrives before this time. 0: it isn't clogged. */
   cloggedUntilMs(): number;
   /** The receiving end is closed, so the receiver's host answers with a reset. */
   receiverGone(): boolean;
@@ -40,13 +40,13 @@ export interface PipeEnds {
   onGiveUp(): void;
   /** The buffer is empty, after it was above the high-water mark. */
   onDrain(): void;
-  /** The kernel has everything, including the end. */
+  /** The sender's kernel has taken all data, including the end of the stream. */
   onEndSent(): void;
   /** New data can be `read`. */
   onArrival(): void;
 }
 
-/** What arrives: the connection itself (first), bytes, and the end (last). */
+/** What arrives through a pipe: first the opening of the connection, then bytes, and last its end. */
 export type Segment = 'open' | 'end' | Uint8Array;
 
 /** Segments that arrive together. */
@@ -54,7 +54,7 @@ interface Flight {
   readonly sentAtMs: number;
   readonly arrivesAtMs: number;
   readonly segments: Segment[];
-  /** Null while it is lost, until it is sent again. */
+  /** The event of their arrival; null while the packet is lost, until it is sent again. */
   arrival: Scheduled | null;
 }
 
@@ -80,7 +80,8 @@ export class Pipe {
   private readonly ends: PipeEnds;
 
   /**
-   * Written, but not yet in the sender's kernel, which may have taken a part of the first piece.
+   * Data that is written, but not yet in the sender's kernel, which may have taken part of the first
+   * piece.
    */
   private readonly buffered = new Queue<Uint8Array>();
   private bufferedFrom = 0;
@@ -89,7 +90,7 @@ export class Pipe {
   private ending: 'no' | 'asked' | 'sent' = 'no';
   private isOpen = false;
 
-  /** In flight, in order. */
+  /** The packets in flight, in order. */
   private readonly transit = new Queue<Flight>();
   private youngest: Flight | null = null;
   /** The next data gets a packet of its own. */
@@ -103,7 +104,7 @@ export class Pipe {
   private retransmitMs = RETRANSMIT_MIN_MS;
   private silentSinceMs = 0;
 
-  /** Arrived, but not yet read. */
+  /** The segments that have arrived, but haven't been read yet. */
   private readonly arrived = new Queue<Segment>();
   private sentBytes = 0;
   private readBytes = 0;

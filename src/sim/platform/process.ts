@@ -8,7 +8,7 @@ import type { Scheduler } from './scheduler.ts';
  */
 export type Turns = 'separate' | 'immediate';
 
-/** What is told about the calls into a process. */
+/** A listener that is notified after each call into a process. */
 export interface ProcessHost {
   /** A call has returned, and the process is still alive. */
   ran(): void;
@@ -27,7 +27,7 @@ export class SimProcess {
   private readonly held = new Queue<() => void>();
   private readonly host: ProcessHost | null;
   private readonly turns: Turns;
-  /** Runs right after the current call. */
+  /** The callbacks that run right after the current call. */
   private readonly immediate = new Queue<() => void>();
   private isInside = false;
 

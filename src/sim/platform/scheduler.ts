@@ -4,7 +4,7 @@ import { Queue } from '../../base/queue.ts';
 import { Violation } from '../observer.ts';
 
 const HEAP_MIN = 256;
-/** Far more than a cluster needs in a millisecond of simulated time. */
+/** More calls than this in one simulated millisecond mean a busy loop. A cluster needs far fewer. */
 const CALLS_PER_MS_MAX = 100_000;
 
 /**
@@ -192,7 +192,7 @@ function refuse(atMs: number): void {
   assert(false, () => `invalid time for an event: ${atMs}`);
 }
 
-/** May delay or drop a call: a process. */
+/** Something that may delay or drop a callback, such as a paused or killed process. */
 export interface Deliverer {
   deliver(callback: () => void): void;
 }
@@ -206,7 +206,10 @@ export interface Scheduled {
 class ScheduledEvent implements Scheduled {
   readonly atMs: number;
   private readonly sequence: number;
-  /** Null after the event has happened or was cancelled, so that the heap keeps nothing alive. */
+  /**
+   * The callback; null once the event has happened or was cancelled, so that the heap keeps nothing
+   * alive.
+   */
   private callback: (() => void) | null;
   private readonly through: Deliverer | null;
 

@@ -13,12 +13,14 @@ import type { Scheduled } from './scheduler.ts';
 export class SimStream implements Stream, PipeEnds {
   private readonly host: SimHost;
   readonly peerHost: string;
-  /** Null on the accepting end until the process has accepted. */
+  /** The process's handlers. Null on the accepting end until the process has accepted. */
   private handlers: StreamHandlers | null;
   private state: 'connecting' | 'open' | 'closed' = 'connecting';
   /** The other end; null until its kernel has accepted the connection. */
   private peer: SimStream | null = null;
-  /** Created when something is sent, which failed attempts to connect never do. */
+  /**
+   * The pipe to the other end. It is created on the first send, so failed attempts to connect need none.
+   */
   private pipe: Pipe | null = null;
   private paused = false;
   private reading = false;
@@ -49,7 +51,7 @@ export class SimStream implements Stream, PipeEnds {
     this.out.write(bytes);
   }
 
-  /** Writes are sent at once. */
+  /** Does nothing, because writes are sent at once. */
   flush(): void {}
 
   end(): void {
@@ -72,7 +74,7 @@ export class SimStream implements Stream, PipeEnds {
     this.readLater();
   }
 
-  // PipeEnds, for the pipe to the other end.
+  // The methods of PipeEnds, which the pipe to the other end calls.
 
   passesForward(): boolean {
     return this.host.world.passes(this.host.name, this.peerHost);
@@ -143,7 +145,7 @@ export class SimStream implements Stream, PipeEnds {
     this.answer(() => this.established());
   }
 
-  /** The accepting host's answer, if the connecting end still waits. */
+  /** Delivers the accepting host's answer in the handshake, if the connecting end still waits. */
   private answer(arrive: () => void): void {
     const { world, name } = this.host;
     world.scheduler.after(world.delayMs(), () => {
@@ -221,7 +223,7 @@ export class SimStream implements Stream, PipeEnds {
     if (this.endRead && this.pipe?.endSent === true) this.close('closed');
   }
 
-  /** Arrives after all data in flight. A lost reset isn't sent again. */
+  /** Sends a reset, which arrives after all data in flight. A lost reset isn't sent again. */
   private sendReset(): void {
     const { peer, host } = this;
     this.pipe?.reset();

@@ -4,13 +4,13 @@ import type { Scheduler } from './scheduler.ts';
 
 /** 2026-01-01, in milliseconds since 1970. */
 export const WORLD_BEGAN_MS = 1_767_225_600_000;
-/** How wrong the clocks are that a time server keeps right. */
+/** The largest error of a clock that is synchronized with a time server. */
 const ERROR_MAX_MS = 20;
 /** With fewer servers, no majority is left to outvote a wrong clock. */
 const SERVERS_MIN = 3;
 const WRONG_CHANCE = 0.6;
 const JUMP_PAUSE_MAX_MS = 20_000;
-/** Ten minutes to a day: far more than the monotonic clocks of a run can be off. */
+/** How far a wrong clock jumps: ten minutes to a day, far more than monotonic clocks drift in a run. */
 const JUMPS_MS = [600_000, 3_600_000, 86_400_000];
 
 /**

@@ -2,11 +2,11 @@ import { bytesOf } from '../../base/bytes.ts';
 import { murmur3 } from '../../kv/murmur3.ts';
 import type { StreamModel } from './streams.ts';
 
-// How collections are stored, from docs/internals/collections.md.
+// A model of how collections are stored, written from docs/internals/collections.md.
 
 /** What commands about collections need of the reference machine. */
 export interface CollectionStore {
-  /** Undefined if the key doesn't exist, or is a string. */
+  /** The collection at this key; undefined if the key doesn't exist, or holds a string. */
   collection(key: string): Collection | undefined;
   /** Replaces the elements and keeps the deadline. Without elements, the key is deleted. */
   change(key: string, type: CollectionType, entries: readonly Entry[], stream?: StreamModel): void;
@@ -14,20 +14,20 @@ export interface CollectionStore {
 
 export interface Collection {
   readonly type: CollectionType;
-  /** In the order of the collection: fields with values, or elements without. */
+  /** The contents in the collection's order: fields with their values, or elements without values. */
   readonly entries: readonly Entry[];
   readonly isLarge: boolean;
-  /** What the entries of a stream mean. */
+  /** For a stream, the model that its entries encode. */
   readonly stream?: StreamModel | undefined;
 }
 
 export type Entry = readonly [key: string, value: string];
 
-/** `integers`: a set that is sorted by number. */
+/** The types of collections. `integers` is a set of integers, which is sorted by number. */
 export type CollectionType = keyof typeof CODES;
 
 const CODES = { hash: 1, set: 2, integers: 3, zset: 4, list: 5, stream: 6 } as const;
-/** Added for a large collection. */
+/** Added to the code of the type if the collection is large. */
 const LARGE = 8;
 
 /** The number of the type in the hash of the state. */
@@ -37,15 +37,18 @@ export const codeOf = ({ type, isLarge }: Collection): number =>
 export const nameOf = (type: CollectionType | 'string'): string =>
   type === 'integers' ? 'set' : type;
 
-/** Packed elements of this length are large, and stay so until they have half of it. */
+/** A collection becomes large when its packed elements reach this size, and small again at half of it. */
 const LARGE_BYTES = 1024;
-/** In a large list, each element counts more than the one before, by this factor modulo 2^32. */
+/** In the hash of a large list, each element weighs this factor more than the one before, modulo 2^32. */
 const LIST_FACTOR = 0x01000193;
 
-/** Large ones of these types keep their order. */
+/** The types whose collections keep their order when they become large. */
 const ORDERED: ReadonlySet<CollectionType> = new Set(['zset', 'list', 'stream']);
 
-/** The collection with other elements. Large hashes and sets are sorted by the hashes of their names. */
+/**
+ * Returns the collection with new elements. Large hashes and sets are sorted by the hashes of their
+ * names.
+ */
 export function changed(
   before: Collection | undefined,
   type: CollectionType,
@@ -66,7 +69,7 @@ export function changed(
   };
 }
 
-/** What the cell of its key has: the elements, or a summary of them. */
+/** What the state stores under the collection's key: the packed elements, or a summary if it is large. */
 export function textOf({ type, entries, isLarge }: Collection): string {
   if (!isLarge) return packed(entries);
   const isList = type === 'list';
@@ -81,13 +84,15 @@ export function textOf({ type, entries, isLarge }: Collection): string {
   return littleEndian(entries.length, 8) + littleEndian(length, 8) + littleEndian(digest >>> 0, 4);
 }
 
-/** The lengths of each key and value, the latter doubled, and then both. */
+/**
+ * Packs entries. Each is the length of its key, twice the length of its value, the key, and the value.
+ */
 const packed = (entries: readonly Entry[]): string =>
   entries
     .map(([key, value]) => `${lengthText(key.length)}${lengthText(2 * value.length)}${key}${value}`)
     .join('');
 
-/** Seven bits in each char, the lowest first. */
+/** Encodes a length as a varint: seven bits in each char, the lowest first. */
 const lengthText = (length: number): string =>
   length < 128
     ? String.fromCharCode(length)

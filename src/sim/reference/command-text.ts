@@ -9,7 +9,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { inCapitals, type ReplyText } from './store.ts';
 import { joinTransaction, splitTransaction } from './transactions.ts';
 
-/** The same with the session of the command, if it has one. */
+/** Like `wordsOf`, but with the ONCE prefix if the command belongs to a session. */
 export function wordsWithSession(command: Command, session: CommandSession | null): string[] {
   const words = wordsOf(command);
   if (session === null) return words;
@@ -148,7 +148,7 @@ export function wordsOf(command: Command): string[] {
       return [name, byteString(command.channel), byteString(command.message)];
     }
     default:
-      // The log has them as the client has sent them.
+      // The log stores the words of these commands as the client sent them.
       return [...command.kind.toUpperCase().split('|'), ...fieldsOf(command).flatMap(plainWords)];
   }
 }
@@ -165,7 +165,7 @@ function plainWords({ value }: CommandField): readonly string[] {
 
 const textOf = (bytes: Uint8Array): string => byteString(bytes);
 
-/** PX ms, PXAT ms or KEEPTTL. */
+/** The words for a TTL: PX ms, PXAT ms or KEEPTTL. */
 function time(expiry: Expiry, ms: number): string[] {
   if (expiry === 'keep') return ['KEEPTTL'];
   return expiry === 'never' ? [] : [expiry === 'at' ? 'PXAT' : 'PX', String(ms)];
@@ -267,7 +267,10 @@ function normalizedTime([option, amount]: readonly string[]): string[] {
   return [word.endsWith('AT') ? 'PXAT' : 'PX', inMs(word, amount)];
 }
 
-/** Options and commands that begin with P have ms, the others seconds. The log has no negative times. */
+/**
+ * Converts a time to ms. Options and commands that begin with P have ms, the others seconds. The log has
+ * no negative times.
+ */
 function inMs(name: string, amount: string): string {
   return String(Math.max(0, Number(amount) * (name.startsWith('P') ? 1 : 1000)));
 }

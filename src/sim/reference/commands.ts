@@ -16,7 +16,7 @@ const OVERFLOW = '-ERR increment or decrement would overflow';
 const MIN = -(2n ** 63n);
 const MAX = 2n ** 63n - 1n;
 
-/** Commands for one type only. */
+/** The commands that work on only one type of value, each with that type. */
 const TYPES: ReadonlyMap<string, string> = new Map(
   Object.entries({
     string:
@@ -244,7 +244,7 @@ export function keysWithNewDeadline(words: readonly string[]): readonly string[]
       return [words[1]!];
     case 'COPY':
     case 'RENAME':
-      // It may have that of the other key.
+      // The destination may inherit the TTL of the source.
       return [words[2]!];
     case 'EVAL':
     case 'EVALSHA':
@@ -324,7 +324,10 @@ function del(store: Store, keys: readonly string[]): ReplyText {
   return `:${deleted}`;
 }
 
-/** All commands, or none if a key has another revision. A command that fails doesn't undo the others. */
+/**
+ * Runs all commands, or none if a guarded key has another revision. A failed command doesn't undo the
+ * others.
+ */
 function transaction(store: Store, words: readonly string[]): ReplyText {
   const { guards, commands } = splitTransaction(words);
   const isUnchanged = guards.every(([key, revision]) => store.revisionOf(key) === Number(revision));

@@ -64,7 +64,7 @@ export function getAndExpire(store: Store, key: string, options: readonly string
   return bulk(value);
 }
 
-/** A deadline that has passed deletes the key. */
+/** Changes when a key expires. A time that has passed deletes the key. */
 function changeDeadline(store: Store, key: string, deadlineMs: number): void {
   if (deadlineMs <= store.nowMs) store.delete(key);
   else store.setDeadline(key, deadlineMs);

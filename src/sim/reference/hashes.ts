@@ -1,7 +1,7 @@
 import type { CollectionStore } from './collections.ts';
 import { bulk, inCapitals, type ReplyText } from './store.ts';
 
-/** @returns null for any other command */
+/** Executes a command on a hash. @returns its reply; null for any other command */
 export function replyAboutHash(store: CollectionStore, words: readonly string[]): ReplyText | null {
   const [name = '', key = '', field = '', operand = ''] = words;
   const command = inCapitals(name);

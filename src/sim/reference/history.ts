@@ -1,15 +1,15 @@
 import { revision } from '../../base/ids.ts';
 import type { Change, ChangeKind } from '../../kv/changes/history.ts';
 
-/** What the size of a change adds to the lengths of its key and its value. */
+/** A change counts as this many bytes, plus the lengths of its key and its value. */
 const CHANGE_BYTES = 17;
 
-/** A full history drops changes until this part is left. */
+/** A full history drops its oldest changes until this share of its limit is left. */
 const FULL_SHARE = 7 / 8;
 
 /** What CHANGES can return after an entry: `changes[from]` up to `changes[to - 1]`. */
 export interface HistoryRange {
-  /** Every change since this revision is there. */
+  /** The history has every change since this revision. */
   readonly begin: number;
   /** The revision of the next change. */
   readonly next: number;
@@ -18,13 +18,14 @@ export interface HistoryRange {
 }
 
 /**
- * The truth about the history of changes: all of them, and which ones the limit leaves after each entry.
- * It drops the oldest ones when they exceed `bytesMax`, and always all of a revision.
+ * The reference for the change feed. It keeps all changes, and computes which of them a node still has
+ * after each entry: a node drops the oldest ones when they exceed `bytesMax`, and always all of a
+ * revision.
  */
 export class ReferenceHistory {
   bytesMax = Number.POSITIVE_INFINITY;
   readonly changes: Change[] = [];
-  /** Since the last entry. */
+  /** The changes that are available after the last entry. */
   range: HistoryRange = { begin: 1, next: 1, from: 0, to: 0 };
   private isRecording = false;
   private bytes = 0;
@@ -42,7 +43,7 @@ export class ReferenceHistory {
     this.bytes += sizeOf(change);
   }
 
-  /** An entry has ended. @param last the revision of the state */
+  /** Applies the size limit at the end of an entry. @param last the revision of the state */
   settle(last: number): void {
     const { changes, isRecording, range } = this;
     if (last + 1 === range.next) return;

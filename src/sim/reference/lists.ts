@@ -1,7 +1,7 @@
 import type { CollectionStore, Entry } from './collections.ts';
 import { bulk, inCapitals, NIL, OK, type ReplyText } from './store.ts';
 
-/** @returns null for any other command */
+/** Executes a command on a list. @returns its reply; null for any other command */
 export function replyAboutList(store: CollectionStore, words: readonly string[]): ReplyText | null {
   const [name = '', key = '', ...others] = words;
   const command = inCapitals(name);
@@ -23,7 +23,7 @@ export function replyAboutList(store: CollectionStore, words: readonly string[])
     }
     case 'BLPOP':
     case 'BRPOP': {
-      // One attempt, so there is no timeout among the words.
+      // The log holds a single attempt of the blocking pop, so there is no timeout among the words.
       const first = [key, ...others].find((each) => store.collection(each) !== undefined);
       if (first === undefined) return NIL;
       return `[$${first} ${replyAboutList(store, [command.slice(1), first])}]`;
@@ -40,7 +40,7 @@ export function replyAboutList(store: CollectionStore, words: readonly string[])
       return OK;
     }
     case 'LREM': {
-      // A count of 0: all equal elements.
+      // LREM is only sent with a count of 0, which removes all equal elements.
       const left = entries.filter(([each]) => each !== others[1]);
       if (left.length < entries.length) change(left);
       return `:${entries.length - left.length}`;

@@ -21,13 +21,13 @@ import { OK, type ReplyText, type Store } from './store.ts';
 import type { StreamModel } from './streams.ts';
 import { ReferenceUsers } from './users.ts';
 
-/** The reply to a command whose user's rights have changed. Only the code of the error is expected. */
+/** The reply to a command whose user's permissions have changed. Only the error's code is compared. */
 export const RIGHTS_CHANGED = '-TRYAGAIN';
 
 interface Value {
-  /** Of a collection: its entries as the state has them. */
+  /** The string; for a collection, its entries in the form that the state stores. */
   readonly text: string;
-  /** Null for a string. */
+  /** The elements, if the value is a collection; null for a string. */
   readonly collection: Collection | null;
   /** The revision of the last change. */
   readonly revision: number;
@@ -44,7 +44,7 @@ interface Value {
 
 export interface Change {
   readonly key: string;
-  /** Undefined: the key doesn't exist any more. */
+  /** The new value; undefined if the key doesn't exist any more. */
   readonly value: string | undefined;
 }
 
@@ -59,23 +59,26 @@ export class ReferenceMachine implements Store {
   private readonly values = new Map<string, Value>();
   /** The keys with a deadline. */
   private readonly mortal = new Set<string>();
-  /** The keys that don't exist any more, but that no entry has removed yet. */
+  /** The keys that have expired, but that no entry has removed yet. */
   private readonly gone = new Set<string>();
   private readonly lastChanges: Change[] = [];
   /** The collections in the history that the current entry has changed. */
   private readonly updated = new Set<string>();
   private lastExpired: string[] = [];
   readonly sessions = new Sessions();
-  /** By hash slot: the revision of the last removal … */
+  /** By hash slot: the revision in which a key was last removed. */
   private readonly removals = new Map<number, number>();
-  /** … and that of all keys at once. */
+  /** The revision in which all keys were last removed at once. */
   private flushed = 0;
   private readonly scripts = new LoadedScripts();
   private readonly users = new ReferenceUsers();
   readonly history = new ReferenceHistory();
-  /** Whether the last entry has run a command of a session: it was no repetition. */
+  /** Whether the last entry ran a command of a session for the first time, and so wasn't a retry. */
   hasRunOnce = false;
-  /** The reply of the next command, which the ceiling of its entry has undone; null: it runs. */
+  /**
+   * The error to give the next command instead of running it, because the real nodes undid it for
+   * exceeding its entry's size limit; null: it runs.
+   */
   refusal: ReplyText | null = null;
   private featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
   private currentRevision = 0;
@@ -312,7 +315,10 @@ export class ReferenceMachine implements Store {
     this.remove(key, 'del');
   }
 
-  /** A reader of revisions must see that of the removal. */
+  /**
+   * Removes the key if it has expired, so that a client which reads its revision sees that of the
+   * removal.
+   */
   private removeIfDue(key: string): void {
     const value = this.values.get(key);
     if (value !== undefined && this.isDue(value)) this.remove(key, 'expired');
@@ -370,7 +376,7 @@ function hashOf(key: string, { text, collection, revision, serial, deadlineMs }:
 
 type StoredKey = readonly [key: string, value: Value];
 
-/** Up to 1000 keys that are wanted, until they have 1 MiB of data. */
+/** Collects a page of SCAN: up to 1000 matching keys, or fewer once they have 1 MiB of data. */
 function fullPage(
   older: readonly StoredKey[],
   count: number,
@@ -390,7 +396,7 @@ function fullPage(
   return page;
 }
 
-/** Supports only stars, question marks and plain characters. */
+/** Converts a glob pattern. Supports only stars, question marks and plain characters. */
 function patternOf(pattern: string): RegExp {
   const parts = [...pattern].map((char) => {
     if (char === '*') return '[^]*';

@@ -8,12 +8,12 @@ import { replyAboutSet } from './sets.ts';
 import { bulk, inCapitals, NIL, OK, type ReplyText, type Store } from './store.ts';
 
 /**
- * A script that clients send, and the same written for the reference machine, which has no interpreter.
+ * A Lua script that clients send, and its equivalent for the reference machine, which has no interpreter.
  */
 interface KnownScript {
   readonly source: string;
   readonly sha: string;
-  /** Whether it can give its first key a deadline. */
+  /** Whether the script can give its first key a TTL. */
   readonly isTimed: boolean;
   /** @returns an error if the script fails. Then none of its changes remains. */
   readonly run: (store: Store, keys: readonly string[], argv: readonly string[]) => ReplyText;
@@ -152,7 +152,7 @@ const isKnown = (words: readonly string[], level: FeatureLevel): boolean =>
 export class LoadedScripts {
   private readonly hashes = new Set<string>();
 
-  /** @returns null if the command is to be executed */
+  /** Answers the commands that need no script to run. @returns null if the command is to be executed */
   replyTo(words: readonly string[], level: FeatureLevel): ReplyText | null {
     const [name, operand = ''] = words;
     switch (inCapitals(name!)) {

@@ -9,11 +9,12 @@ interface Session {
 
 /**
  * The sessions of clients (`ONCE`), from their documentation. A fresh id creates its session. A session
- * that wasn't used for long is forgotten, once its id isn't fresh any more; earlier if there are too many.
+ * that wasn't used for long is forgotten, once its id isn't fresh any more; earlier if there are too
+ * many.
  */
 export class Sessions {
   limits: SessionLimits = defaultLimits.sessions;
-  /** In the order of the seconds in which they were used last. */
+  /** The sessions by id, ordered by the second in which each was last used. */
   private readonly byId = new Map<string, Session>();
 
   /**
@@ -58,7 +59,10 @@ export class Sessions {
     return reply;
   }
 
-  /** The id begins with the time and the index at which a node made it, in little-endian bytes. */
+  /**
+   * Whether an id is recent enough to create a session. It begins with the time and the log index at
+   * which a node made it, in little-endian bytes.
+   */
   private isFresh(id: string, clockMs: number, index: number): boolean {
     const number = (from: number, bytes: number) => {
       const pairs = id.slice(2 * from, 2 * (from + bytes)).match(/../g)!;

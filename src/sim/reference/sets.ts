@@ -2,7 +2,7 @@ import { formatDouble } from '../../base/double.ts';
 import type { CollectionStore, CollectionType, Entry } from './collections.ts';
 import { inCapitals, type ReplyText } from './store.ts';
 
-/** Sets and sorted sets. @returns null for any other command */
+/** Executes a command on a set or a sorted set. @returns its reply; null for any other command */
 export function replyAboutSet(store: CollectionStore, words: readonly string[]): ReplyText | null {
   const [name = '', key = '', ...others] = words;
   const entries = store.collection(key)?.entries ?? [];
@@ -97,7 +97,7 @@ const withScore = ([text]: Entry): string => `$${text.slice(8)} $${formatDouble(
 const ALL_BITS = 2n ** 64n - 1n;
 const SIGN = 2n ** 63n;
 
-/** Eight chars that sort as the scores do. */
+/** Encodes a score as eight chars that sort in the same order as the scores. */
 function sortable(score: number): string {
   const view = new DataView(new ArrayBuffer(8));
   view.setFloat64(0, score);

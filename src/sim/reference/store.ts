@@ -7,7 +7,10 @@ import type { CollectionStore } from './collections.ts';
 export interface Store extends CollectionStore {
   /** The latest time in the log. */
   readonly nowMs: number;
-  /** Undefined only if the key doesn't exist. That of a collection says nothing to clients. */
+  /**
+   * The key's value; undefined only if it doesn't exist. For a collection, the text is of no use to
+   * clients.
+   */
   get(key: string): string | undefined;
   /** When the key expires; null: never, or it doesn't exist. */
   deadline(key: string): number | null;
@@ -15,10 +18,16 @@ export interface Store extends CollectionStore {
    *  slot, or 0. */
   revisionOf(key: string): number;
   set(key: string, value: string, deadlineMs: number | null): void;
-  /** Keeps the value of a key that exists. @param deadlineMs later than now; null for none */
+  /**
+   * Changes when an existing key expires, and keeps its value.
+   * @param deadlineMs later than now; null for never
+   */
   setDeadline(key: string, deadlineMs: number | null): void;
   delete(key: string): void;
-  /** Gives another key the value and the deadline of one that exists. @param moves and deletes that */
+  /**
+   * Gives another key the value and the TTL of an existing one.
+   * @param moves whether the source is deleted
+   */
   copy(from: string, to: string, moves?: boolean): void;
 }
 
@@ -28,7 +37,7 @@ export type ReplyText = string;
 export const OK = '+OK';
 export const NIL = '(nil)';
 
-/** Whether a reply is the expected one. Of an error, only the code may be expected: `-NOSESSION`. */
+/** Whether a reply is the expected one. An expected error may consist of its code alone: `-NOSESSION`. */
 export function agrees(reply: ReplyText, expected: ReplyText): boolean {
   if (reply === expected) return true;
   return expected.startsWith('-') && !expected.includes(' ') && reply.startsWith(`${expected} `);
@@ -80,7 +89,7 @@ const WRITES = [
 const OPTIONS = ['NX', 'XX', 'IFEQ', 'IFNE', 'PX'];
 const CAPITALS: ReadonlySet<string> = new Set([...READS, ...WRITES, ...OPTIONS]);
 
-/** The name of a command or an option in capitals. Most already are. */
+/** Converts the name of a command or an option to capitals. Most names already are. */
 export function inCapitals(name: string): string {
   return CAPITALS.has(name) ? name : name.toUpperCase();
 }

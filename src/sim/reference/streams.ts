@@ -1,13 +1,15 @@
 import type { Entry } from './collections.ts';
 import { bulk, inCapitals, NIL, OK, type ReplyText, type Store } from './store.ts';
 
-/** The streams of the reference machine. Its clients add entries, perhaps with MAXLEN, and read them as
- *  groups that begin at the start. */
+/**
+ * A stream in the reference machine. It supports only what simulated clients do: they add entries,
+ * perhaps with MAXLEN, and read them in consumer groups that begin at the start.
+ */
 export interface StreamModel {
   readonly last: Id;
   readonly added: number;
   readonly entries: readonly StreamEntry[];
-  /** In the order of their creation. */
+  /** The consumer groups, in the order of their creation. */
   readonly groups: readonly GroupModel[];
 }
 
@@ -22,7 +24,7 @@ interface GroupModel {
   readonly name: string;
   readonly last: Id;
   readonly read: number | null;
-  /** In the order of their creation. */
+  /** The group's consumers, in the order of their creation. */
   readonly consumers: readonly ConsumerModel[];
   readonly pending: readonly PendingModel[];
 }
@@ -44,7 +46,7 @@ const NEW: StreamModel = { last: [0, 0], added: 0, entries: [], groups: [] };
 const isAfter = (a: Id, b: Id): boolean => a[0] > b[0] || (a[0] === b[0] && a[1] > b[1]);
 const textOf = (id: Id): string => id.join('-');
 
-/** @returns null for any other command */
+/** Executes a command on a stream. @returns its reply; null for any other command */
 export function replyAboutStream(store: Store, words: readonly string[]): ReplyText | null {
   const [command, ...others] = words.map((word, i) => (i === 0 ? inCapitals(word) : word));
   const { nowMs } = store;
@@ -110,7 +112,7 @@ export function replyAboutStream(store: Store, words: readonly string[]): ReplyT
   }
 }
 
-/** The whole stream as the state has it: sorted records, by kind. */
+/** Encodes the whole stream as the state stores it: as sorted records, grouped by kind. */
 function recordsOf({ last, added, entries, groups }: StreamModel): readonly Entry[] {
   const header = idText(last) + idText([0, 0]) + numberText(added) + numberText(groups.length);
   const records: Entry[] = [['\0', header]];
@@ -139,13 +141,15 @@ function recordsOf({ last, added, entries, groups }: StreamModel): readonly Entr
   return records.sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** The first char has the kind, besides the length of the first number. */
+/**
+ * Puts a record's kind into the high four bits of its first char. The low bits hold a number's length.
+ */
 const kindText = (kind: number, text: string): string =>
   String.fromCharCode(kind * 16 + text.charCodeAt(0)) + text.slice(1);
 
 const idText = ([ms, sequence]: Id): string => numberText(ms) + numberText(sequence);
 
-/** The number of its bytes, and then these, the highest first. */
+/** Encodes a number as its length in bytes, followed by these bytes, the highest first. */
 function numberText(number: number): string {
   let text = '';
   for (let rest = number; rest > 0; rest = Math.floor(rest / 256)) {
@@ -154,7 +158,7 @@ function numberText(number: number): string {
   return String.fromCharCode(text.length) + text;
 }
 
-/** Short ones, so each length takes one char. */
+/** Packs the fields of a stream entry. They are always short, so each length takes one char. */
 function packedFields(fields: readonly string[]): string {
   let text = '';
   for (let i = 0; i < fields.length; i += 2) {

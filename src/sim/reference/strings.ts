@@ -2,9 +2,9 @@ import { bytesOf } from '../../base/bytes.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
 import { bulk, inCapitals, type ReplyText, type Store } from './store.ts';
 
-// Commands that simulated clients don't send. Tests compare them with the state machine.
+// String commands that simulated clients don't send. Tests compare them with the real state machine.
 
-/** @returns null for any other command */
+/** Executes one of these string commands. @returns its reply; null for any other command */
 export function replyAboutString(store: Store, words: readonly string[]): ReplyText | null {
   const [name = '', key = '', operand = '', value = ''] = words;
   const before = store.get(key) ?? '';
@@ -20,9 +20,9 @@ export function replyAboutString(store: Store, words: readonly string[]): ReplyT
     case 'GETRANGE': {
       const length = BigInt(before.length);
       const fromStart = (at: bigint) => Number(at < 0n ? (at < -length ? 0n : at + length) : at);
-      // Numbers would make equals of two positions near 2^63.
+      // BigInt, because two different positions near 2^63 could be equal as Numbers.
       const [start, end] = [BigInt(operand), BigInt(value)];
-      // As in Redis, this comes before an end that is cut off.
+      // As in Redis, the positions are compared before they are clamped to the string.
       if (start < 0 && end < 0 && start > end) return bulk('');
       return bulk(before.slice(fromStart(start), fromStart(end) + 1));
     }
@@ -41,5 +41,5 @@ export function replyAboutString(store: Store, words: readonly string[]): ReplyT
   }
 }
 
-/** Of the conditions IFDEQ and IFDNE. */
+/** The digest of a value, which the conditions IFDEQ and IFDNE compare. */
 export const digestOf = (value: string): string => xxh3Hex(bytesOf(value));

@@ -1,4 +1,4 @@
-/** TRANSACTION [IFREV key revision …] [count command …], taken apart. */
+/** The parts of the command TRANSACTION [IFREV key revision …] [count command …]. */
 export interface TransactionWords {
   readonly guards: readonly (readonly [key: string, revision: string])[];
   readonly commands: readonly (readonly string[])[];

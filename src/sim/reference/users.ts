@@ -1,11 +1,14 @@
 import type { CommandUser } from '../../kv/commands/command.ts';
 import type { ReplyText } from './store.ts';
 
-/** The users of a cluster, as far as replies show them. The hashes of the states show the rest. */
+/**
+ * A model of the cluster's users, only as far as they affect replies. Comparing the state hashes of the
+ * nodes covers the rest.
+ */
 export class ReferenceUsers {
-  /** By name, the number of the change that gave the user its rights. */
+  /** By user name: the number of the change that gave the user its current permissions. */
   private readonly versions = new Map<string, number>();
-  /** By name, the last rules. Repeating them changes nothing. */
+  /** By user name: the rules that were set last. Setting them again changes nothing. */
   private readonly rules = new Map<string, string>();
   private changes = 0;
 
@@ -27,7 +30,7 @@ export class ReferenceUsers {
     return '+OK';
   }
 
-  /** Whether the rights of the user are still those that were checked before the entry was appended. */
+  /** Whether the user's permissions are still those that were checked before the entry was appended. */
   admits(user: CommandUser): boolean {
     return this.versions.get(user.name) === user.version;
   }

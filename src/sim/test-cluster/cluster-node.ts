@@ -12,8 +12,10 @@ import type { Scheduler } from '../platform/scheduler.ts';
 
 const KIB = 1024;
 
-/** Those of a real node, with the smallest log that holds every value: tests write little, and start
- *  many clusters. */
+/**
+ * The limits of a real node, but with the smallest log that holds every value: tests write little, and
+ * start many clusters.
+ */
 const limits: Limits = {
   ...defaultLimits,
   allowFlushall: true,
@@ -22,7 +24,7 @@ const limits: Limits = {
   logWindowBytesMax: 1024 * KIB,
 };
 
-/** Rare heartbeats make long times pass quickly. */
+/** Heartbeats are rare, so that long stretches of simulated time take little real time. */
 const timing: RaftTiming = {
   heartbeatMs: 500,
   electionTimeoutMinMs: 1500,
@@ -35,7 +37,7 @@ const timing: RaftTiming = {
 /** A node of a test cluster. Its disk outlives its processes. */
 export class ClusterNode {
   readonly member: Member;
-  /** Why it has ended by itself; null: it has not. */
+  /** Why the node's process has ended by itself; null if it hasn't. */
   failure: Failure | null = null;
   isFrozen = false;
   private readonly members: readonly Member[];
@@ -64,7 +66,7 @@ export class ClusterNode {
     return this.replica !== null;
   }
 
-  /** The term in which it leads; -1: it doesn't. */
+  /** The term in which the node leads; -1 if it doesn't lead. */
   get term(): number {
     const { replica } = this;
     return replica?.view.role === 'leader' ? replica.view.term : -1;
@@ -74,12 +76,12 @@ export class ClusterNode {
     return this.replica?.view.lastIndex ?? 0;
   }
 
-  /** Whether it has applied everything up to `index`, or can't at the moment. */
+  /** Whether the node has applied everything up to `index`, or can't at the moment. */
   hasApplied(index: number): boolean {
     return this.replica === null || this.isFrozen || this.replica.view.lastApplied >= index;
   }
 
-  /** Whether it knows the leader, may vote, and accepts all commands of this build. */
+  /** Whether the node knows the leader, may vote, and accepts all commands of this build. */
   get isReady(): boolean {
     const view = this.replica?.view;
     if (view === undefined || view.phase !== 'running' || view.leader === null) return false;
@@ -112,7 +114,7 @@ export class ClusterNode {
     replica.start(() => {});
   }
 
-  /** Like `kill -9`. */
+  /** Ends the node's process at once, like `kill -9`. */
   kill(): void {
     this.process?.kill();
     this.process = null;
@@ -122,7 +124,7 @@ export class ClusterNode {
     this.network.resetAll(this.member.host);
   }
 
-  /** Like SIGSTOP: its connections stay open, but it doesn't answer. */
+  /** Pauses the node's process, like SIGSTOP: its connections stay open, but it doesn't answer. */
   freeze(): void {
     this.process?.pause();
     this.isFrozen = true;

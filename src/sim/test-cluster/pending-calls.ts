@@ -4,7 +4,7 @@ import type { Argument } from '../../client/requests/argument.ts';
 import { BlockingRequest } from '../../client/requests/blocking.ts';
 import type { Transport } from '../../client/transport.ts';
 
-/** A wait of a year is meant to be endless. */
+/** A timeout of a year or more counts as an endless wait. */
 const ENDLESS_MS = 365 * 86_400_000;
 /** The value of a lock: the client, the holder and the attempt. */
 const LOCK_VALUE = /^client\d+:\d+:\d+$/;
@@ -18,13 +18,13 @@ const LOCK_VALUE = /^client\d+:\d+:\d+$/;
  *   race until then.
  */
 export class PendingCalls {
-  /** Calls of all three kinds. */
+  /** The number of pending calls, whether ordinary, timed or endless. */
   count = 0;
   ordinary = 0;
   endless = 0;
   /**
-   * The command that begins or ends just now is a lock's own, and time must stop after it. Otherwise
-   * the next attempt or renewal would become due meanwhile, and so on for ever.
+   * The command that is beginning or ending is one that a lock sends by itself, and time must stop after
+   * it. Otherwise the next attempt or renewal would become due meanwhile, and so on for ever.
    */
   isPolling = false;
   /** Called when a blocking command begins. */

@@ -35,15 +35,15 @@ export interface ClusterHost extends Pick<DatabaseHost, 'newAbort' | 'realTimer'
 export type NodeChoice = 'leader' | 'follower' | (string & {});
 
 const DEADLINE = '10s';
-/** After the last call, the nodes may still have something to deliver, such as messages. */
+/** How long time still passes after the last call, so that nodes can deliver things such as messages. */
 const SETTLE_MS = 100;
-/** How long that may take at a node that is behind: the next heartbeat tells it what is committed. */
+/** How long to wait for a node that is behind. The next heartbeat tells it what is committed. */
 const CATCH_UP_MS = 1000;
 /** After a fault, a call that waits gets this long to find a healthy node. */
 const RECOVERY_MS = 10_000;
-/** What happens at most before the program can react. */
+/** The most events that are simulated before the program under test gets a chance to run. */
 const EVENTS_PER_STEP = 200;
-/** A first election takes a few seconds. */
+/** How long the cluster may take to start, in simulated time. A first election takes a few seconds. */
 const READY_MS = 60_000;
 
 /**
@@ -58,13 +58,13 @@ export class SimulatedCluster {
   private readonly network: SimNetwork;
   private readonly nodes: readonly ClusterNode[];
   private readonly databases: Database[] = [];
-  /** Where connections begin that come from outside. */
+  /** The simulated network from which `dial` connects, on behalf of clients outside the simulation. */
   private door: Network | null = null;
   private readonly pending: PendingCalls;
   private recoveredAtMs = 0;
   private hasCuts = false;
   private settledAtMs = 0;
-  /** Nodes that are still behind then can't catch up. */
+  /** After this time, nodes that are still behind aren't waited for. */
   private caughtUpAtMs = 0;
   private isRunning = false;
   /** Whether an event may have resolved a promise. The program must see that before more time passes. */
@@ -183,7 +183,7 @@ export class SimulatedCluster {
     });
   }
 
-  /** Ends all that `cutOff` has done. */
+  /** Restores all connections that `cutOff` has cut. */
   reconnect(): void {
     this.network.healAll();
     this.hasCuts = false;
@@ -216,7 +216,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** Opens a connection to a node that runs, for other clients. Null: there is none. */
+  /** Opens a connection to a running node, for clients outside the simulation. Null if no node runs. */
   protected dial(handlers: StreamHandlers): Stream | null {
     const node = this.nodes.find(({ isRunning }) => isRunning);
     if (node === undefined) return null;
@@ -224,7 +224,7 @@ export class SimulatedCluster {
     return this.door.connect(node.member, handlers);
   }
 
-  /** Lets time pass for a moment, because something has arrived. */
+  /** Lets time pass for a moment, because input from outside the simulation has arrived. */
   protected stir(): void {
     this.settledAtMs = this.scheduler.nowMs + SETTLE_MS;
     this.caughtUpAtMs = this.scheduler.nowMs + CATCH_UP_MS;
@@ -280,7 +280,7 @@ export class SimulatedCluster {
     else this.stir();
   }
 
-  /** Whether all nodes have caught up, and have delivered what came of it. */
+  /** Whether all nodes have caught up, and have had time to deliver the resulting messages. */
   private hasSettled(): boolean {
     const { nowMs } = this.scheduler;
     const last = Math.max(...this.nodes.map(({ lastIndex }) => lastIndex));

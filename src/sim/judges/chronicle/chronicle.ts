@@ -31,13 +31,16 @@ import { CommandInterner, type InternedCommand } from './command-interner.ts';
 import { DurableImage } from './durable-image.ts';
 import { crcOf, LogModel } from './log-model.ts';
 
-/** The reference machine doesn't know sizes, so it takes this reply from the first node. */
+/**
+ * The error for a write above the size limit. The reference machine doesn't know sizes, so it copies this
+ * reply from the first node that applies the entry.
+ */
 const ABOVE_CEILING = replyText(aboveCeiling);
 
 /** What the chronicle knows about one node. */
 export interface NodeRecord {
   readonly node: SimNode;
-  /** Its log in memory. Meaningful only while the node is up. */
+  /** The node's log in memory. Meaningful only while the node is up. */
   readonly log: LogModel;
   /** What a power cut now would leave on its disk. */
   readonly image: DurableImage;
@@ -79,7 +82,7 @@ export class Chronicle extends Observer {
    * command.
    */
   readonly replies: ReplyText[] = [''];
-  /** In the order of their answers. */
+  /** The reads that were answered without a log entry, in the order of their answers. */
   readonly reads: AnsweredRead[] = [];
   /** The state that the documentation promises after the last entry in `commands`. */
   readonly reference = new ReferenceMachine();
@@ -103,7 +106,7 @@ export class Chronicle extends Observer {
     this.roster = new Roster(world.nodes.map(({ id }) => id));
   }
 
-  /** Ordered by id: records[id - 1]. */
+  /** The record of each node, ordered by id: records[id - 1]. */
   get records(): readonly NodeRecord[] {
     const { allRecords, ledger } = this;
     const { nodes } = this.world;
@@ -118,17 +121,17 @@ export class Chronicle extends Observer {
     return this.view!;
   }
 
-  /** By the last committed configuration. */
+  /** The members according to the last committed configuration. */
   get membership(): Membership {
     return this.roster.membership;
   }
 
-  /** The last committed one; null before the first. */
+  /** The last committed configuration; null before the first. */
   get configuration(): Configuration | null {
     return this.roster.configuration;
   }
 
-  /** By the last configuration in the node's log, committed or not. */
+  /** The members according to the last configuration in the node's log, committed or not. */
   membershipIn(node: SimNode): Membership {
     const { log } = this.of(node);
     return this.roster.latestIn((index, term) => log.termAt(index) === term);
@@ -226,9 +229,9 @@ export class Chronicle extends Observer {
   }
 
   /**
-   * The command as its client has sent it; null if it wasn't applied, because its user has lost the
-   * rights meanwhile, or the disks had no room. A follower forwards a write in a session of its own,
-   * which clients don't know. There, only the first copy counts.
+   * The command as its client sent it; null if it wasn't applied, because its user has lost the
+   * permission meanwhile, or the disks had no room. A follower forwards a write in a session of its own,
+   * which clients don't know. In such a session, only the first copy counts.
    */
   private knownCommand(words: readonly string[]): readonly string[] | null {
     if (this.expected === RIGHTS_CHANGED || this.expected === ABOVE_CEILING) return null;

@@ -8,7 +8,7 @@ import { isRead } from '../../reference/commands.ts';
 export interface InternedCommand {
   /** Counts from 0. Judges use it as an index into arrays. */
   readonly number: number;
-  /** In the form of the log: INCR becomes INCRBY, for example. */
+  /** The command's words in the form of the log: INCR becomes INCRBY, for example. */
   readonly words: readonly string[];
   readonly isRead: boolean;
 }
@@ -25,7 +25,7 @@ const SEPARATOR = '\u0100';
  */
 export class CommandInterner {
   private readonly byText = new Map<string, InternedCommand>();
-  /** By identity of the word list, so that a second lookup needs no text. */
+  /** A cache by the identity of the word list, so that a second lookup needn't build the text again. */
   private readonly byWords = new Map<readonly string[], InternedCommand>();
 
   /** @param words in the form of the log. */

@@ -27,7 +27,7 @@ export class DurableFiles {
     return this.names.keys();
   }
 
-  /** 0 if there is no such file. */
+  /** The inode of the file with this name; 0 if there is no such file. */
   inodeOf(name: string): number {
     return this.names.get(name) ?? 0;
   }

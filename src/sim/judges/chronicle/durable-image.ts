@@ -121,8 +121,9 @@ export class DurableImage {
   }
 
   /**
-   * A log that starts after entry n needs a snapshot that covers n. If the log lacks the snapshot's
-   * last entry, a crash interrupted the installation of that snapshot, and a start completes it.
+   * Combines the log's files with the newest snapshot, as a start would. A log that starts after entry n
+   * needs a snapshot that covers n. If the log lacks the snapshot's last entry, a crash interrupted the
+   * installation of that snapshot, and a start completes it.
    */
   private settle(): LogModel {
     const { snapshot, model, baseIndex } = this;
@@ -142,7 +143,7 @@ export class DurableImage {
     return this.slots;
   }
 
-  /** The slot's name may now point to another file. */
+  /** Looks up a slot's file again, because its name may now point to another file. */
   private nameSlot(i: 0 | 1): void {
     const inode = this.files.inodeOf(SLOTS[i]);
     if (inode === this.slotInodes[i]) return;
@@ -158,7 +159,7 @@ export class DurableImage {
     this.followManifest();
   }
 
-  /** The log was compacted, or restarts in a later segment. */
+  /** Follows a change of the manifest: the log was compacted, or restarts in a later segment. */
   private followManifest(): void {
     const [first, second] = this.slots;
     const newer = (first?.sequence ?? 0) > (second?.sequence ?? 0) ? first : second;

@@ -7,7 +7,7 @@ import { mix } from '../../../kv/murmur3.ts';
  * with the same hash at an index are equal up to there, so comparing prefixes takes one step.
  */
 export class LogModel {
-  /** By index; position 0 is the empty log. */
+  /** The term of each entry, by index. Position 0 stands for the empty log. */
   private readonly terms: number[] = [0];
   private readonly prefixes: number[] = [0];
 
@@ -19,7 +19,7 @@ export class LogModel {
     return this.terms[this.terms.length - 1]!;
   }
 
-  /** -1 if the log has no entry there. */
+  /** The term of the entry at this index; -1 if the log has no entry there. */
   termAt(index: number): number {
     return this.terms[index] ?? -1;
   }

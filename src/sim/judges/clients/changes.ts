@@ -10,18 +10,21 @@ import {
 } from '../../observer.ts';
 import { Judge } from '../judge.ts';
 
-/** A wrong change stays in the history for a while, so it needn't be read after every entry. */
+/**
+ * A node's history of changes is compared after this many entries. A wrong change stays there for a
+ * while.
+ */
 const READ_EVERY = 16;
 const ALL = Number.POSITIVE_INFINITY;
 
 /**
- * R6, changes: every node can return the latest changes of keys, each once, in order and with its
+ * R6, change feed: every node can return the latest changes of keys, each once, in order and with its
  * revision, and knows since which revision it has all of them.
  *
  * Evidence: the whole history of each node after a start, after the install of a snapshot and from time
- * to time, compared with that of the reference machine after the same entry. And what clients read while
- * they change from node to node: each reply has exactly the changes from the revision that the client
- * asked for up to the one that it is to continue from.
+ * to time, compared with that of the reference machine after the same entry. Also the replies that
+ * clients get as they move from node to node: each has exactly the changes from the requested revision up
+ * to the one that the client is to continue from.
  */
 export class ChangesJudge extends Judge {
   /** A node had wrong data (S25). Its clients may have read its changes before it stopped. */
@@ -86,7 +89,7 @@ export class ChangesJudge extends Judge {
   }
 }
 
-/** The place of the first change since this revision. */
+/** The position in `changes` of the first change since this revision. */
 function firstSince(changes: readonly Change[], from: number): number {
   let at = changes.length;
   while (at > 0 && changes[at - 1]!.revision >= from) at--;

@@ -3,7 +3,7 @@ import type { SimNode } from '../../observer.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { Judge } from '../judge.ts';
 
-/** Hears of each committed command once, when the first node applies it. */
+/** The base class of judges that look at each committed command once, when the first node applies it. */
 export abstract class CommandJudge extends Judge {
   /** The last entry that any node has applied. */
   protected appliedIndex = 0;

@@ -10,7 +10,7 @@ import { CommandJudge } from './command-judge.ts';
 /** A key's value from this entry on, until the next version. */
 interface Version {
   readonly index: number;
-  /** Undefined after a deletion, and once the key has expired. */
+  /** The value; undefined after a deletion, and once the key has expired. */
   readonly value: string | undefined;
 }
 

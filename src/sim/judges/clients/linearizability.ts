@@ -39,7 +39,7 @@ export class LinearizabilityJudge extends Observer {
   private readonly flushes: KeyOperation[] = [];
   /** By index, like `chronicle.commands`: when the first node applied the entry. */
   private readonly appliedAt: number[] = [];
-  /** Like `chronicle.reads`: when the node answered. */
+  /** For each of `chronicle.reads`: when the node answered it. */
   private readonly readAt: number[] = [];
   private now = 0;
 
@@ -79,7 +79,8 @@ export class LinearizabilityJudge extends Observer {
         this.add(operation, invokedAt, null);
         return;
       case 'unavailable':
-        // The client was told that it is never applied, so the history must make sense without it.
+        // The client was told that the command is never applied, so the history must make sense without
+        // it.
         this.now++;
         return;
     }
@@ -157,7 +158,7 @@ export class LinearizabilityJudge extends Observer {
   private add({ client, args }: SimOperation, invokedAt: number, output: string | null): void {
     // A read without a reply constrains nothing.
     if (output === null && isRead(args)) return;
-    // Its place among the attempts in the log is unknown. replies.ts judges it.
+    // It is unknown which attempt in the log belongs to an empty blocking pop. replies.ts judges those.
     if (findsNothing(args, output)) return;
     for (const key of keysWithNewDeadline(args)) {
       const input = [EXPIRED, key];
@@ -170,7 +171,7 @@ export class LinearizabilityJudge extends Observer {
   }
 }
 
-/** FLUSHALL for each key that was in use at that time, as operations of their own. */
+/** Splits each FLUSHALL into one operation for each key that was in use at that time. */
 function flushesByKey(
   history: readonly KeyOperation[],
   flushes: readonly KeyOperation[],
@@ -189,7 +190,7 @@ function flushesByKey(
       .map((flush) => ({
         ...flush,
         input: [FLUSHED, key],
-        // No two events are at the same time.
+        // The small offset keeps any two events from having the same time.
         invokedAt: flush.invokedAt - number * 1e-6,
         returnedAt: flush.returnedAt + number * 1e-6,
       })),

@@ -11,10 +11,13 @@ import { Judge } from '../judge.ts';
 export class LockJudge extends Judge {
   /** By the lock's name: the highest token that a client has. */
   private readonly highest = new Map<string, number>();
-  /** By the holder that a client is about to write: the highest token at that time. */
+  /** By the holder that is trying to take a lock: the lock's highest token when the attempt began. */
   private readonly floors = new Map<string, number>();
 
-  /** The holder follows the lock's name, also in scripts. Its first command takes the lock. */
+  /**
+   * Notes the lock's highest token when a new holder first appears, which is in the command that takes
+   * the lock. In the arguments, the holder follows the lock's name, also in scripts.
+   */
   override invoked({ args }: SimOperation): void {
     const at = args.findIndex((word) => word.startsWith('lock.'));
     const [name, holder] = at < 0 ? [] : args.slice(at);

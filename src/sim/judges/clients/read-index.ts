@@ -4,10 +4,9 @@ import { respText } from '../../reference/command-text.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { CommandJudge } from './command-judge.ts';
 
-/** A read in the log, or one that a node has answered without an entry. No client has received its reply
- *  yet. */
+/** The result of a read, from a log entry or from a node's state, that no client has received yet. */
 interface Answer {
-  /** It has the effects of all entries before this one. */
+  /** The result reflects all entries before this index. */
   readonly next: number;
   readonly text: string;
 }
@@ -24,7 +23,7 @@ interface Answer {
  * correct node always finds one left.
  */
 export class ReadIndexJudge extends CommandJudge {
-  /** By the number of an interned read. */
+  /** The answers that no client has received yet, by the number of the interned read. */
   private readonly undelivered: (Answer[] | undefined)[] = [];
   /** By operation id: the last entry applied on any node when it was invoked. */
   private readonly floors = new Map<number, number>();
@@ -65,7 +64,7 @@ export class ReadIndexJudge extends CommandJudge {
     const text = respText(outcome.value);
     const undelivered =
       this.undelivered[this.chronicle.interner.internOperation(args).number] ?? [];
-    // The oldest possible answer, which leaves the later ones to reads invoked later.
+    // Takes the oldest possible answer, which leaves the later ones to reads invoked later.
     const at = undelivered.findIndex((each) => each.next > floor && each.text === text);
     if (at >= 0) {
       undelivered.splice(at, 1);
@@ -79,7 +78,7 @@ export class ReadIndexJudge extends CommandJudge {
     );
   }
 
-  /** Keeps them in the order of `next`. */
+  /** Adds an answer, and keeps the read's answers sorted by `next`. */
   private add({ number }: InternedCommand, answer: Answer): void {
     const same = this.undelivered[number] ?? [];
     this.undelivered[number] = same;

@@ -6,7 +6,7 @@ import { NIL } from '../../reference/store.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 import { CommandJudge } from './command-judge.ts';
 
-/** Counts for all operations with the same words. */
+/** The counters shared by all operations with the same words. */
 interface Account {
   readonly words: readonly string[];
   /** Operations that clients have started. */
@@ -32,9 +32,9 @@ interface Account {
  * so it counts as not applied, and one of its attempts must have found nothing.
  */
 export class ReplyJudge extends CommandJudge {
-  /** By the number of an interned command. */
+  /** The counters of each command, by its interned number. */
   private readonly accounts: (Account | undefined)[] = [];
-  /** Replies of entries that asked what has become of a command. */
+  /** The replies of entries that asked for the outcome of an earlier command of a session. */
   private readonly outcomes: string[] = [];
 
   override invoked({ args }: SimOperation): void {
@@ -125,8 +125,8 @@ function isAbandoned({ words, undelivered }: Account, text: string): boolean {
 }
 
 /**
- * `ONCE session sequence ACK sequence` without a command. A leader asks that before it refuses a
- * command of a session: an earlier copy may have been applied.
+ * Whether this is `ONCE session sequence ACK sequence` without a command. A leader appends that before it
+ * refuses a command of a session, to learn whether an earlier copy was applied.
  */
 const isQuestion = ({ words }: InternedCommand): boolean =>
   words[0] === 'ONCE' && words.length === 5;

@@ -27,7 +27,7 @@ const ANY_HASH_KEY = { low: 1, high: 2 };
  */
 export class ScanWaitBackupJudge extends Judge {
   private readonly machines: StateMachineJudge;
-  /** A value in their memory has changed, so their backups may be wrong. */
+  /** The nodes in whose memory a fault has flipped a bit. Their backups may be wrong. */
   private readonly flipped = new Set<SimNode>();
 
   constructor(chronicle: Chronicle, machines: StateMachineJudge) {
@@ -100,7 +100,7 @@ export class ScanWaitBackupJudge extends Judge {
     return image.log.lastIndex >= index && image.log.sharesPrefix(ledger, index);
   }
 
-  /** The entry with this command, which only one client has sent, once. */
+  /** The index of the entry with this command, which only one client has sent, once. */
   private indexOf(args: readonly string[]): number {
     const { commands, interner } = this.chronicle;
     return commands.lastIndexOf(interner.internOperation(args));

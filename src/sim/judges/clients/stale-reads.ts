@@ -10,9 +10,9 @@ import { CommandJudge } from './command-judge.ts';
 /** A key's value from this entry on, until the next version. */
 interface Version {
   readonly index: number;
-  /** Undefined: the key doesn't exist. */
+  /** The value; undefined if the key doesn't exist. */
   readonly value: string | undefined;
-  /** A node may estimate that the deadline has passed before the log says so. */
+  /** The key has a TTL, so a node may treat it as expired before the log says so. */
   readonly isMortal: boolean;
 }
 
@@ -21,12 +21,14 @@ const ABSENT: Version = { index: 0, value: undefined, isMortal: false };
 /** A message that tells a node how recent its state is. */
 interface Arrival {
   readonly atMs: number;
-  /** For how long something had been committed that the message says nothing about, because it was on its
-   *  way for long, or because its leader has been deposed; 0: it tells everything. */
+  /**
+   * How out of date the message was: for how long an entry that it doesn't report had been committed,
+   * because the message was delayed or its leader was deposed. 0: it reports all commits.
+   */
   readonly lateMs: number;
 }
 
-/** A node had the state after this entry, until a new process began with an earlier one. */
+/** The last entry that a node had applied before it restarted with an earlier state. */
 interface FormerState {
   readonly host: string;
   readonly index: number;
@@ -49,12 +51,12 @@ export class StaleReadJudge extends CommandJudge {
   private readonly committedAtMs: number[] = [0];
   /** By term, when its leader was elected. */
   private readonly electedAtMs = new Map<number, number>();
-  /** By host. */
+  /** By host: the messages that told the node how recent its state is. */
   private readonly arrivals = new Map<string, Arrival[]>();
-  /** By host: the latest state that it has had. */
+  /** By host: the latest entry that the node has ever applied. */
   private readonly reached = new Map<string, number>();
   private readonly formerStates: FormerState[] = [];
-  /** The slowest clock so far. */
+  /** The rate of the slowest clock so far. */
   private slowestRate = 1;
 
   protected override firstApplied(_command: InternedCommand, index: number): void {
@@ -96,9 +98,10 @@ export class StaleReadJudge extends CommandJudge {
   }
 
   /**
-   * Followers learn from AppendEntries what is committed, and leaders from the replies that they still
-   * lead. A new leader doesn't know what was committed before its election (§8). That is no excuse:
-   * until it does, its messages tell nothing.
+   * Records how recent a node can know its state to be. Followers learn from AppendEntries what is
+   * committed, and leaders from the replies that they still lead. A new leader doesn't know what was
+   * committed before its election (§8). That doesn't excuse a wrong age: until it knows, its messages
+   * prove nothing.
    */
   override heard({ host, raftState }: SimNode, message: Message): void {
     if (raftState === null) return;
@@ -185,7 +188,7 @@ export class StaleReadJudge extends CommandJudge {
   }
 }
 
-/** To a read of a single key. */
+/** The reply to a read of a single key that has this value. */
 function replyTo(name: string, value: string | undefined): ReplyText {
   if (name === 'EXISTS') return value === undefined ? ':0' : ':1';
   if (name === 'STRLEN') return `:${value?.length ?? 0}`;

@@ -5,26 +5,26 @@ import { CommandJudge } from './command-judge.ts';
 
 /** A message in the log. */
 interface Publication {
-  /** Its place among all messages. */
+  /** The message's position among all published messages. */
   readonly number: number;
   readonly index: number;
   readonly isSharded: boolean;
   readonly channel: string;
-  /** Unique. */
+  /** The payload, which no other message has. */
   readonly text: string;
 }
 
-/** What a subscriber has heard and must hear. */
+/** What a subscriber has received, and what it must still receive. */
 interface Hearing {
-  /** What its node had applied when it was asked last. */
+  /** The last entry that the subscriber's node had applied when the subscriber last sent it a command. */
   askedAt: number;
   /** The last committed entry when the node had answered the SUBSCRIBE; null: it hasn't. */
   since: number | null;
-  /** The subscriber gets no message up to this entry, … */
+  /** The subscriber must get no message from this entry or an earlier one. */
   readonly after: number;
-  /** … and has got or will get all after this one. */
+  /** The subscriber must get all messages after this entry. */
   mustAfter: number;
-  /** The last message. */
+  /** The number of the last message that the subscriber has received. */
   last: number;
 }
 
@@ -35,11 +35,12 @@ interface ChannelRights {
 }
 
 /**
- * R13, messages: a subscriber gets every message that is published after the reply to its SUBSCRIBE, once
- * and in the order of the log, and none of a channel that it hasn't subscribed to, or may not use any more.
+ * R13, pub/sub: a subscriber gets every message that is published after the reply to its SUBSCRIBE, once
+ * and in the order of the log, and none of a channel that it hasn't subscribed to, or may not use any
+ * more.
  *
- * Evidence: the messages in the log, what subscribers get, and what their node has applied when they ask
- * it for a sign of life: its answer follows all messages up to there.
+ * Evidence: the messages in the log, what subscribers get, and what their node has applied when they ping
+ * it: its reply must follow all messages up to that entry.
  */
 export class SubscriptionJudge extends CommandJudge {
   private readonly published: Publication[] = [];
@@ -137,7 +138,7 @@ export class SubscriptionJudge extends CommandJudge {
     );
   }
 
-  /** Nothing is missing up to this entry. */
+  /** Checks that the subscriber has missed no message up to this entry. */
   private judgeGap(subscription: SimSubscription, hearing: Hearing, upTo: number): void {
     for (let at = this.published.length - 1; at >= 0; at--) {
       const publication = this.published[at]!;
@@ -154,7 +155,7 @@ export class SubscriptionJudge extends CommandJudge {
   }
 }
 
-/** Patterns end with an asterisk. */
+/** Whether a message matches a subscription. All patterns are a prefix followed by an asterisk. */
 function isFor({ kind, name }: SimSubscription, { channel, isSharded }: Publication): boolean {
   if ((kind === 'shard') !== isSharded) return false;
   return kind === 'pattern' ? channel.startsWith(name.slice(0, -1)) : channel === name;

@@ -3,7 +3,7 @@ import type { TraceEvent } from '../../../raft/trace.ts';
 import { wrongStep } from '../../configuration-step.ts';
 import { Observer, type SimNode, Violation } from '../../observer.ts';
 
-/** S20, one change of members at a time (§6). */
+/** S20: a leader makes only one change of the members at a time (§6). */
 export class ConfigurationJudge extends Observer {
   override traced(node: SimNode, event: TraceEvent): void {
     const state = node.raftState;

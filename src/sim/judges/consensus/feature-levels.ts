@@ -14,7 +14,7 @@ import { Judge } from '../judge.ts';
 export class FeatureLevelJudge extends Judge {
   /** By node id: the level in its log, after the last event. */
   private readonly levels: FeatureLevel[] = [];
-  /** Where committed entries have raised the level. */
+  /** The committed entries that raised the level, each with the new level. */
   private readonly rises: { readonly from: Index; readonly level: FeatureLevel }[] = [];
 
   override traced(node: SimNode, event: TraceEvent): void {

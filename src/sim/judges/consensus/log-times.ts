@@ -4,10 +4,13 @@ import { reachedByMajority } from '../../../raft/quorum.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { Observer, type SimNode, type SimWorldView, Violation } from '../../observer.ts';
 
-/** A leader follows its monotonic clock, which may jump by seconds and run at twice the right rate. */
+/**
+ * How far the log's time may be ahead. A leader follows its monotonic clock, which may jump by seconds
+ * and run at twice the right rate.
+ */
 const AHEAD_MAX_MS = 60_000;
 const BEHIND_MAX_MS = 60_000;
-/** How long a leader needs to hear all clocks after the faults have stopped. */
+/** How long a leader needs to learn the time of all members after the faults have stopped. */
 const SETTLED_MS = 5000;
 
 /**

@@ -21,7 +21,7 @@ interface Known {
  * new process.
  */
 export class MatchIndexJudge extends Judge {
-  /** By the leader's id, then by the follower's. */
+  /** What each leader last knew, by the leader's id and then by the follower's. */
   private readonly known: (Known | undefined)[][] = [];
 
   override stepped(node: SimNode): void {

@@ -11,11 +11,11 @@ interface Request {
   readonly action: string;
   /** Names the member that joins, leaves or moves. */
   readonly name: string;
-  /** Where it is from then on. */
+  /** The member's address after the change. */
   readonly place: string | undefined;
   /** The name of the member that leaves; undefined: none. */
   readonly leaves: string | undefined;
-  /** The members that may leave: all that had this name while the command was on its way. */
+  /** The members that may leave: all that had this name while the command was in flight. */
   readonly leaving: Set<NodeId>;
 }
 
@@ -34,11 +34,11 @@ interface Step {
  */
 export class MemberJudge extends Judge {
   private readonly requests = new Map<SimMemberChange, Request>();
-  /** Those whose outcome isn't known yet. */
+  /** The requests whose outcome isn't known yet. */
   private readonly open = new Set<Request>();
-  /** All that ever were in a committed configuration. */
+  /** All members that ever were in a committed configuration. */
   private readonly known = new Map<NodeId, Member>();
-  /** The names of members that may have joined in no other's place. */
+  /** The names of members that may have been added without replacing another one. */
   private readonly additional = new Set<string>();
   private members: readonly Member[] | null = null;
   private membership: Membership | null = null;
@@ -91,14 +91,17 @@ export class MemberJudge extends Judge {
 
   private findLeaving({ leaves, leaving }: Request): void {
     for (const { id, name } of this.members ?? []) if (name === leaves) leaving.add(id);
-    // It may take the place of a learner, and with it that of a voter.
+    // The new member may replace a learner, and so also the voter that this learner was to replace.
     for (const earlier of this.requests.values()) {
       if (earlier.action !== 'ADD' || earlier.name !== leaves) continue;
       for (const id of earlier.leaving) leaving.add(id);
     }
   }
 
-  /** A learner that is added again keeps its task, unless it was removed in between. */
+  /**
+   * Notes the members that this step added without replacing another one. A learner that is added a
+   * second time still replaces the same member, unless it was removed in between.
+   */
   private findAdditional(earlier: readonly Member[], { members }: Step): void {
     for (const { action, leaves, name } of this.requests.values()) {
       const hasName = (member: Member) => member.name === name;
@@ -123,7 +126,7 @@ export class MemberJudge extends Judge {
     throw new Violation('S24', `${name} (${id}) ${what}, but no operator has asked for that`);
   }
 
-  /** A learner that replaces a voter has taken its place. */
+  /** Checks that a learner which replaces a voter has taken its place. */
   private judgeSuccession(
     { action, leaving, name }: Request,
     { before, after, members }: Step,

@@ -10,7 +10,10 @@ import { agrees } from '../../reference/store.ts';
 import { crcOf } from '../chronicle/log-model.ts';
 import { Judge } from '../judge.ts';
 
-/** The reference machine hashes its whole state, which is too slow for every entry. */
+/**
+ * The state is compared with the reference machine's once per this many entries, because that one hashes
+ * its whole state, which is slow.
+ */
 const HASH_EVERY = 64;
 
 /**
@@ -31,7 +34,7 @@ const HASH_EVERY = 64;
 export class StateMachineJudge extends Judge {
   /** By index: the state's hash after that entry, on the first node that applied it. */
   private readonly hashes: number[] = [0];
-  /** By node id. */
+  /** By node id: the last entry that the node has applied. */
   private readonly lastApplied: number[] = [];
 
   /** The hash of the state after this entry; undefined if no node has applied it. */
@@ -67,7 +70,7 @@ export class StateMachineJudge extends Judge {
     }
     this.lastApplied[node.id] = index;
     this.judgeEntry(node, entry);
-    // Its replies are wrong, too, until it notices (S25). No client gets them.
+    // A node with a flipped bit gives wrong replies until it notices (S25), but no client gets them.
     if (!node.damage.memory) this.judgeState(node, index, reply);
   }
 

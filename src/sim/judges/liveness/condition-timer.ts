@@ -18,7 +18,7 @@ interface Period {
  * process ran. Must be called at each step of the node.
  */
 export class ConditionTimer {
-  /** By node id. */
+  /** By node id: the period for which the condition has lasted so far. */
   private readonly periods: (Period | null)[] = [];
 
   /**

@@ -18,7 +18,7 @@ const NOTICE_MS = 1500;
 
 /** A snapshot that a leader is sending to a follower. */
 interface Transfer {
-  /** The run of the leader's process. */
+  /** Which process of the leader sends it (`SimNode.run`). */
   readonly run: number;
   readonly term: number;
   /** The incarnation of the follower's process. */
@@ -29,7 +29,7 @@ interface Transfer {
   /** Snapshots that the leader has taken since the transfer began or continued after a long silence. Of
    *  several between two pieces, only the first counts: it may have removed the file. */
   taken: number;
-  /** A piece was sent after the last of them, so the file was still there. */
+  /** A piece was sent after the last of those snapshots, so the file was still there. */
   hasSent: boolean;
   /** The file may have become corrupt or unreadable, or the leader may have needed its space. */
   mayBeGone: boolean;
@@ -53,11 +53,11 @@ interface Transfer {
  * sent a piece of it. A new term or a restart of either process starts another transfer.
  */
 export class SnapshotTransferJudge extends Judge {
-  /** By the leader's id, then by the follower's. */
+  /** The transfers in progress, by the leader's id and then by the follower's. */
   private readonly transfers: (Map<number, Transfer> | undefined)[] = [];
-  /** The id of a node, and a file of it that a fault has changed. */
+  /** The files that a fault has changed, each as the node's id and the file's name. */
   private readonly damagedFiles = new Set<string>();
-  /** Until when each node, by its id, may take its disk for short of space. */
+  /** By node id: until when the node may believe that its disk is short of space. */
   private readonly shortUntilMs: (number | undefined)[] = [];
   private isHealed = false;
   /** How often each piece was sent after the faults stopped, by leader, follower, snapshot and offset. */

@@ -35,16 +35,16 @@ const PIN_MS = 10_000;
 /** After a disk was full, the next snapshot is attempted within this time, even on a slow clock. */
 const RETRY_MS = 12_000;
 /**
- * Files are removed and snapshots written between other disk operations, however slow the disk is.
- * This many operations may come first, …
+ * How many other disk operations may come before a node removes a file or writes a snapshot. The limit
+ * counts operations, not time, so it holds however slow the disk is.
  */
 const OPERATIONS_MAX = 400;
-/** … and this many more for each file to remove, because each removal is followed by a sync. */
+/** How many more operations are allowed for each file to remove: each removal is followed by a sync. */
 const OPERATIONS_MAX_PER_FILE = 20;
-/** Once the faults have stopped, the disk has nothing else to do. */
+/** How long cleaning up may take once the faults have stopped and the disk has nothing else to do. */
 const IDLE_MS = 2000;
 
-/** Something that is allowed for a limited time. */
+/** A state that is allowed only for a limited time, such as an obsolete file that is still there. */
 interface Deviation {
   readonly what: string;
   readonly sinceMs: number;
@@ -94,7 +94,7 @@ class DirectoryRecord {
     this.node = node;
   }
 
-  /** The process has restarted. */
+  /** Forgets what was known about the last process, after a restart. */
   restart(): void {
     this.compactedTo = 0;
     this.pins = [];
@@ -114,19 +114,19 @@ interface Segment {
   readonly base: number;
 }
 
-/** What a file's name tells. */
+/** What kind of file a name stands for. */
 interface FileKind {
-  /** 0 if the file is no segment. */
+  /** The id of the log segment; 0 if the file isn't one. */
   readonly segmentId: number;
-  /** 0 if the file is no snapshot. */
+  /** The last entry that the snapshot covers; 0 if the file isn't one. */
   readonly snapshotIndex: number;
 }
 
 /** The files whose number could grow. */
 interface Contents {
-  /** Ascending. */
+  /** The segments of the log, in ascending order. */
   readonly segments: readonly Segment[];
-  /** The last entries that they cover, ascending. */
+  /** For each snapshot the last entry that it covers, in ascending order. */
   readonly snapshots: readonly number[];
   /** The size of the newest snapshot. */
   readonly newestBytes: number;
@@ -149,9 +149,9 @@ interface Contents {
  * entries still take up space; a corrupt snapshot doesn't count as one of the two.
  */
 export class DiskSpaceJudge extends Judge {
-  /** By node id. */
+  /** What is known about each node's directory, by node id. */
   private readonly records: (DirectoryRecord | undefined)[] = [];
-  /** By file name, which means the same on all nodes. */
+  /** A cache of parsed file names, shared by all nodes. */
   private readonly kinds = new Map<string, FileKind>();
   private isHealed = false;
 
@@ -248,7 +248,7 @@ export class DiskSpaceJudge extends Judge {
     if (!node.isUp || node.damage.lost) return;
     const { disk } = node;
     if (disk.faults !== null) record.snapshotsInDoubt = 2;
-    // It may have been full only between two samples.
+    // The disk may have been full only between two samples.
     const isFull =
       disk.capacityBytes < Number.POSITIVE_INFINITY || disk.timesFull > record.timesFull;
     if (isFull) record.fullUntilMs = nowMs + RETRY_MS;
@@ -256,7 +256,7 @@ export class DiskSpaceJudge extends Judge {
     const contents = this.contentsOf(record);
     this.noteTruncation(record, contents);
     const obsolete = obsoleteFiles(record, contents);
-    // Only the first is tracked, because new ones appear all the time.
+    // Only the first obsolete file is tracked, because new ones appear all the time.
     const what = obsolete.length === 0 ? null : `has kept the obsolete file ${obsolete[0]}`;
     record.obsolete = this.track(record, record.obsolete, what, obsolete.length);
     const due = this.overdueSnapshot(record, contents);

@@ -87,14 +87,14 @@ export class SuspectJudge extends Judge {
     this.judgeSilence(node, 'an entry applied');
   }
 
-  /** Entries that a later leader removed were not lost. */
+  /** Notes a truncation: entries that a later leader removed don't count as lost. */
   private cut(node: SimNode, from: number): void {
     const before = this.before.get(node);
     if (before === undefined || before.index < from) return;
     this.reset(node, from - 1);
   }
 
-  /** Nor were entries that a snapshot replaced. */
+  /** Notes an installed snapshot: entries that it replaced don't count as lost. */
   private reset(node: SimNode, kept: number): void {
     const before = this.before.get(node);
     if (before === undefined) return;
@@ -106,7 +106,7 @@ export class SuspectJudge extends Judge {
     const { abstaining, ledger } = this.chronicle;
     const committed = this.committedBefore.get(node) ?? 0;
     abstaining.delete(node);
-    // Damaged again since then. The next start will notice.
+    // The log was damaged again since the node started. Only its next start can notice that.
     if (this.chronicle.hasUnseenDamage(node)) return;
     const { log } = this.chronicle.of(node).image;
     if (!log.sharesPrefix(ledger, committed)) {
