@@ -5,7 +5,8 @@ import { finishChange } from './membership-change.ts';
 import type { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
 
-// When is an entry committed? When a majority has synced it and it is of the leader's current term.
+// The commit rule: an entry is committed once a majority has synced it and it belongs to the leader's
+// current term.
 
 /** Called whenever more entries have become durable, on the leader or on a follower (§5.3, §5.4.2). */
 export function advanceCommit(state: RaftState): void {
@@ -27,7 +28,7 @@ const heldBy = ({ countedIndex }: Progress): Index => countedIndex;
 /** The leader no longer counts these entries as uncommitted, so it has room for more (L8). */
 function releaseUncommitted(state: RaftState, commitIndex: Index): void {
   let index = Math.max(state.commitIndex + 1, state.termStart) as Index;
-  // They are all in memory: entries leave it only after they have been applied.
+  // These entries are all in memory: a leader keeps those of its own term until they are committed.
   for (; index <= commitIndex; index = indexPlus(index, 1)) {
     state.uncommittedBytes -= state.log.entryAt(index).record.length;
   }

@@ -2,13 +2,14 @@ import { assert } from '../base/assert.ts';
 import { type NodeId, nodeId } from '../base/ids.ts';
 import { type Configuration, type Member, VOTERS_MAX } from './configuration.ts';
 
-// The next configuration, for each change of the members. Where voters change, it names the old ones too,
-// and `finished` follows once it is committed (§6: joint consensus).
+// Computes the next configuration for each kind of membership change. If the voters change, the result
+// also names the old voters, and `finished` gives the final configuration once it is committed (§6:
+// joint consensus).
 
-/** A member before it has an id. */
+/** A member that is about to be added and has no id yet. */
 export type NewMember = Omit<Member, 'id'>;
 
-/** A configuration in which the optional fields are there. */
+/** A configuration with all of its optional fields filled in. */
 interface Whole extends Configuration {
   readonly voters: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
@@ -41,14 +42,14 @@ export function withLearner(
   return { ...rest, lastId: id, members: [...members, { ...member, id }], replacements: all };
 }
 
-/** A learner has caught up and gets a vote. */
+/** The configuration in which a learner that has caught up becomes a voter. */
 export function withVote(configuration: Configuration, learner: NodeId): Configuration {
   const { voters, replacements } = whole(configuration);
   const replaced = replacements.get(learner);
   return joint(configuration, [...voters.filter((id) => id !== replaced), learner]);
 }
 
-/** The member leaves: a learner at once, a voter by joint consensus. */
+/** The configuration without this member. A learner leaves at once, a voter by joint consensus. */
 export function withoutMember(configuration: Configuration, id: NodeId): Configuration {
   const current = whole(configuration);
   const { members, replacements, voters } = current;
@@ -62,13 +63,13 @@ export function withoutMember(configuration: Configuration, id: NodeId): Configu
   return { ...current, members: members.filter((member) => member.id !== id), replacements: left };
 }
 
-/** A member has another name or address. */
+/** The configuration in which a member has a new name or address. */
 export function withAddress(configuration: Configuration, member: Member): Configuration {
   const members = configuration.members.map((one) => (one.id === member.id ? member : one));
   return { ...whole(configuration), members };
 }
 
-/** The first step from any set of voters to any other. */
+/** The first step of joint consensus: a configuration with both the old and the new voters. */
 export function joint(configuration: Configuration, voters: readonly NodeId[]): Configuration {
   const current = whole(configuration);
   assert(current.outgoing.length === 0, () => 'the members are changing already');
@@ -77,7 +78,7 @@ export function joint(configuration: Configuration, voters: readonly NodeId[]): 
   return { ...current, voters: next, outgoing: current.voters };
 }
 
-/** The second step: who isn't a voter any more leaves. */
+/** The second step of joint consensus: the old voters that are not among the new ones leave. */
 export function finished(configuration: Configuration): Configuration {
   const { voters, outgoing, members, replacements, ...rest } = whole(configuration);
   const stays = (id: NodeId) => voters.includes(id) || !outgoing.includes(id);

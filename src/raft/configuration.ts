@@ -23,16 +23,16 @@ export type Place = Pick<Member, 'host' | 'port' | 'peerPort'>;
  * in the first release.
  */
 export interface Configuration {
-  /** 16 random bytes, chosen by the cluster's first leader. They never change. */
+  /** Identifies the cluster: 16 random bytes, chosen by its first leader. They never change. */
   readonly clusterId: Uint8Array;
-  /** In the order of their ids. */
+  /** All voters and learners, sorted by id. */
   readonly members: readonly Member[];
   readonly voters?: readonly NodeId[];
   /** The voters before the change that is in progress. */
   readonly outgoing?: readonly NodeId[];
   /** The highest id that a member ever had. */
   readonly lastId?: NodeId;
-  /** By learner: the voter whose place it takes once it has caught up. */
+  /** Maps a learner to the voter that it replaces once it has caught up. */
   readonly replacements?: ReadonlyMap<NodeId, NodeId>;
 }
 
@@ -40,7 +40,7 @@ const FIRST_VERSION = 1;
 const VERSION_WITH_ROLES = 2;
 export const CLUSTER_ID_BYTES = 16;
 export const VOTERS_MAX = 7;
-/** During a change, and with learners. */
+/** The most members that a configuration may have, including learners and outgoing voters. */
 export const MEMBERS_MAX = 2 * VOTERS_MAX;
 const VOTER = 1;
 const OUTGOING = 2;

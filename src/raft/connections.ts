@@ -2,8 +2,8 @@ import { type Incarnation, indexPlus, NO_INCARNATION, type NodeId } from '../bas
 import { loseLeader, repeatCampaign } from './election/election.ts';
 import type { RaftState } from './state.ts';
 
-// What connections tell about the peers. Raft doesn't need this, but it recovers sooner with it than
-// after a timeout.
+// How the core reacts when a connection to a peer opens or a peer's process ends. Raft is correct without
+// these events, but recovers sooner with them than after a timeout.
 
 /** The connection to the peer is open, and the peer has said how often it has been started. */
 export function peerConnected(
@@ -14,13 +14,13 @@ export function peerConnected(
 ): void {
   const progress = state.peer(peer);
   if (progress === null) return;
-  // The leader that this node follows was an earlier process of that peer.
+  // The leader that this node follows has restarted, so it no longer leads.
   const hasRestarted =
     state.leaderIncarnation !== NO_INCARNATION && incarnation > state.leaderIncarnation;
   if (peer === state.leaderId && hasRestarted) loseLeader(state, nowMs);
 
   if (state.role !== 'leader') {
-    // An earlier process of the peer said whether its log was corrupt.
+    // After a restart, it is unknown again whether the peer's log is corrupt.
     if (incarnation !== progress.incarnation) progress.standing = 'unheard';
     repeatCampaign(state, peer);
   } else if (incarnation === progress.incarnation) {
@@ -36,7 +36,8 @@ export function peerConnected(
   progress.incarnation = incarnation;
 }
 
-/** The peer's process has ended. If it was the leader, this node needn't wait for the election timeout. */
+/** The peer's process has ended. If it was the leader, this node needn't wait for the election
+ *  timeout. */
 export function peerProcessGone(
   state: RaftState,
   nowMs: number,
@@ -44,7 +45,7 @@ export function peerProcessGone(
   incarnation: Incarnation,
 ): void {
   if (state.role !== 'follower' || peer !== state.leaderId) return;
-  // An earlier process of the leader has ended.
+  // Ignore the news if it is about an earlier process than the one that leads now.
   if (incarnation < state.leaderIncarnation) return;
   loseLeader(state, nowMs);
 }

@@ -32,11 +32,11 @@ interface Pending {
  * first write must not count for the second one.
  */
 export class Durability {
-  /** What a crash at this moment would leave at least. */
+  /** The hard state that is known to be on disk. A crash now would leave this one or a newer one. */
   durable: HardState;
   /** Entries up to here are durable, exactly as the log in memory has them. */
   stableIndex: Index;
-  /** The latest request. It covers all earlier ones. */
+  /** The sequence number of the latest request. Once that request is durable, all earlier ones are. */
   lastSequence: WalSequence = NO_SEQUENCE;
   private readonly pending = new Queue<Pending>();
   /** When the disk last completed a request, or a part of one. */
@@ -48,7 +48,7 @@ export class Durability {
   private truncateFrom: Index = INDEX_ZERO;
   /** The next request must first replace the log with this snapshot; null if not. */
   private resetTo: SnapshotInfo | null = null;
-  /** The latest request that replaced the log. */
+  /** The sequence number of the latest request that replaced the log with a snapshot. */
   private resetSequence: WalSequence = NO_SEQUENCE;
 
   constructor(recovered: HardState, lastIndex: Index) {

@@ -56,16 +56,16 @@ export interface ReceivedChunk {
   readonly from: NodeId;
   readonly snapshot: SnapshotInfo;
   readonly offset: number;
-  /** They belong to the host from now on. */
+  /** The bytes of the piece. The host owns them from now on. */
   readonly bytes: Uint8Array;
 }
 
 /** What the host must do after a turn of inputs. `raft.takeEffects` returns it. */
 export interface Effects {
-  /** Send at once. */
+  /** Messages that the host sends at once, without waiting for the disk. */
   readonly messages: readonly FreeMessage[];
   readonly persist: Persist | null;
-  /** Send when everything up to `promisesAfter` is durable. */
+  /** Messages that the host sends once everything up to `promisesAfter` is durable. */
   readonly promises: readonly PromiseMessage[];
   readonly promisesAfter: WalSequence;
   /** Apply entries up to here. It never decreases, and includes the entries that `install`

@@ -8,12 +8,12 @@ import type { RaftState } from './state.ts';
 // node from the moment its entry is appended, and taken back if that is truncated.
 
 /**
- * With each heartbeat: proposes the highest level that every member supports, if the log hasn't got
- * there. Suspects and nodes that lag count as well, because they will have to apply the log from there
- * on. So does a node without a connection: it may come back with an older build.
- * @param leaving doesn't count: the member is about to be removed. If it comes back before that, the others
- *   refuse its connections until it has been upgraded.
- * @returns the entry with the new level; null: the level stays
+ * Called with each heartbeat. Proposes the highest level that every member supports, if the log has a
+ * lower one. Suspects and nodes that lag count as well, because they will have to apply the later
+ * entries. So does a node without a connection: it may come back with an older build.
+ * @param leaving a member that is about to be removed, and so doesn't count. If it comes back before
+ * that, the others refuse its connections until it has been upgraded.
+ * @returns the index of the entry with the new level; null if the level stays
  */
 export function raiseFeatureLevel(state: RaftState, leaving: NodeId = NOBODY): Index | null {
   const { log, peers, transfer, appliedIndex, snapshot } = state;
@@ -31,7 +31,7 @@ export function raiseFeatureLevel(state: RaftState, leaving: NodeId = NOBODY): I
 /** A member that the cluster has to wait for before it can have a higher feature level. */
 export interface LevelBlocker {
   readonly id: NodeId;
-  /** What its build supports; null while this node has no connection to it. */
+  /** The highest level that the member's build supports; null while this node has no connection to it. */
   readonly featureLevel: FeatureLevel | null;
 }
 

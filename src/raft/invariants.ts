@@ -13,10 +13,10 @@ import { type TermRun, TermRuns } from '../base/term-runs.ts';
 import type { RaftState } from './state.ts';
 import type { Role } from './trace.ts';
 
-// What must always hold on one node. Every condition is checked here, not where the state changes.
-// SPEC.md explains the numbers S1 to S22.
+// The invariants of a single node. They are all checked here, not where the state changes. SPEC.md
+// explains the numbers S1 to S22.
 
-/** Runs once in each turn, also in production. */
+/** Checks the invariants of the current state. Runs once in each turn, also in production. */
 export function checkState(state: RaftState): void {
   const { log, durability, commitIndex, appliedIndex } = state;
   holds(
@@ -120,12 +120,12 @@ function holds(state: RaftState, ok: boolean, what: string): void {
   if (!ok) broken(state, what);
 }
 
-/** A separate function, so that the checks allocate nothing while they hold. */
+/** Reports a violated invariant. It is a separate function, so that passing checks allocate nothing. */
 function broken({ id, role, currentTerm }: RaftState, what: string): void {
   assert(false, () => `node ${id}, ${role} in term ${currentTerm}: ${what}`);
 }
 
-/** For tests and the simulator, because it takes time for every entry in memory. */
+/** Checks every entry in memory. This is slow, so only tests and the simulator call it. */
 export function checkWindow(state: RaftState): void {
   let bytes = 0;
   let { firstIndexInMemory: at } = state.log;
@@ -156,7 +156,7 @@ export interface Observation {
   readonly termRuns: readonly TermRun[];
   readonly durableTerm: Term;
   readonly leaderOfTerm: NodeId;
-  /** By peer. */
+  /** What this node knew about the log of each peer. */
   readonly matches: ReadonlyMap<NodeId, Match>;
 }
 

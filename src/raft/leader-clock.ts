@@ -1,14 +1,16 @@
 import type { NodeId } from '../base/ids.ts';
 import { reachedByMajority } from './quorum.ts';
 
-/** The clock of a member that was not heard for this long counts as unknown. */
+/** A member's clock counts as unknown if the member has not been heard for this long. */
 const REPORT_AGE_MAX_MS = 2000;
-/** A smaller error is corrected by running faster or slower. */
+/** A clock that is behind by more than this jumps forward. Otherwise it runs faster or slower. */
 const JUMP_MS = 500;
-/** The clock runs at most this much faster or slower than true time. */
+/** During a correction, the clock runs faster or slower than true time by at most this fraction. */
 const CORRECTION_MAX = 0.1;
-/** How long it takes to correct an error below a tenth of this. A correction ends after this time,
- *  unless the next heartbeat repeats it: the node may have stopped leading. */
+/**
+ * How long one correction lasts. It removes an error of up to a tenth of this time. It then ends unless
+ * the next heartbeat renews it, because the node may have stopped leading.
+ */
 const CORRECTION_MS = 1000;
 
 /**
@@ -22,7 +24,7 @@ const CORRECTION_MS = 1000;
  */
 export class LeaderClock {
   private members: readonly NodeId[] = [];
-  /** By position in `members`: what that member's clock shows, minus `nowMs`. */
+  /** What each member's clock shows, minus `nowMs`, in the order of `members`. */
   private offsets = new Float64Array(0);
   private heardMs = new Float64Array(0);
   private sorted = new Float64Array(0);
@@ -31,7 +33,7 @@ export class LeaderClock {
   private sinceMs = 0;
   private rate = 1;
 
-  /** @param voters whose clocks decide */
+  /** @param voters the members whose clocks determine the time */
   constructor(voters: readonly NodeId[]) {
     this.setVoters(voters);
   }
@@ -45,7 +47,7 @@ export class LeaderClock {
     this.sorted = new Float64Array(voters.length);
   }
 
-  /** The clock of a member, this node included, shows `clockMs` now. */
+  /** Records that the clock of a member, which may be this node, shows `clockMs` now. */
   heard(member: NodeId, clockMs: number, nowMs: number): void {
     const at = this.members.indexOf(member);
     if (at < 0) return;
@@ -53,7 +55,7 @@ export class LeaderClock {
     this.heardMs[at] = nowMs;
   }
 
-  /** A follower has applied an entry with this time, which is as good as now. */
+  /** A follower has applied an entry with this timestamp, and takes it as the current time. */
   follow(timeMs: number, nowMs: number): void {
     this.set(timeMs, nowMs, 1);
   }
@@ -64,7 +66,7 @@ export class LeaderClock {
    */
   lead(latestMs: number, nowMs: number): void {
     const known = this.offsets.filter((_, i) => this.isKnown(i, nowMs)).sort();
-    // The lower median: of two clocks, the one that is behind.
+    // Take the lower median: with two clocks, that is the one that is behind.
     const median = known[(known.length - 1) >> 1] ?? Number.NEGATIVE_INFINITY;
     this.set(Math.max(this.exactly(nowMs), latestMs, median + nowMs), nowMs, 1);
   }
@@ -91,7 +93,7 @@ export class LeaderClock {
     return Math.floor(this.exactly(nowMs));
   }
 
-  /** When `read` returns `timeMs`, unless the clock is corrected before. */
+  /** The monotonic time at which `read` will return `timeMs`, unless the clock is corrected before. */
   whenMs(timeMs: number): number {
     const { baseMs, rate, sinceMs } = this;
     const correctedMs = (timeMs - baseMs) / rate;
@@ -127,7 +129,9 @@ export class LeaderClock {
   }
 }
 
-/** Times of 13 digits are exact to a quarter of a microsecond. */
+/**
+ * A margin for rounding: floating-point timestamps of 13 digits are exact to a quarter of a microsecond.
+ */
 const ROUNDING_MS = 0.001;
 
 const correction = (errorMs: number): number => Math.min(errorMs / CORRECTION_MS, CORRECTION_MAX);

@@ -50,9 +50,9 @@ export function appendEntry(state: RaftState, type: EntryType, record: Uint8Arra
 }
 
 /**
- * Each heartbeat interval: the leader sends heartbeats, unless it must step down.
- * @param judges false if the tick came late. Then the followers' answers may not have been read
- * yet.
+ * Called once in each heartbeat interval: the leader sends heartbeats, unless it must step down.
+ * @param judges whether silent followers count as lost. False if the tick came late, because their
+ * answers may not have been read yet.
  */
 export function leaderTick(state: RaftState, nowMs: number, judges: boolean): void {
   if (judges && state.isStorageStalled(nowMs) && !state.isOnlyVoter) {
@@ -84,8 +84,10 @@ function hasLostQuorum(state: RaftState, nowMs: number): boolean {
   return quorumHeardMs(state, nowMs) < nowMs - state.timing.electionTimeoutMinMs;
 }
 
-/** Since when a majority, including this node, has been heard. A suspect counts only while this
- *  leader can repair it. Otherwise the leader could never commit anything, and must step down. */
+/**
+ * The latest time since which a majority, including this node, has been heard. A suspect counts only
+ * while this leader can repair it. Otherwise the leader could never commit anything, and must step down.
+ */
 function quorumHeardMs(state: RaftState, nowMs: number): number {
   const canRepair = mayReinstate(state);
   return state.quorum.reached(nowMs, ({ standing, lastHeardMs }) =>

@@ -1,12 +1,11 @@
 import type { Index } from '../base/ids.ts';
 
 /**
- * Whether the state machine of this node is far behind the log: it restores a snapshot, or applies a long
- * backlog. As the leader, the node could not answer its clients until that is done.
+ * Tracks whether this node's state machine is far behind the log, because it is restoring a snapshot or
+ * applying a long backlog. As the leader, the node could not answer its clients until that is done.
  *
- * Measured in rounds, like the progress of a new server in dissertation §4.2.1: a round ends when
- * everything is applied that was committed at its beginning. The node has loaded once a round was
- * short.
+ * Progress is measured in rounds, as for a new server in dissertation §4.2.1: a round ends when
+ * everything that was committed at its beginning is applied. Loading is over after the first short round.
  */
 export class Loading {
   private now: boolean;
@@ -24,15 +23,17 @@ export class Loading {
     return this.now;
   }
 
-  /** The state will be replaced by that of a snapshot. */
+  /** Loading starts again, because a snapshot is about to replace the state machine's data. */
   begin(snapshotIndex: Index, nowMs: number): void {
     this.now = true;
     this.roundEnd = snapshotIndex;
     this.roundSinceMs = nowMs;
   }
 
-  /** Called before each decision that depends on it, and whenever the leader is heard.
-   *  @param roundMsMax a longer round shows that the node is behind */
+  /**
+   * Updates `isActive`. Called before each decision that depends on it, and whenever the leader is heard.
+   * @param roundMsMax a round that takes longer than this shows that the node is still behind
+   */
   follow(appliedIndex: Index, commitIndex: Index, nowMs: number, roundMsMax: number): void {
     const isLong = nowMs - this.roundSinceMs > roundMsMax;
     if (appliedIndex < this.roundEnd) {

@@ -128,8 +128,10 @@ export class RaftLog {
     this.evict(index, -1);
   }
 
-  /** §7: "discard the entire log". It is empty now, and starts after `base`.
-   *  @param configuration that of the snapshot */
+  /**
+   * §7: "discard the entire log". It is empty now, and starts after `base`.
+   * @param configuration the encoded configuration from the snapshot
+   */
   reset(base: LogPoint, configuration: Uint8Array): void {
     this.runs.reset(base);
     // The snapshot's own level is known once the state machine has restored it.
@@ -172,6 +174,13 @@ export class RaftLog {
       entries.push(entry);
     }
     return entries;
+  }
+
+  /** Entries from `from` to `to` that are in memory: at least one, and no more than `bytesMax`
+   *  bytes unless the first is larger. Null if `from` is no longer in memory. */
+  entriesInMemory(from: Index, bytesMax: number, to: Index): readonly Entry[] | null {
+    if (from < this.firstIndexInMemory) return null;
+    return this.slice(from, Math.min(to, this.lastIndex) as Index, bytesMax);
   }
 
   /** For invariants: the terms of all entries, as runs. */

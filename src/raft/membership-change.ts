@@ -9,7 +9,10 @@ import type { RaftState } from './state.ts';
 
 // How a leader changes the members (§6, dissertation chapter 4), one change at a time.
 
-/** `starting`: no entry of the leader's term is committed yet. `changing`: the last change isn't. */
+/**
+ * Why a membership change is refused. `starting`: no entry of the leader's term is committed yet.
+ * `changing`: the previous change is still in progress.
+ */
 export type ChangeRefusal = 'not-leader' | 'transferring' | 'starting' | 'changing';
 
 /** Why the members can't change now; null: they can. */
@@ -31,9 +34,9 @@ function appendConfiguration(state: RaftState, next: Configuration): Index {
 }
 
 /**
- * Must be called after each commit while a change is in progress: both the old and the new majority have
- * agreed to it, so the new one can go on alone. A leader that leaves hands over first, and the next one
- * finishes the change. Otherwise the others would leave it alone with its clients.
+ * Appends the final configuration once the joint one is committed. Must be called after each commit while
+ * a change is in progress. A leader that is being removed transfers its leadership first, and the next
+ * leader finishes the change. Otherwise the old leader and its clients would be cut off from the cluster.
  */
 export function finishChange(state: RaftState): void {
   const { configuration, since } = state.log.configurations;
@@ -42,8 +45,10 @@ export function finishChange(state: RaftState): void {
   if (state.membership.outgoing.length > 0) appendConfiguration(state, finished(configuration));
 }
 
-/** With each heartbeat: gives a vote to a learner that has caught up, and hands over the leadership if
- *  this leader is about to leave. */
+/**
+ * Called with each heartbeat. Promotes a learner that has caught up, and transfers the leadership if this
+ * leader is about to be removed.
+ */
 export function followUpChange(state: RaftState, nowMs: number): void {
   const { configuration, since } = state.log.configurations;
   const { voters } = state.membership;
@@ -59,8 +64,10 @@ export function followUpChange(state: RaftState, nowMs: number): void {
   if (ready !== undefined) appendConfiguration(state, withVote(configuration, ready));
 }
 
-/** Otherwise commits could have to wait for it (dissertation §4.2.1), or clients, if it became the
- *  leader. */
+/**
+ * Whether a learner is ready to become a voter. If it were promoted earlier, commits could have to wait
+ * for it (dissertation §4.2.1), and so could clients if it became the leader.
+ */
 function hasCaughtUp(
   { commitIndex, timing }: RaftState,
   nowMs: number,
@@ -72,5 +79,5 @@ function hasCaughtUp(
   return isThere && !isLoading && isClose && matchIndex + LAG_MAX >= commitIndex;
 }
 
-/** Entries that a learner may lack when it gets its vote: they are on their way. */
+/** A learner may lack this many entries when it is promoted, because some are always in flight. */
 const LAG_MAX = 1000;

@@ -8,7 +8,7 @@ export interface Membership {
   readonly voters: readonly NodeId[];
   /** During a change, the voters before it. Then each decision needs a majority of both. */
   readonly outgoing: readonly NodeId[];
-  /** They receive the log, and have no vote. */
+  /** Members that receive the log but have no vote. */
   readonly learners: readonly NodeId[];
 }
 
@@ -26,10 +26,10 @@ interface Change {
  */
 export class ConfigurationHistory {
   private readonly first: Membership;
-  /** Ascending by `from`. */
+  /** The configurations, sorted by the index at which they take effect. */
   private changes: Change[] = [];
 
-  /** @param first applies until the log has a configuration */
+  /** @param first the members that apply until the log has a configuration */
   constructor(first: Membership, points: readonly ConfigurationPoint[] = []) {
     this.first = first;
     for (const { from, payload } of points) this.append(from, payload);
@@ -39,17 +39,17 @@ export class ConfigurationHistory {
     return this.changes.at(-1)?.membership ?? this.first;
   }
 
-  /** The one before that in force. */
+  /** The members according to the configuration before the current one. */
   get previous(): Membership {
     return this.changes.at(-2)?.membership ?? this.first;
   }
 
-  /** Null if the log has none. */
+  /** The latest configuration in the log; null if the log has none. */
   get configuration(): Configuration | null {
     return this.changes.at(-1)?.configuration ?? null;
   }
 
-  /** The one before that; null if it isn't known. */
+  /** The configuration before the latest one; null if it isn't known. */
   get configurationBefore(): Configuration | null {
     return this.changes.at(-2)?.configuration ?? null;
   }
@@ -64,7 +64,7 @@ export class ConfigurationHistory {
     return this.changes.findLast(({ from }) => from <= index)?.payload ?? EMPTY_BYTES;
   }
 
-  /** How many configurations stand after this entry. */
+  /** How many configuration entries the log has after this index. */
   countAfter(index: Index): number {
     return this.changes.filter(({ from }) => from > index).length;
   }

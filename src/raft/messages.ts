@@ -20,7 +20,9 @@ export type Message =
   | ReadIndex
   | ReadIndexResponse;
 
-/** How all messages begin: the same fields in the same order keep access to them fast. */
+/**
+ * The fields that every message starts with. Keeping them in the same order makes access to them fast.
+ */
 interface Addressed<Kind extends string> {
   readonly kind: Kind;
   readonly from: NodeId;
@@ -53,7 +55,7 @@ export interface RequestVote extends Addressed<'RequestVote'> {
 
 export interface RequestVoteResponse extends Addressed<'RequestVoteResponse'> {
   readonly voteGranted: boolean;
-  /** As in AppendEntriesResponse. */
+  /** What the sender's clock shows, in ms since 1970; 0 if unknown. See AppendEntriesResponse. */
   clockMs: number;
 }
 
@@ -82,21 +84,23 @@ export interface AppendEntriesResponse extends Addressed<'AppendEntriesResponse'
    * it when it sends the message, because the core has no clock.
    */
   clockMs: number;
-  /** How long the sender had the entries before it sent this, in µs; 0: unknown. It writes these two as
-   *  `clockMs`, for EXPLAIN: nothing depends on them. */
+  /**
+   * How long the sender had the entries before it sent this response, in µs; 0 if unknown. The host
+   * fills in this field and `syncUs` when it sends the message. Only EXPLAIN uses them.
+   */
   heldUs: number;
-  /** The part of it in which its disk wrote and synced them. */
+  /** The part of `heldUs` that the sender's disk spent writing and syncing the entries. */
   syncUs: number;
   /**
-   * How much of its disk the sender can use (replica/space/disk-room.ts); Infinity: unknown. The
-   * host writes it too.
+   * How many bytes of its disk the sender can use (replica/space/disk-room.ts); Infinity if unknown. The
+   * host fills this in when it sends the message.
    */
   diskBytes: number;
   /** The sender's data isn't loaded (loading.ts). False if its build doesn't say so. */
   readonly isLoading: boolean;
   /**
-   * The hash of the sender's state after the entry at `checkIndex`, a check (replica/checks/); 0: there is
-   * none. The host writes both.
+   * The index of a state check (replica/checks/), and the hash of the sender's state after that entry; 0
+   * if there is none. The host fills in both fields.
    */
   checkIndex: Index;
   checkHash: number;
@@ -171,13 +175,15 @@ export interface ReadRoundResponse extends Addressed<'ReadRoundResponse'> {
 
 /** A follower asks the leader how much it must have applied to answer its reads. */
 export interface ReadIndex extends Addressed<'ReadIndex'> {
-  /** Identifies the sender's process. A later one counts its rounds anew. */
+  /**
+   * Identifies the sender's process. After a restart, the sender numbers its rounds from the start again.
+   */
   readonly incarnation: Incarnation;
   readonly round: number;
 }
 
 export interface ReadIndexResponse extends Addressed<'ReadIndexResponse'> {
-  /** These two repeat the request. */
+  /** The incarnation and the round are copied from the request. */
   readonly incarnation: Incarnation;
   readonly round: number;
   readonly index: Index;

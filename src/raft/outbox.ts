@@ -22,7 +22,7 @@ export class Outbox {
     return this.messages.length === 0 && this.hasOnlyMessages;
   }
 
-  /** Whether nothing needs more than to be sent. */
+  /** Whether the only effects are messages that can be sent at once. */
   get hasOnlyMessages(): boolean {
     return (
       this.promises.length === 0 &&

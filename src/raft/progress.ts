@@ -24,8 +24,8 @@ import { Inflights } from './replication/inflights.ts';
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 /**
- * Whether the follower's log was corrupt, as far as its current process has said. Corruption is
- * found only at a start, so a suspect can become sound, but not the other way round
+ * Whether the follower's log was corrupt (`suspect`) or not (`sound`), as far as its current process has
+ * said. Corruption is found only at a start, so a suspect can become sound, but not the other way round
  * (docs/internals/suspect-mode.md).
  */
 export type Standing = 'unheard' | 'suspect' | 'sound';
@@ -72,8 +72,10 @@ export class Progress {
   /** The next entry to send. Invariant: matchIndex < nextIndex <= lastIndex + 1. */
   nextIndex: Index = indexPlus(INDEX_ZERO, 1);
   state: ProgressState = 'probe';
-  /** Whether its acknowledgements count. On other nodes than the leader, this only explains why no
-   *  leader can be elected. */
+  /**
+   * Whether the follower's acknowledgements count. A node that doesn't lead uses this only to explain why
+   * no leader can be elected.
+   */
   standing: Standing = 'unheard';
   /** The follower has said that its data isn't loaded, so it can't lead yet, and a learner gets no
    *  vote. Its acknowledgements count all the same: they are about its log. */
@@ -103,7 +105,7 @@ export class Progress {
 
   /** The last round of reads that the follower has confirmed (reads.ts). */
   confirmedRound = 0;
-  /** The follower waits for a read index; null: it doesn't. */
+  /** The follower's pending request for a read index; null if there is none. */
   asked: AskedIndex | null = null;
 
   constructor(peer: NodeId, inflightMessagesMax: number) {
@@ -148,7 +150,7 @@ export class Progress {
   /** The follower's log agrees with the leader's up to matchIndex. */
   becomeReplicate(): void {
     this.state = 'replicate';
-    // Whether it lacks much is known once the entries after matchIndex have been sent.
+    // Assume that the follower is far behind, until the entries after matchIndex have been sent.
     this.startCatchingUp();
     this.sending = null;
   }

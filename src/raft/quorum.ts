@@ -54,8 +54,8 @@ export class VoterSet {
 }
 
 /**
- * Decides for a node. While the configuration changes, "agreement … requires separate majorities from both
- * the old and new configurations" (§6).
+ * Decides whether enough voters agree. While the configuration changes, "agreement … requires separate
+ * majorities from both the old and new configurations" (§6).
  */
 export class Quorum {
   readonly sets: readonly VoterSet[];

@@ -7,7 +7,6 @@ import {
   type Index,
   NO_SEQUENCE,
   type NodeId,
-  type Term,
   type WalSequence,
 } from '../base/ids.ts';
 import type { LogPoint, SnapshotInfo } from '../base/snapshot.ts';
@@ -21,7 +20,6 @@ import { startTransfer } from './election/leadership-transfer.ts';
 import { type LevelBlocker, levelBlockers, raiseFeatureLevel } from './feature-level.ts';
 import { checkState } from './invariants.ts';
 import { appendEntry, hasRoomFor, leaderTick } from './leader.ts';
-import type { Membership } from './membership.ts';
 import {
   type ChangeRefusal,
   changeMembers,
@@ -29,7 +27,6 @@ import {
   followUpChange,
 } from './membership-change.ts';
 import type { Message } from './messages.ts';
-import type { ProgressState, Standing } from './progress.ts';
 import { mayRunReadRounds, runReadRounds } from './reads.ts';
 import { stillFollowing } from './replication/append-entries.ts';
 import { entriesRead, heartbeats, mayReplicate, replicate } from './replication/replicate.ts';
@@ -43,20 +40,10 @@ import { snapshotPins, snapshotRead } from './snapshots/send-snapshot.ts';
 import { type RaftOptions, RaftState } from './state.ts';
 import type { RaftStatus } from './status.ts';
 import { step } from './step.ts';
-import type { Role } from './trace.ts';
 
 export type { RaftOptions } from './state.ts';
 
 const NO_MESSAGES: readonly FreeMessage[] = [];
-
-/** What a leader knows about a follower, for status commands. */
-export interface ProgressView {
-  readonly matchIndex: Index;
-  readonly nextIndex: Index;
-  readonly state: ProgressState;
-  readonly standing: Standing;
-  readonly lastHeardMs: number;
-}
 
 /**
  * One node's consensus module (Figure 1). Messages, ticks, proposals and completed disk writes are
@@ -67,6 +54,7 @@ export interface ProgressView {
 export class Raft {
   /** For the simulator's invariant checkers and tests only. The host reads `status`. */
   readonly state: RaftState;
+  /** A read-only view of the state: role, term, log, members and the progress of followers. */
   readonly status: RaftStatus;
   /** Whether clients should wait for a leader. */
   readonly search: LeaderSearch;
@@ -88,46 +76,11 @@ export class Raft {
     this.search = new LeaderSearch(this.state, options.nowMs);
   }
 
-  /** The state, for an input. Everything that changes it from outside gets it here, so that the next
-   *  `takeEffects` looks at it. */
+  /** The state, for an input that changes it. Notes the input, so that the next `takeEffects` looks for
+   *  new effects. */
   private get changing(): RaftState {
     this.hasInput = true;
     return this.state;
-  }
-
-  get role(): Role {
-    return this.state.role;
-  }
-
-  get currentTerm(): Term {
-    return this.state.currentTerm;
-  }
-
-  get votedFor(): NodeId {
-    return this.state.votedFor;
-  }
-
-  /** NOBODY if no leader is known. */
-  get leaderId(): NodeId {
-    return this.state.leaderId;
-  }
-
-  get commitIndex(): Index {
-    return this.state.commitIndex;
-  }
-
-  get lastIndex(): Index {
-    return this.state.log.lastIndex;
-  }
-
-  /** Entries up to here are durable on this node. */
-  get stableIndex(): Index {
-    return this.state.durability.stableIndex;
-  }
-
-  /** lastIndex + 1 if no entry is in memory. */
-  get firstIndexInMemory(): Index {
-    return this.state.log.firstIndexInMemory;
   }
 
   /** When to call `tick` next. Calling it earlier does no harm. */
@@ -138,7 +91,7 @@ export class Raft {
   }
 
   /**
-   * Time has passed. After a late tick, the process was held up and has not read what the others
+   * Time has passed. After a late tick, the process was paused and has not read what the others
    * sent meanwhile. So a node doesn't act on their silence yet, but waits one more heartbeat. It
    * does this only once in a row: on a machine that is always slow, a node must still be able to
    * campaign.
@@ -161,8 +114,8 @@ export class Raft {
     } else if (isLeader) this.search.resigned(nowMs);
   }
 
-  /** Signs of life of a node whose host is busy with something long, and reads no messages meanwhile. So
-   *  it can't judge whether the others are silent, and the next `tick` is due as before. */
+  /** The messages that show that this node is alive while its host is too busy to read any. The node
+   *  can't tell meanwhile whether the others are silent, so the next `tick` stays due as before. */
   heartbeatsWhileBusy(): readonly Message[] {
     return this.state.role === 'leader' ? heartbeats(this.state) : stillFollowing(this.state);
   }
@@ -177,7 +130,7 @@ export class Raft {
   /**
    * Appends an entry if this node leads. The entry is not committed yet.
    * @param record an unsealed record (base/entry.ts), which belongs to the core from now on.
-   * @returns the index of the entry, whose term is `currentTerm`, or why nothing was appended.
+   * @returns the index of the entry, which has the current term, or why nothing was appended.
    */
   propose(
     type: EntryType,
@@ -185,7 +138,7 @@ export class Raft {
   ): Index | 'not-leader' | 'too-long' | 'overloaded' | 'transferring' {
     const { state } = this;
     if (state.role !== 'leader') return 'not-leader';
-    // Storage and peers take no longer entry. This is the one check for all that is proposed.
+    // Storage and peers would reject a longer entry. Every proposal passes this one check.
     if (record.length > state.limits.entryBytesMax) return 'too-long';
     if (state.transfer !== null) return 'transferring';
     // An entry stays in memory until it is committed, synced and applied. If no other entry is
@@ -197,28 +150,14 @@ export class Raft {
   }
 
   /**
-   * A read begins that needs no log entry (reads.ts).
-   * @returns its round: once `confirmedReads.confirmed` has come so far, the read can be answered
-   *   when `confirmedReads.index` is applied. Null: this node can't answer it without an entry. The
+   * Begins a linearizable read that needs no log entry (reads.ts).
+   * @returns its round: once `status.reads.confirmed` has reached it, the read can be answered
+   *   when `status.reads.index` is applied. Null: this node can't answer it without an entry. The
    *   host must not call this while the cluster is below LEVEL_WITH.readIndex.
    */
   beginRead(): number | null {
-    if (this.isSuspect) return null;
+    if (this.state.isSuspect) return null;
     return this.changing.reads.want();
-  }
-
-  get confirmedReads(): { readonly confirmed: number; readonly index: Index } {
-    return this.state.reads;
-  }
-
-  /** The voters and learners, by the latest configuration in the log. */
-  get membership(): Membership {
-    return this.state.membership;
-  }
-
-  /** The latest configuration in the log; null before the first. */
-  get configuration(): Configuration | null {
-    return this.state.log.configurations.configuration;
   }
 
   /**
@@ -331,18 +270,13 @@ export class Raft {
     return changeRefusal(this.state);
   }
 
-  /** The cluster's feature level, as this node's log has it. */
-  get clusterLevel(): FeatureLevel {
-    return this.state.log.clusterLevel;
-  }
-
   /**
-   * Raises the cluster's feature level as far as all members but this one support it. For a leader
-   * that is about to remove it.
-   * @returns the entry that does it; null if the level can't rise
+   * Raises the cluster's feature level as far as all members except `leaving` support it. A leader
+   * calls this when it is about to remove that member.
+   * @returns the index of the entry that raises it; null if the level can't rise
    */
   raiseFeatureLevelWithout(leaving: NodeId): Index | null {
-    return this.role === 'leader' ? raiseFeatureLevel(this.changing, leaving) : null;
+    return this.state.role === 'leader' ? raiseFeatureLevel(this.changing, leaving) : null;
   }
 
   /** The members that keep the cluster from having this feature level. */
@@ -364,7 +298,7 @@ export class Raft {
    * Hands leadership over (dissertation §3.10). Proposals are refused until another node leads, or
    * for one minimum election timeout.
    * @param to null for the most up-to-date follower that responds.
-   * @param isUnfit which followers can't lead, as the host knows.
+   * @param isUnfit whether the host knows a reason why a follower can't lead.
    * @returns whether a transfer has begun.
    */
   transferLeadership(
@@ -373,24 +307,6 @@ export class Raft {
     isUnfit: (follower: NodeId) => boolean = () => false,
   ): boolean {
     return startTransfer(this.changing, nowMs, to, isUnfit);
-  }
-
-  /** Entries from `from` to `to` that are in memory: at least one, and no more than `bytesMax`
-   *  bytes unless the first is larger. Null if `from` is no longer in memory. */
-  entriesInMemory(from: Index, bytesMax: number, to: Index): readonly Entry[] | null {
-    const { log } = this.state;
-    if (from < log.firstIndexInMemory) return null;
-    return log.slice(from, Math.min(to, log.lastIndex) as Index, bytesMax);
-  }
-
-  /** The log starts after this entry. Earlier entries are only in a snapshot. */
-  get base(): LogPoint {
-    return this.state.log.base;
-  }
-
-  /** The term of any entry from the base (index 0 has term 0) to lastIndex. */
-  termAt(index: Index): Term {
-    return this.state.log.termAt(index);
   }
 
   /** The host's state machine has applied everything up to here, so memory no longer needs it. */
@@ -407,26 +323,6 @@ export class Raft {
   snapshotRestored(index: Index, clusterLevel: FeatureLevel): void {
     this.state.log.restoreClusterLevel(index, clusterLevel);
     this.applied(index);
-  }
-
-  /** What a leader knows about a follower; null if this node doesn't lead or `peer` is no
-   *  follower. */
-  progressOf(peer: NodeId): ProgressView | null {
-    const progress = this.state.role === 'leader' ? this.state.peer(peer) : null;
-    if (progress === null) return null;
-    const { matchIndex, nextIndex, state, standing, lastHeardMs } = progress;
-    return { matchIndex, nextIndex, state, standing, lastHeardMs };
-  }
-
-  /** This node's log was corrupt. The node has no vote until a leader has repaired the log. */
-  get isSuspect(): boolean {
-    return this.state.isSuspect;
-  }
-
-  /** Whether the peer has said that its log was corrupt. A follower learns this when it
-   *  campaigns. */
-  isPeerSuspect(peer: NodeId): boolean {
-    return this.state.peer(peer)?.standing === 'suspect';
   }
 
   /** Whether `takeEffects` may return something. If not, the host can skip the turn: the invariants

@@ -10,16 +10,18 @@ import type { RaftState } from './state.ts';
 // committed anything. The read is answered from a state that has the leader's commitIndex. One round
 // confirms all reads that were waiting when it started.
 
-/** The rounds of one node. A leader asks the voters, and a follower asks its leader. */
+/**
+ * The rounds in which one node confirms its reads. A leader asks the voters, and a follower its leader.
+ */
 export class ReadRounds {
   /** The last round that was started. No number is used twice by a process, so a late answer can't
    *  confirm a later round. */
   last = 0;
-  /** It is not confirmed yet. There is one round at a time. */
+  /** The last round is not confirmed yet. Only one round is open at a time. */
   isOpen = false;
-  /** Its messages are due. */
+  /** The messages of the open round must be sent, for the first time or again. */
   isDue = false;
-  /** An answer has come that may confirm it. */
+  /** An answer has arrived that may confirm the open round. */
   hasAnswer = false;
   /** Reads wait for a round that hasn't started. */
   isWanted = false;
@@ -33,12 +35,12 @@ export class ReadRounds {
     return this.last + 1;
   }
 
-  /** Messages or their answers may have been lost. */
+  /** Sends the open round's messages again, because they or their answers may have been lost. */
   repeat(): void {
     this.isDue = this.isOpen;
   }
 
-  /** This node has another role. Its reads wait for a new round. */
+  /** Called when this node's role changes. Its pending reads then wait for a new round. */
   restart(): void {
     this.isWanted ||= this.isOpen;
     this.isOpen = false;
@@ -59,7 +61,7 @@ export class ReadRounds {
   }
 }
 
-/** A follower that waits for a read index. */
+/** A follower's request for a read index, which the leader has not answered yet. */
 export interface AskedIndex {
   readonly incarnation: Incarnation;
   /** The follower's number for its request. */
@@ -128,7 +130,10 @@ function askLeader(state: RaftState): void {
   outbox.send({ kind: 'ReadIndex', from, to, term, incarnation, round: reads.last });
 }
 
-/** The term is the current one, here as in the other handlers. The answer promises only that. */
+/**
+ * Confirms to the leader that this node is still in its term, and promises nothing else. As for the other
+ * handlers, step.ts has checked that the message has the current term.
+ */
 export function handleReadRound(state: RaftState, { from: to, round }: ReadRound): void {
   const { currentTerm: term, durability, id: from, outbox } = state;
   if (state.isSuspect) return;
@@ -141,7 +146,7 @@ export function handleReadRoundResponse(state: RaftState, response: ReadRoundRes
   const progress = state.peer(response.from)!;
   if (response.round <= progress.confirmedRound) return;
   progress.confirmedRound = response.round;
-  // An earlier round has been confirmed by others.
+  // Ignore an answer to an earlier round: other voters have already confirmed that one.
   if (response.round === state.reads.last) state.reads.hasAnswer = true;
 }
 
@@ -150,7 +155,7 @@ export function handleReadRoundResponse(state: RaftState, response: ReadRoundRes
 export function handleReadIndex(state: RaftState, { from, incarnation, round }: ReadIndex): void {
   const progress = state.peer(from);
   if (state.role !== 'leader' || progress === null) return;
-  // A repetition mustn't put off the answer.
+  // A repeated request must not delay the answer to the first one.
   if (progress.asked?.round === round && progress.asked.incarnation === incarnation) return;
   if (mayGiveIndex(state) && state.quorum.hasAll(new Set([state.id, from]))) {
     giveIndex(state, from, { incarnation, round });

@@ -14,7 +14,7 @@ import type { HardState } from '../base/persist.ts';
 import type { Prng } from '../base/prng.ts';
 import type { ConfigurationPoint, LogPoint, SnapshotInfo } from '../base/snapshot.ts';
 import type { TermRun } from '../base/term-runs.ts';
-import { VOTERS_MAX } from './configuration.ts';
+import { type Configuration, VOTERS_MAX } from './configuration.ts';
 import { Durability } from './durability.ts';
 import type { ReadSnapshot } from './effects.ts';
 import { Patience } from './election/patience.ts';
@@ -47,7 +47,7 @@ export interface RaftOptions {
     /** The configuration of the snapshot, and those in the log. */
     readonly configurations: readonly ConfigurationPoint[];
   };
-  /** What this node's build supports: at least the level in its log. */
+  /** The highest level that this node's build supports: at least the level in its log. */
   readonly featureLevel: FeatureLevel;
   /** The newest good snapshot, which the host has restored; null if there is none. */
   readonly snapshot: SnapshotInfo | null;
@@ -86,7 +86,7 @@ export class RaftState {
   readonly random: Prng;
   readonly trace: Trace | null;
   readonly firstConfiguration: Uint8Array | null;
-  /** What this node's build supports. The cluster's level is in the log. */
+  /** The highest feature level that this node's build supports. The cluster's level is in the log. */
   readonly featureLevel: FeatureLevel;
 
   // Persistent state on all servers (Figure 2), and how much of it has become durable.
@@ -99,7 +99,7 @@ export class RaftState {
   readonly durability: Durability;
 
   // Volatile state on all servers (Figure 2).
-  /** Only `become*` in roles.ts writes it. */
+  /** Only the `become*` functions in roles.ts change the role. */
   role: Role = 'follower';
   commitIndex: Index;
   /** The host's state machine has applied everything up to here. Invariant: <= commitIndex. */
@@ -116,8 +116,8 @@ export class RaftState {
   /** The node that has led `currentTerm`, even if this node no longer follows it. There is at most
    *  one (§5.2, S1). */
   leaderOfTerm: NodeId = NOBODY;
-  /** Until then the leader counts as alive, and this node refuses its vote to others (§6). At
-   *  first, the time of the start. */
+  /** Until this time the leader counts as alive, and this node refuses its vote to others (§6). It
+   *  begins as the time at which the node started. */
   loyalUntilMs: number;
   /** The leader's process has ended, so this node repeats its campaign quickly. */
   leaderProcessGone = false;
@@ -142,7 +142,7 @@ export class RaftState {
   preVoteSinceMs = 0;
 
   // Volatile state on leaders, reinitialized after election (Figure 2).
-  /** One for each other member. Followers use only the fields that say so. */
+  /** What is known about each other member. Followers use only the fields whose comments say so. */
   peers: readonly Progress[] = [];
   /** The first entry of this leader's term. */
   termStart: Index = INDEX_ZERO;
@@ -155,8 +155,8 @@ export class RaftState {
   grownCost = 0;
   /** When a follower that is catching up may receive more. */
   feedDueMs = Number.POSITIVE_INFINITY;
-  /** The commitIndex when a follower was last fed, and since when it has been there although the
-   *  log goes on. */
+  /** The commitIndex when a lagging follower was last sent entries, and since when it has not advanced
+   *  although entries are waiting. This detects stalled commits (replication/catch-up.ts). */
   seenCommitIndex: Index = INDEX_ZERO;
   seenCommitMs = 0;
   transfer: Transfer | null = null;
@@ -251,16 +251,37 @@ export class RaftState {
     return this.hardState.votedFor;
   }
 
+  /** Entries up to here are durable on this node. */
+  get stableIndex(): Index {
+    return this.durability.stableIndex;
+  }
+
+  /** The latest configuration in the log; null before the first. */
+  get configuration(): Configuration | null {
+    return this.log.configurations.configuration;
+  }
+
   /** This node's log was corrupt, and it is not yet durable that a leader has repaired it. Until
    *  then the node has no vote. */
   get isSuspect(): boolean {
     return this.durability.durable.suspect;
   }
 
-  /** What is known about another voter; null if `peer` is none. */
+  /** What is known about another member; null if `peer` is not one. */
   peer(peer: NodeId): Progress | null {
     for (const progress of this.peers) if (progress.peer === peer) return progress;
     return null;
+  }
+
+  /** What this leader knows about a follower; null if this node doesn't lead or `peer` is no follower. */
+  progressOf(peer: NodeId): Progress | null {
+    return this.role === 'leader' ? this.peer(peer) : null;
+  }
+
+  /** Whether the peer has said that its log was corrupt. A follower learns this when it
+   *  campaigns. */
+  isPeerSuspect(peer: NodeId): boolean {
+    return this.peer(peer)?.standing === 'suspect';
   }
 
   /** §6: whether this node refuses to help depose the leader, which is itself or has just been
@@ -269,7 +290,7 @@ export class RaftState {
     return this.role === 'leader' || (this.leaderId !== NOBODY && nowMs < this.loyalUntilMs);
   }
 
-  /** No other node can lead. */
+  /** Whether this node is the only voter, so that no other node can lead. */
   get isOnlyVoter(): boolean {
     return this.quorum.hasAll(new Set([this.id]));
   }

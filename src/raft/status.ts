@@ -3,30 +3,54 @@ import type { Patience } from './election/patience.ts';
 import type { RaftLog } from './log.ts';
 import type { ConfigurationHistory } from './membership.ts';
 import type { Progress } from './progress.ts';
+import type { ReadRounds } from './reads.ts';
 import type { RaftState } from './state.ts';
 
 type Readable =
   | 'appliedIndex'
+  | 'commitIndex'
+  | 'configuration'
   | 'currentTerm'
   | 'id'
+  | 'isPeerSuspect'
   | 'isStorageStalled'
+  | 'isSuspect'
+  | 'leaderId'
   | 'limits'
   | 'membership'
   | 'quorum'
   | 'role'
+  | 'stableIndex'
   | 'termStart'
   | 'timing'
   | 'uncommittedBytes'
   | 'votedFor';
+
+type ReadableInLog =
+  | 'base'
+  | 'clusterLevel'
+  | 'entriesInMemory'
+  | 'firstIndexInMemory'
+  | 'lastIndex'
+  | 'termAt';
+
+/** What a leader knows about a follower, for status commands. The values change with later inputs. */
+type ProgressView = Readonly<
+  Pick<Progress, 'lastHeardMs' | 'matchIndex' | 'nextIndex' | 'standing' | 'state'>
+>;
 
 /**
  * The part of the core's state that its host may read. It is the live state under a read-only type, so
  * reading costs nothing. The host changes the state only through the inputs of `Raft`.
  */
 export interface RaftStatus extends Readonly<Pick<RaftState, Readable>> {
-  readonly log: Readonly<Pick<RaftLog, 'base' | 'termAt'>> & {
-    readonly configurations: Readonly<Pick<ConfigurationHistory, 'configurationBefore' | 'since'>>;
+  readonly log: Readonly<Pick<RaftLog, ReadableInLog>> & {
+    readonly configurations: Readonly<
+      Pick<ConfigurationHistory, 'configurationBefore' | 'membership' | 'previous' | 'since'>
+    >;
   };
   readonly patience: Readonly<Pick<Patience, 'votesTookMs'>>;
+  readonly reads: Readonly<Pick<ReadRounds, 'confirmed' | 'index'>>;
+  progressOf(peer: NodeId): ProgressView | null;
   peer(peer: NodeId): Readonly<Pick<Progress, 'incarnation' | 'isLoading' | 'matchIndex'>> | null;
 }

@@ -30,8 +30,8 @@ import { handleReinstate, hearSound } from './suspects/suspect.ts';
  *  then the rules for its kind. */
 export function step(state: RaftState, nowMs: number, message: Message): void {
   if (message.to !== state.id || message.from === state.id) return;
-  // A member may be unknown here because this log lacks the entry that has added it. It can lead, and
-  // may need this node's vote (dissertation §4.2.2). Only its answers mean nothing.
+  // The sender may be unknown here because this log lacks the entry that added it. It can still lead, and
+  // may need this node's vote (dissertation §4.2.2). So only its responses are ignored.
   if (state.peer(message.from) === null && isAnswer(message)) return;
 
   if (message.term < state.currentTerm) {
@@ -132,7 +132,7 @@ const isAnswer = ({ kind }: Message): boolean => kind.endsWith('Response');
 function raisesTerm(message: Message): boolean {
   switch (message.kind) {
     case 'PreVote':
-      // It names the term in which the sender would campaign.
+      // A pre-vote names the term in which the sender would campaign, not one that it is in.
       return false;
     case 'PreVoteResponse':
       // A granted response repeats the term of the request. A refusal names the responder's current

@@ -6,16 +6,16 @@ export interface RaftTiming {
   /** The interval of heartbeats. */
   readonly heartbeatMs: number;
   /**
-   * Each election timeout is a random value between these two (§5.2). For the minimum, a follower
-   * stays loyal to a leader that it has heard, and a leader continues without answers from a
-   * quorum.
+   * Each election timeout is a random value between the minimum and the maximum (§5.2). The minimum is
+   * also how long a follower refuses to vote after it has heard its leader, and how long a leader
+   * continues without answers from a quorum.
    */
   readonly electionTimeoutMinMs: number;
   readonly electionTimeoutMaxMs: number;
   /** After the leader's process has ended, followers start their campaigns one after the other
    *  within this time. */
   readonly processGoneDelayMaxMs: number;
-  /** A tick that is later than this shows that the process was held up. */
+  /** A tick that is late by more than this shows that the process was paused or blocked. */
   readonly lateTickMs: number;
   /** A disk that completes no sync for this long, although it has work to do, counts as broken. */
   readonly storageStallMs: number;
@@ -30,7 +30,10 @@ export const defaultTiming: RaftTiming = {
   storageStallMs: 1500,
 };
 
-/** A step of an election that takes longer is slow: a few of them exceed the election timeout. */
+/**
+ * A step of an election counts as slow if it takes longer than this: a few such steps exceed the election
+ * timeout.
+ */
 export const slowMsOf = (timing: RaftTiming): number => timing.electionTimeoutMinMs / 3;
 
 /** @throws AssertionError that names the violated relation. */

@@ -82,8 +82,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.raft = recoveredRaft(options, view.self, storage, levelRises, trace);
     context.syncs.onSynced = (isInOrder) => this.synced(isInOrder);
     this.currentState = new CurrentState(this.raft);
-    this.knownLevel = this.raft.clusterLevel;
-    this.knownConfiguration = this.raft.configuration;
+    this.knownLevel = this.raft.status.log.clusterLevel;
+    this.knownConfiguration = this.raft.status.configuration;
     this.promises = new PromisedMessages((message, sinceMs) => {
       if (message.kind === 'AppendEntriesResponse') this.reportTimes(message, sinceMs);
       this.send(message);
@@ -113,10 +113,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
 
   propose(record: Uint8Array): ReturnType<Raft['propose']> | 'outdated' {
     const { raft } = this;
-    if (raft.role !== 'leader') return 'not-leader';
+    if (raft.status.role !== 'leader') return 'not-leader';
     // This build writes nothing newer than its own level.
-    const isMixed = raft.clusterLevel < FEATURE_LEVEL;
-    if (isMixed && levelOf(record) > raft.clusterLevel) return 'outdated';
+    const isMixed = raft.status.log.clusterLevel < FEATURE_LEVEL;
+    if (isMixed && levelOf(record) > raft.status.log.clusterLevel) return 'outdated';
     const nowMs = this.clock.now();
     const { uncommittedBytes } = raft.status;
     if (this.context.room.mustWait(record.length + uncommittedBytes, nowMs)) return 'overloaded';
@@ -190,7 +190,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   tick(nowMs: number): void {
     if (this.raft.nextTickMs <= nowMs) {
       this.raft.tick(nowMs);
-      if (this.raft.role === 'leader') this.logTime.correct(nowMs);
+      if (this.raft.status.role === 'leader') this.logTime.correct(nowMs);
       else this.context.operatorLog.diskSpeed(this.diskSpeed);
     }
     if (this.expiryTicks.nextMs <= nowMs) this.expiryTicks.append(nowMs);
@@ -207,14 +207,14 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** Whether a turn would find something to do. */
   get wantsTurn(): boolean {
     const { raft } = this;
-    return raft.leaderId !== this.knownLeader || this.snapshots.isAtWork || raft.wantsTurn;
+    return raft.status.leaderId !== this.knownLeader || this.snapshots.isAtWork || raft.wantsTurn;
   }
 
   // Output.
 
   /** Requests may be waiting for a leader. */
   noticeLeader(): void {
-    const { leaderId } = this.raft;
+    const { leaderId } = this.raft.status;
     if (leaderId === this.knownLeader) return;
     const hasLed = this.knownLeader === this.context.view.self.id;
     if (hasLed) this.currentState.leadFreshness(this.clock.now());
@@ -249,8 +249,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     }
     this.promises.hold(effects.promisesAfter, effects.promises, this.entriesHeardMs);
     this.applier.committed(effects.commitIndex);
-    if (this.raft.role === 'leader') {
-      this.service.committed(this.raft.currentTerm, effects.commitIndex);
+    if (this.raft.status.role === 'leader') {
+      this.service.committed(this.raft.status.currentTerm, effects.commitIndex);
     }
     for (const read of effects.reads) this.readForFollower(read);
     this.snapshots.carryOut(effects);
@@ -259,7 +259,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** Members whose build is below the level in the log are refused before this node sends anything that
    *  depends on it. */
   private noticeLevel(): void {
-    const { clusterLevel } = this.raft;
+    const { clusterLevel } = this.raft.status.log;
     if (clusterLevel === this.knownLevel) return;
     this.knownLevel = clusterLevel;
     this.peers.identityChanged();
@@ -270,12 +270,12 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (connected === null) return;
     const { operatorLog, view } = this.context;
     this.peers.setMembers(connected.filter(({ id }) => id !== view.self.id));
-    const { configuration } = this.raft;
+    const { configuration } = this.raft.status;
     if (configuration === null || configuration === this.knownConfiguration) return;
     const isFirst = this.knownConfiguration === null;
     this.knownConfiguration = configuration;
     this.logTime.membersChanged();
-    const { outgoing, voters } = this.raft.membership;
+    const { outgoing, voters } = this.raft.status.membership;
     // A node that joins receives all former lists, which don't name it.
     const isMember = configuration.members.some(({ id }) => id === view.self.id);
     if (!isFirst && isMember && outgoing.length === 0) {
@@ -309,7 +309,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   work(nowMs: number): void {
     this.snapshots.run(nowMs);
     this.service.applying();
-    const { commitIndex, stableIndex } = this.raft;
+    const { commitIndex, stableIndex } = this.raft.status;
     const awaitsDisk = stableIndex < commitIndex && this.context.room.mayWaitForSnapshot;
     this.currentState.awaitsDisk = awaitsDisk;
     this.applier.run(awaitsDisk ? stableIndex : commitIndex);
@@ -336,7 +336,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   // Committed entries.
 
   entriesInMemory(from: Index, bytesMax: number, to: Index): readonly Entry[] | null {
-    return this.raft.entriesInMemory(from, bytesMax, to);
+    return this.raft.status.log.entriesInMemory(from, bytesMax, to);
   }
 
   private readForFollower(read: ReadEntries): void {
@@ -358,7 +358,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       to,
       bytesMax,
       // No reader looks for term 0, which stands for entries that were compacted in the meantime.
-      (at) => (at < raft.base.index ? TERM_ZERO : raft.termAt(at)),
+      (at) => (at < raft.status.log.base.index ? TERM_ZERO : raft.status.log.termAt(at)),
       (result) => {
         if (this.closed) return;
         if (result instanceof DiskError) this.context.fail(unreadable(from, result.message));

@@ -414,7 +414,7 @@ export class Replica {
     if (this.closed || driver === null) return;
     const { machine } = context;
     const { configuration } = driver.snapshots;
-    const term = driver.raft.termAt(machine.lastApplied);
+    const term = driver.raft.status.log.termAt(machine.lastApplied);
     this.endAfter({ distrustedFrom: indexPlus(proven, 1) }, failure, (done) => {
       saveWrongState(storage, machine, term, configuration, done);
     });

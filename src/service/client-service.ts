@@ -130,7 +130,7 @@ export class ClientService implements Service {
 
   heard(message: Message, nowMs: number): void {
     const { traces } = this.context;
-    if (traces.isActive) traces.heard(nowMs, message, this.log.raft.commitIndex);
+    if (traces.isActive) traces.heard(nowMs, message, this.log.raft.status.commitIndex);
   }
 
   /**
@@ -143,9 +143,9 @@ export class ClientService implements Service {
     const { start } = subscriptions;
     if (start.isKnown) return;
     const { raft } = this.log;
-    if (term !== raft.currentTerm) return;
-    const isHere = index >= raft.base.index && index <= raft.lastIndex;
-    if (!start.heard(term, index, isHere ? raft.termAt(index) : TERM_ZERO)) return;
+    if (term !== raft.status.currentTerm) return;
+    const isHere = index >= raft.status.log.base.index && index <= raft.status.log.lastIndex;
+    if (!start.heard(term, index, isHere ? raft.status.log.termAt(index) : TERM_ZERO)) return;
     subscriptions.disconnectAll();
     turns.soon();
   }
@@ -158,7 +158,7 @@ export class ClientService implements Service {
   stored(nowMs: number): void {
     const { storage, traces } = this.context;
     if (!traces.isActive) return;
-    const { commitIndex, stableIndex } = this.log.raft;
+    const { commitIndex, stableIndex } = this.log.raft.status;
     traces.stored(nowMs, stableIndex, storage.lastSyncMs, commitIndex);
   }
 

@@ -31,13 +31,14 @@ function withLaggard(
   harness.isolate(3);
   for (let i = 0; i < missed; i++) harness.propose(1, `entry ${i}`);
   harness.settle();
-  for (const { id } of harness.nodes) harness.act(id, (raft) => raft.applied(raft.commitIndex));
+  for (const { id } of harness.nodes)
+    harness.act(id, (raft) => raft.applied(raft.status.commitIndex));
   harness.heal();
   return harness;
 }
 
-const reached = (harness: Harness) => harness.raft(3).lastIndex;
-const lag = (harness: Harness) => harness.raft(1).lastIndex - reached(harness);
+const reached = (harness: Harness) => harness.raft(3).status.log.lastIndex;
+const lag = (harness: Harness) => harness.raft(1).status.log.lastIndex - reached(harness);
 
 /** Time passes, tick by tick of the leader, and all that follows from each happens at once. */
 function pass(harness: Harness, ms: number, then: () => void = () => {}): void {
@@ -108,8 +109,11 @@ describe('a follower that is far behind', () => {
         harness.persist(3);
       }
     }
-    assert.ok(harness.raft(2).stableIndex < at, 'node 2 has not written it');
-    assert.ok(harness.raft(1).commitIndex >= at, `committed with node 3, ${lag(harness)} behind`);
+    assert.ok(harness.raft(2).status.stableIndex < at, 'node 2 has not written it');
+    assert.ok(
+      harness.raft(1).status.commitIndex >= at,
+      `committed with node 3, ${lag(harness)} behind`,
+    );
   });
 
   test('owes nothing for what it received while it was needed', () => {
@@ -140,7 +144,7 @@ describe('a follower that is far behind', () => {
     pass(harness, 1000);
     harness.act(1, (raft) => assert.ok(raft.transferLeadership(harness.nowMs, nodeId(3))));
     pass(harness, harness.timing.heartbeatMs);
-    assert.equal(harness.raft(3).role, 'leader');
+    assert.equal(harness.raft(3).status.role, 'leader');
   });
 
   test('receives a snapshot at a limited rate, too', () => {

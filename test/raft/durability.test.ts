@@ -56,7 +56,7 @@ test('a heartbeat is answered at once, up to what is durable, even if the disk i
     harness.deliverAll();
     harness.deliverAll();
   }
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
 });
 
 test('S3: no message with a term is sent before the term is durable', () => {
@@ -87,11 +87,11 @@ test('one completion covers all earlier requests', () => {
     harness.deliver(appendEntries(1, 2, 1, [at - 1, at === 1 ? 0 : 1], [entryOf(at, 1)]));
   }
   assert.equal(harness.node(2).persists.length, 3);
-  assert.equal(harness.raft(2).stableIndex, 0);
+  assert.equal(harness.raft(2).status.stableIndex, 0);
   harness.persist(2, 2);
-  assert.equal(harness.raft(2).stableIndex, 2);
+  assert.equal(harness.raft(2).status.stableIndex, 2);
   harness.persist(2);
-  assert.equal(harness.raft(2).stableIndex, 3);
+  assert.equal(harness.raft(2).status.stableIndex, 3);
 });
 
 test('completing a request that was never made fails an assertion', () => {
@@ -112,12 +112,16 @@ test('B17: the completion of a first write does not count for a second write of 
   assert.deepEqual(harness.terms(1), [1, 2, 2, 2, 4]);
 
   harness.persist(1, 1);
-  assert.equal(harness.raft(1).stableIndex, 1, 'these very entries, but not this writing of them');
+  assert.equal(
+    harness.raft(1).status.stableIndex,
+    1,
+    'these very entries, but not this writing of them',
+  );
   harness.persist(1, 1);
-  assert.equal(harness.raft(1).stableIndex, 1);
+  assert.equal(harness.raft(1).status.stableIndex, 1);
   harness.drop();
   harness.persist(1, 1);
-  assert.equal(harness.raft(1).stableIndex, 5);
+  assert.equal(harness.raft(1).status.stableIndex, 5);
   assert.deepEqual(sent(harness), ['1->4 AppendEntriesResponse term=4 match=5']);
 });
 
@@ -150,14 +154,14 @@ test('two truncations before the next request become one', () => {
     harness.node(1).image.entries.map((entry) => entry.term),
     [1, 3, 3, 4],
   );
-  assert.equal(harness.raft(1).stableIndex, 4);
+  assert.equal(harness.raft(1).status.stableIndex, 4);
 });
 
 test('a candidate counts its own vote once it is durable', () => {
   const harness = Harness.started();
   harness.timeout(1);
   harness.deliver(preVoteResponse(2, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'candidate');
+  assert.equal(harness.raft(1).status.role, 'candidate');
   assert.equal(harness.raft(1).state.votes.size, 0);
   harness.persist(1);
   assert.equal(harness.raft(1).state.votes.size, 1);
@@ -174,19 +178,19 @@ test('L10: a leader whose disk makes no progress steps down and does not campaig
     harness.deliverAll();
   };
   const stalledMs = harness.nowMs + harness.timing.storageStallMs;
-  harness.until(() => harness.raft(1).role !== 'leader', beat);
+  harness.until(() => harness.raft(1).status.role !== 'leader', beat);
   assert(harness.nowMs > stalledMs && harness.nowMs <= stalledMs + 2 * harness.timing.heartbeatMs);
   assert.equal(
     harness.trace.findLast((event) => event.kind === 'role')?.reason,
     'its disk makes no progress',
   );
   for (let i = 0; i < 5; i++) harness.timeout(1);
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.role, 'follower');
   harness.act(1, (raft) => raft.step(harness.nowMs, timeoutNow(2, 1, 1)));
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.role, 'follower');
   harness.persist(1);
   harness.timeout(1);
-  assert.equal(harness.raft(1).role, 'precandidate', 'once it writes again, it may');
+  assert.equal(harness.raft(1).status.role, 'precandidate', 'once it writes again, it may');
 });
 
 test('L10: the only voter waits for its disk, because no other node can lead', () => {
@@ -194,7 +198,7 @@ test('L10: the only voter waits for its disk, because no other node can lead', (
   harness.propose(1, 'x');
   const untilMs = harness.nowMs + 3 * harness.timing.storageStallMs;
   while (harness.nowMs < untilMs) harness.timeout(1);
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
   harness.persist(1);
   assert.equal(harness.raft(1).state.commitIndex, harness.raft(1).state.log.lastIndex);
 });
@@ -216,7 +220,7 @@ test('L10: a slow disk that makes progress does not count as broken', () => {
   while (harness.nowMs < oldestMs + 3 * storageStallMs) {
     const answeredMs = harness.nowMs;
     while (harness.nowMs + heartbeatMs < answeredMs + storageStallMs) beat();
-    assert.equal(harness.raft(1).role, 'leader');
+    assert.equal(harness.raft(1).status.role, 'leader');
     harness.persist(1, 1);
   }
   assert.ok(harness.node(1).persists.length > 0, 'some still wait');
@@ -230,7 +234,7 @@ test('L10: a node whose disk makes no progress does not vote', () => {
   harness.deliver(preVote(3, 2, 2, [9, 9]));
   assert.deepEqual(sent(harness), ['2->3 PreVoteResponse term=1 refused']);
   harness.deliver(requestVote(3, 2, 2, [9, 9]));
-  assert.equal(harness.raft(2).votedFor, 0);
+  assert.equal(harness.raft(2).status.votedFor, 0);
   harness.persist(2);
   assert(sent(harness).includes('2->3 RequestVoteResponse term=2 refused'));
 });
@@ -244,11 +248,11 @@ test('D2: everything acknowledged survives a crash, together with a hint of the 
   for (const id of [1, 2, 3]) harness.crash(id);
   for (const id of [1, 2, 3]) harness.start(id);
   for (const { up } of harness.nodes) {
-    assert.equal(up.lastIndex, 7);
-    assert.equal(up.currentTerm, 1);
-    assert(up.commitIndex >= 1, 'a hint only');
+    assert.equal(up.status.log.lastIndex, 7);
+    assert.equal(up.status.currentTerm, 1);
+    assert(up.status.commitIndex >= 1, 'a hint only');
   }
   harness.elect(2);
-  assert.equal(harness.raft(2).commitIndex, 8);
-  assert.equal(harness.raft(2).progressOf(nodeId(3))?.matchIndex, 8);
+  assert.equal(harness.raft(2).status.commitIndex, 8);
+  assert.equal(harness.raft(2).status.progressOf(nodeId(3))?.matchIndex, 8);
 });

@@ -37,10 +37,10 @@ function seeLoss(harness: Harness, id: number): void {
 test('§5.1: a node that sees a later term adopts it and becomes a follower', () => {
   const harness = withLeader();
   harness.deliver(appendEntries(2, 1, 5, [0, 0]));
-  assert.equal(harness.raft(1).role, 'follower');
-  assert.equal(harness.raft(1).currentTerm, 5);
-  assert.equal(harness.raft(1).votedFor, 0);
-  assert.equal(harness.raft(1).leaderId, 2);
+  assert.equal(harness.raft(1).status.role, 'follower');
+  assert.equal(harness.raft(1).status.currentTerm, 5);
+  assert.equal(harness.raft(1).status.votedFor, 0);
+  assert.equal(harness.raft(1).status.leaderId, 2);
 });
 
 test('§5.1: a request of an earlier term is refused, and the refusal names the current term', () => {
@@ -53,7 +53,7 @@ test('§5.1: a request of an earlier term is refused, and the refusal names the 
     '1->2 RequestVoteResponse term=3 refused',
     '1->2 PreVoteResponse term=3 refused',
   ]);
-  assert.equal(harness.raft(1).leaderId, 0);
+  assert.equal(harness.raft(1).status.leaderId, 0);
 });
 
 test('§5.1: a leader of an earlier term steps down when a refusal names a later one', () => {
@@ -63,14 +63,14 @@ test('§5.1: a leader of an earlier term steps down when a refusal names a later
   harness.start(2);
   harness.timeout(1);
   harness.settle();
-  assert.equal(harness.raft(1).role, 'follower');
-  assert.equal(harness.raft(1).currentTerm, 7);
+  assert.equal(harness.raft(1).status.role, 'follower');
+  assert.equal(harness.raft(1).status.currentTerm, 7);
 });
 
 test('§5.2: nodes start as followers, and campaign if they hear no leader', () => {
   const harness = Harness.started();
   assert.deepEqual(
-    harness.nodes.map(({ up }) => up.role),
+    harness.nodes.map(({ up }) => up.status.role),
     ['follower', 'follower', 'follower'],
   );
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = harness.timing;
@@ -78,7 +78,7 @@ test('§5.2: nodes start as followers, and campaign if they hear no leader', () 
     assert(up.nextTickMs >= electionTimeoutMinMs && up.nextTickMs <= electionTimeoutMaxMs);
   }
   harness.timeout(1);
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
 });
 
 test('§5.2: each election timeout is a new random value', () => {
@@ -100,16 +100,16 @@ for (const nodes of [1, 3, 5, 7]) {
     const needed = Math.floor(nodes / 2);
     harness.timeout(1);
     for (let peer = 2; peer <= 1 + needed; peer++) {
-      assert.equal(harness.raft(1).role, 'precandidate');
+      assert.equal(harness.raft(1).status.role, 'precandidate');
       harness.deliver(preVoteResponse(peer, 1, 1, true));
     }
-    assert.equal(harness.raft(1).role, 'candidate');
+    assert.equal(harness.raft(1).status.role, 'candidate');
     harness.persist(1);
     for (let peer = 2; peer <= 1 + needed; peer++) {
-      assert.equal(harness.raft(1).role, 'candidate');
+      assert.equal(harness.raft(1).status.role, 'candidate');
       harness.deliver(requestVoteResponse(peer, 1, 1, true));
     }
-    assert.equal(harness.raft(1).role, 'leader');
+    assert.equal(harness.raft(1).status.role, 'leader');
   });
 }
 
@@ -147,7 +147,7 @@ test('§5.2: votes and requests for votes are sent only once they are durable', 
   harness.drop();
   harness.timeout(3);
   harness.deliver(preVoteResponse(1, 3, 1, true));
-  assert.equal(harness.raft(3).role, 'candidate');
+  assert.equal(harness.raft(3).status.role, 'candidate');
   harness.drop((message) => message.kind === 'PreVote');
   assert.deepEqual(sent(harness), []);
   harness.persist(3);
@@ -158,10 +158,10 @@ test('§5.2: a candidate becomes a follower when it hears the leader of its term
   const harness = Harness.started();
   harness.timeout(1);
   harness.deliver(preVoteResponse(2, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'candidate');
+  assert.equal(harness.raft(1).status.role, 'candidate');
   harness.deliver(appendEntries(3, 1, 1, [0, 0]));
-  assert.equal(harness.raft(1).role, 'follower');
-  assert.equal(harness.raft(1).leaderId, 3);
+  assert.equal(harness.raft(1).status.role, 'follower');
+  assert.equal(harness.raft(1).status.leaderId, 3);
 });
 
 test('§5.2: a late vote for an earlier candidacy does not count', () => {
@@ -172,9 +172,9 @@ test('§5.2: a late vote for an earlier candidacy does not count', () => {
     harness.deliver(preVoteResponse(3, 1, term, true));
     harness.persist(1);
   }
-  assert.equal(harness.raft(1).currentTerm, 2);
+  assert.equal(harness.raft(1).status.currentTerm, 2);
   for (const peer of [2, 3, 4, 5]) harness.deliver(requestVoteResponse(peer, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'candidate');
+  assert.equal(harness.raft(1).status.role, 'candidate');
 });
 
 test('§5.2: after a split vote, the candidate starts a new election', () => {
@@ -184,10 +184,14 @@ test('§5.2: after a split vote, the candidate starts a new election', () => {
   harness.persist(1);
   harness.deliver(requestVoteResponse(2, 1, 1, false));
   harness.deliver(requestVoteResponse(3, 1, 1, false));
-  assert.equal(harness.raft(1).role, 'candidate');
+  assert.equal(harness.raft(1).status.role, 'candidate');
   harness.timeout(1);
-  assert.equal(harness.raft(1).role, 'precandidate');
-  assert.equal(harness.raft(1).currentTerm, 1, 'the term rises only when the pre-vote is won');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
+  assert.equal(
+    harness.raft(1).status.currentTerm,
+    1,
+    'the term rises only when the pre-vote is won',
+  );
 });
 
 test('§5.2: a second leader in one term fails an assertion that names both', () => {
@@ -221,11 +225,11 @@ test('§5.5: a repeated RequestVote or response changes nothing', () => {
   const harness = Harness.started({ nodes: 5 });
   harness.timeout(1);
   for (let i = 0; i < 3; i++) harness.deliver(preVoteResponse(2, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
   harness.deliver(preVoteResponse(3, 1, 1, true));
   harness.persist(1);
   for (let i = 0; i < 3; i++) harness.deliver(requestVoteResponse(2, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'candidate');
+  assert.equal(harness.raft(1).status.role, 'candidate');
 });
 
 test('Figure 2: granting a vote restarts the election timer', () => {
@@ -244,7 +248,7 @@ test('§8: a leader starts its term with a no-op, and the first leader with the 
   harness.crash(1);
   harness.elect(2);
   assert.deepEqual(types(2), [2, 1, 1]);
-  assert.equal(harness.raft(2).commitIndex, 3, 'which commits everything before it');
+  assert.equal(harness.raft(2).status.commitIndex, 3, 'which commits everything before it');
 });
 
 test("§9.6: a pre-vote changes no node's state", () => {
@@ -252,8 +256,8 @@ test("§9.6: a pre-vote changes no node's state", () => {
   harness.timeout(1);
   harness.deliverAll();
   for (const { up, persists } of harness.nodes.slice(1)) {
-    assert.equal(up.currentTerm, 0);
-    assert.equal(up.role, 'follower');
+    assert.equal(up.status.currentTerm, 0);
+    assert.equal(up.status.role, 'follower');
     assert.equal(persists.length, 0);
   }
   assert.deepEqual(sent(harness), [
@@ -266,23 +270,27 @@ test('§9.6: a node that was cut off does not depose the leader when it returns'
   const harness = withLeader();
   harness.isolate(3);
   harness.run(5000);
-  assert.equal(harness.raft(3).currentTerm, 1, 'no term was raised in vain');
+  assert.equal(harness.raft(3).status.currentTerm, 1, 'no term was raised in vain');
   harness.heal();
   harness.run(1000);
   assert.deepEqual(harness.leaders(), [1]);
-  assert.equal(harness.raft(1).currentTerm, 1);
+  assert.equal(harness.raft(1).status.currentTerm, 1);
 });
 
 test('§9.6: a node adopts a later term only from a refused pre-vote', () => {
   const harness = Harness.started();
   harness.timeout(1);
   harness.deliver(preVoteResponse(2, 1, 4, false));
-  assert.equal(harness.raft(1).currentTerm, 4);
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.currentTerm, 4);
+  assert.equal(harness.raft(1).status.role, 'follower');
   harness.timeout(1);
   harness.deliver(preVoteResponse(2, 1, 9, true));
-  assert.equal(harness.raft(1).currentTerm, 4);
-  assert.equal(harness.raft(1).role, 'precandidate', 'a grant for another term does not count');
+  assert.equal(harness.raft(1).status.currentTerm, 4);
+  assert.equal(
+    harness.raft(1).status.role,
+    'precandidate',
+    'a grant for another term does not count',
+  );
 });
 
 test('§6, §4.2.3: a node that has just heard the leader grants no votes and no pre-votes', () => {
@@ -295,15 +303,15 @@ test('§6, §4.2.3: a node that has just heard the leader grants no votes and no
   harness.deliver(requestVote(3, 2, 2, [9, 9]));
   harness.deliver(requestVote(3, 1, 2, [9, 9]));
   assert.deepEqual(sent(harness), []);
-  assert.equal(harness.raft(2).currentTerm, 1, 'not even the term is adopted');
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(2).status.currentTerm, 1, 'not even the term is adopted');
+  assert.equal(harness.raft(1).status.role, 'leader');
 });
 
 test('§6: a node is loyal to a silent leader for the minimum election timeout', () => {
   const harness = withLeader();
   harness.nowMs += harness.timing.electionTimeoutMinMs;
   harness.deliver(requestVote(3, 2, 2, [9, 9]));
-  assert.equal(harness.raft(2).votedFor, 3);
+  assert.equal(harness.raft(2).status.votedFor, 3);
 });
 
 test('§6.2: a leader that hears no majority steps down within an election timeout', () => {
@@ -314,12 +322,12 @@ test('§6.2: a leader that hears no majority steps down within an election timeo
     const cutAt = harness.nowMs;
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = harness.timing;
     harness.until(
-      () => harness.raft(1).role !== 'leader',
+      () => harness.raft(1).status.role !== 'leader',
       () => harness.run(10),
     );
     const ms = harness.nowMs - cutAt;
     assert(ms >= electionTimeoutMinMs - 50 && ms <= electionTimeoutMaxMs, `after ${ms} ms`);
-    assert.equal(harness.raft(1).leaderId, 0);
+    assert.equal(harness.raft(1).status.leaderId, 0);
   }
 });
 
@@ -329,7 +337,7 @@ test('§6.2: a leader that hears exactly a majority continues', () => {
   harness.isolate(5);
   harness.run(5000);
   assert.deepEqual(harness.leaders(), [1]);
-  assert.equal(harness.raft(1).currentTerm, 1);
+  assert.equal(harness.raft(1).status.currentTerm, 1);
 });
 
 test('a leader that can send but not receive is replaced', () => {
@@ -345,7 +353,7 @@ test('L3: a slow connection in one direction does not change the term', () => {
   harness.cutLinks.add('1>3');
   harness.run(3000);
   assert.deepEqual(harness.leaders(), [1]);
-  assert.equal(harness.raft(1).currentTerm, 1);
+  assert.equal(harness.raft(1).status.currentTerm, 1);
 });
 
 test('after the leader’s process has ended, a follower asks for pre-votes within 20 ms', () => {
@@ -354,7 +362,7 @@ test('after the leader’s process has ended, a follower asks for pre-votes with
   const goneAt = harness.nowMs;
   for (const id of [2, 3]) {
     seeLoss(harness, id);
-    assert.equal(harness.raft(id).leaderId, 0);
+    assert.equal(harness.raft(id).status.leaderId, 0);
     assert(harness.raft(id).nextTickMs <= goneAt + 20);
   }
   harness.run(25);
@@ -370,18 +378,18 @@ test('the end of another process, or of an earlier one of the leader, starts no 
   const before = harness.raft(2).nextTickMs;
   harness.act(2, (raft) => raft.peerProcessGone(harness.nowMs, nodeId(3), 1 as never));
   seeLoss(harness, 2);
-  assert.equal(harness.raft(2).leaderId, 1);
+  assert.equal(harness.raft(2).status.leaderId, 1);
   assert.equal(harness.raft(2).nextTickMs, before);
   harness.act(2, (raft) => raft.peerProcessGone(harness.nowMs, nodeId(1), 2 as never));
-  assert.equal(harness.raft(2).leaderId, 0);
+  assert.equal(harness.raft(2).status.leaderId, 0);
 });
 
 test('a restarted leader process starts a campaign, too', () => {
   const harness = withConnectedLeader();
   harness.act(2, (raft) => raft.peerConnected(harness.nowMs, nodeId(1), 1 as never));
-  assert.equal(harness.raft(2).leaderId, 1, 'the same life again is not');
+  assert.equal(harness.raft(2).status.leaderId, 1, 'the same life again is not');
   harness.act(2, (raft) => raft.peerConnected(harness.nowMs, nodeId(1), 2 as never));
-  assert.equal(harness.raft(2).leaderId, 0);
+  assert.equal(harness.raft(2).status.leaderId, 0);
   assert(harness.raft(2).nextTickMs <= harness.nowMs + 20);
 });
 
@@ -429,7 +437,7 @@ test('after the leader’s process has ended, a refused pre-vote is soon repeate
   seeLoss(harness, 2);
   harness.timeout(2);
   harness.settle();
-  assert.equal(harness.raft(2).role, 'precandidate');
+  assert.equal(harness.raft(2).status.role, 'precandidate');
   assert(harness.raft(2).nextTickMs <= harness.nowMs + 70);
 });
 
@@ -441,7 +449,7 @@ test('two nodes that ask for pre-votes at the same time do not split the vote', 
   for (const id of [2, 3]) harness.timeout(id);
   harness.settle();
   assert.deepEqual(harness.leaders(), [3]);
-  assert.equal(harness.raft(3).currentTerm, 1);
+  assert.equal(harness.raft(3).status.currentTerm, 1);
 });
 
 test('a node that has granted a pre-vote lets the other node campaign first', () => {
@@ -468,32 +476,32 @@ test('a late tick starts no campaign, so that pending messages are read first', 
   const harness = withLeader();
   harness.nowMs = harness.raft(2).nextTickMs + harness.timing.lateTickMs + 1;
   harness.act(2, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(2).role, 'follower');
+  assert.equal(harness.raft(2).status.role, 'follower');
   assert.equal(harness.raft(2).nextTickMs, harness.nowMs + harness.timing.heartbeatMs);
   harness.deliver(appendEntries(1, 2, 1, [1, 1]));
   harness.nowMs += harness.timing.heartbeatMs;
   harness.act(2, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(2).role, 'follower');
+  assert.equal(harness.raft(2).status.role, 'follower');
 });
 
 test('a second late tick starts a campaign, so a machine that is always slow can still do so', () => {
   const harness = withLeader();
   harness.nowMs += 10_000;
   harness.act(2, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(2).role, 'follower');
+  assert.equal(harness.raft(2).status.role, 'follower');
   harness.nowMs += 10_000;
   harness.act(2, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(2).role, 'precandidate');
+  assert.equal(harness.raft(2).status.role, 'precandidate');
 });
 
 test('a leader that was held up reads pending answers before it steps down', () => {
   const harness = withLeader();
   harness.nowMs += 10_000;
   harness.act(1, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
   harness.nowMs = harness.raft(1).nextTickMs;
   harness.act(1, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.role, 'follower');
 });
 
 test('an early tick does nothing', () => {
@@ -501,22 +509,22 @@ test('an early tick does nothing', () => {
   const { nextTickMs } = harness.raft(1);
   harness.nowMs = nextTickMs - 1;
   harness.act(1, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.role, 'follower');
   assert.equal(harness.raft(1).nextTickMs, nextTickMs);
 });
 
 test('a single voter elects itself at once, after its own disk write', () => {
   const harness = Harness.started({ nodes: 1 });
   harness.act(1, (raft) => raft.tick(harness.nowMs));
-  assert.equal(harness.raft(1).role, 'candidate');
+  assert.equal(harness.raft(1).status.role, 'candidate');
   assert(harness.raft(1).nextTickMs > harness.nowMs, 'it gives its disk an election timeout');
   harness.persist(1);
-  assert.equal(harness.raft(1).role, 'leader');
-  assert.equal(harness.raft(1).commitIndex, 0);
+  assert.equal(harness.raft(1).status.role, 'leader');
+  assert.equal(harness.raft(1).status.commitIndex, 0);
   harness.persist(1);
-  assert.equal(harness.raft(1).commitIndex, 1);
+  assert.equal(harness.raft(1).status.commitIndex, 1);
   harness.run(5000);
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
 });
 
 test('messages for other nodes, and answers of nodes that are no members, are ignored', () => {
@@ -525,7 +533,7 @@ test('messages for other nodes, and answers of nodes that are no members, are ig
   harness.act(1, (raft) => raft.step(0, preVoteResponse(9, 1, 5, false)));
   harness.act(1, (raft) => raft.step(0, appendEntries(1, 1, 5, [0, 0])));
   harness.act(1, (raft) => raft.step(0, appendEntries(2, 3, 5, [0, 0])));
-  assert.equal(harness.raft(1).currentTerm, 0);
+  assert.equal(harness.raft(1).status.currentTerm, 0);
   assert.equal(harness.raft(1).nextTickMs, before);
-  assert.equal(harness.raft(1).lastIndex, index(0));
+  assert.equal(harness.raft(1).status.log.lastIndex, index(0));
 });

@@ -33,7 +33,8 @@ function connect(harness: Harness, id: number, isOpen = true): void {
   }
 }
 
-const clusterLevels = (harness: Harness) => harness.nodes.map(({ up }) => up.clusterLevel);
+const clusterLevels = (harness: Harness) =>
+  harness.nodes.map(({ up }) => up.status.log.clusterLevel);
 
 /** A heartbeat, and what follows from it. */
 function heartbeat(harness: Harness): void {
@@ -47,9 +48,9 @@ describe('the feature level of a cluster', () => {
     for (const { id } of harness.nodes) connect(harness, id);
     heartbeat(harness);
     assert.deepEqual(clusterLevels(harness), [2, 2, 2]);
-    const { lastIndex } = harness.raft(1);
+    const { lastIndex } = harness.raft(1).status.log;
     heartbeat(harness);
-    assert.equal(harness.raft(1).lastIndex, lastIndex, 'one entry says it all');
+    assert.equal(harness.raft(1).status.log.lastIndex, lastIndex, 'one entry says it all');
   });
 
   it('waits for every member to be connected, even if a majority is', () => {
@@ -84,9 +85,9 @@ describe('the feature level of a cluster', () => {
     for (const { id } of harness.nodes) connect(harness, id);
     harness.isolate(1);
     harness.act(1, (raft) => raft.transferLeadership(harness.nowMs, null));
-    const { lastIndex } = harness.raft(1);
+    const { lastIndex } = harness.raft(1).status.log;
     harness.timeout(1);
-    assert.equal(harness.raft(1).lastIndex, lastIndex);
+    assert.equal(harness.raft(1).status.log.lastIndex, lastIndex);
   });
 
   it('is in force on a follower as soon as its entry is appended, and falls if that is truncated', () => {
@@ -108,7 +109,7 @@ describe('the feature level of a cluster', () => {
     for (const { id } of harness.nodes) connect(harness, id);
     heartbeat(harness);
     upgrade(harness, 3, 3);
-    assert.equal(harness.raft(3).clusterLevel, 2);
+    assert.equal(harness.raft(3).status.log.clusterLevel, 2);
   });
 });
 

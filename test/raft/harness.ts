@@ -42,9 +42,9 @@ export class Harness extends CoreCluster {
     this.forgetLeaders();
     this.timeout(id);
     // The first tick was a late one if the timer ran out while time was passing.
-    if (this.raft(id).role === 'follower') this.timeout(id);
+    if (this.raft(id).status.role === 'follower') this.timeout(id);
     this.settle();
-    assert.equal(this.raft(id).role, 'leader', `node ${id} is elected`);
+    assert.equal(this.raft(id).status.role, 'leader', `node ${id} is elected`);
   }
 
   /** Lets so much time pass, without ticks, that no node is still loyal to an earlier leader. */
@@ -64,9 +64,9 @@ export class Harness extends CoreCluster {
   /** A node's log after its base, as the terms of its entries. */
   terms(id: number): number[] {
     const raft = this.raft(id);
-    const { index: base } = raft.base;
-    const length = raft.lastIndex - base;
-    return Array.from({ length }, (_, i) => raft.termAt(index(base + i + 1)));
+    const { index: base } = raft.status.log.base;
+    const length = raft.status.log.lastIndex - base;
+    return Array.from({ length }, (_, i) => raft.status.log.termAt(index(base + i + 1)));
   }
 }
 

@@ -16,7 +16,7 @@ const search = (harness: Harness, id: number) => harness.raft(id).search;
 /** Heartbeats of node 1 that no node receives, until it steps down. */
 function cutOff(harness: Harness): void {
   harness.until(
-    () => harness.raft(1).role !== 'leader',
+    () => harness.raft(1).status.role !== 'leader',
     () => {
       harness.timeout(1);
       harness.drop();
@@ -28,7 +28,7 @@ function cutOff(harness: Harness): void {
 function campaign(harness: Harness, id: number): void {
   harness.forgetLeaders();
   harness.until(
-    () => harness.raft(id).role === 'precandidate',
+    () => harness.raft(id).status.role === 'precandidate',
     () => harness.timeout(id),
   );
 }
@@ -51,7 +51,7 @@ test('a leader that has lost its followers gives up at once, until a majority an
   campaign(harness, 1);
   assert.ok(search(harness, 1).hopefulUntilMs < harness.nowMs, 'asked again, and still unanswered');
   harness.settle();
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
   assert.equal(search(harness, 1).hopefulUntilMs, Number.POSITIVE_INFINITY);
   assert.equal(search(harness, 1).deposedAtMs, Number.POSITIVE_INFINITY);
 });
@@ -82,7 +82,7 @@ test('if a majority answers but elects no leader, there is time for another elec
   harness.timeout(2);
   harness.drop(({ to }) => to === 1);
   harness.settle();
-  assert.equal(harness.raft(2).role, 'precandidate');
+  assert.equal(harness.raft(2).status.role, 'precandidate');
   assert.equal(search(harness, 2).reachableVoters, null);
   const { electionTimeoutMinMs: min, electionTimeoutMaxMs: max } = harness.timing;
   assert.equal(search(harness, 2).hopefulUntilMs, askedMs + max + (2 / 3) * min);

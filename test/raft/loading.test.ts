@@ -75,11 +75,15 @@ test('a learner gets its vote only when its data is loaded', () => {
   harness.snapshots.compact(1, true);
   const { id: _, ...four } = memberOf(4);
   harness.act(1, (raft) => {
-    raft.changeMembers(withLearner(whole(raft.configuration!), four));
+    raft.changeMembers(withLearner(whole(raft.status.configuration!), four));
   });
   harness.run(3000);
-  assert.equal(harness.raft(4).lastIndex, harness.raft(1).lastIndex, 'it has the log');
-  const voters = () => harness.raft(1).membership.voters.join();
+  assert.equal(
+    harness.raft(4).status.log.lastIndex,
+    harness.raft(1).status.log.lastIndex,
+    'it has the log',
+  );
+  const voters = () => harness.raft(1).status.membership.voters.join();
   assert.equal(voters(), '1,2,3', 'the snapshot is not restored');
   harness.snapshots.apply(4);
   harness.run(harness.timing.electionTimeoutMinMs);
@@ -93,13 +97,13 @@ test('a member that loads its data gets no leadership, and acknowledges entries 
   harness.isolate(3);
   const last = harness.propose(1, 'y');
   harness.settle();
-  assert.equal(harness.raft(1).commitIndex, last, 'with nodes 1 and 2');
+  assert.equal(harness.raft(1).status.commitIndex, last, 'with nodes 1 and 2');
   assert.equal(transfer(harness, null), true, 'node 3 may still answer');
   harness.run(harness.timing.electionTimeoutMaxMs);
   assert.deepEqual(harness.leaders(), [1]);
   // From a leader that doesn't know better.
-  harness.deliver(timeoutNow(1, 2, harness.raft(1).currentTerm));
-  assert.equal(harness.raft(2).role, 'follower');
+  harness.deliver(timeoutNow(1, 2, harness.raft(1).status.currentTerm));
+  assert.equal(harness.raft(2).status.role, 'follower');
   loaded(harness, 2);
   assert.equal(transfer(harness, 2), true);
   harness.settle();
@@ -132,7 +136,7 @@ test('a member that loads its data campaigns if only its log has everything', ()
   harness.isolate(2);
   const last = harness.propose(1, 'y');
   harness.settle();
-  assert.equal(harness.raft(1).commitIndex, last);
+  assert.equal(harness.raft(1).status.commitIndex, last);
   harness.heal();
   harness.isolate(1);
   const beganMs = harness.nowMs;
@@ -143,5 +147,5 @@ test('a member that loads its data campaigns if only its log has everything', ()
   const tookMs = harness.nowMs - beganMs;
   assert.ok(tookMs < 4 * harness.timing.electionTimeoutMaxMs, `${tookMs} ms`);
   harness.run(200);
-  assert.equal(harness.raft(2).commitIndex, last + 1);
+  assert.equal(harness.raft(2).status.commitIndex, last + 1);
 });

@@ -56,5 +56,5 @@ test('a leader commits earlier entries that are no longer in memory', () => {
     },
   );
   assert.equal(state.uncommittedBytes, 0);
-  assert.equal(harness.raft(2).termAt(index(2)), 2);
+  assert.equal(harness.raft(2).status.log.termAt(index(2)), 2);
 });

@@ -86,7 +86,7 @@ describe('the members', () => {
     harness.elect(1);
     return harness;
   }
-  const current = (harness: Harness, id = 1) => whole(harness.raft(id).configuration!);
+  const current = (harness: Harness, id = 1) => whole(harness.raft(id).status.configuration!);
   const change = (harness: Harness, next: Configuration, leader = 1) => {
     let outcome: unknown;
     harness.act(leader, (raft) => {
@@ -95,7 +95,7 @@ describe('the members', () => {
     return outcome;
   };
   const membership = (harness: Harness, id: number) => {
-    const { voters, outgoing, learners } = harness.raft(id).membership;
+    const { voters, outgoing, learners } = harness.raft(id).status.membership;
     return [voters.join(), outgoing.join(), learners.join()].join('|');
   };
 
@@ -119,7 +119,7 @@ describe('the members', () => {
     change(harness, withLearner(current(harness), four));
     harness.settle();
     harness.heal();
-    const isConfirmed = () => harness.raft(1).confirmedReads.confirmed > 0;
+    const isConfirmed = () => harness.raft(1).status.reads.confirmed > 0;
     harness.act(1, (raft) => raft.beginRead());
     harness.deliver({
       ...roundOf(harness),
@@ -141,10 +141,10 @@ describe('the members', () => {
       const harness = cluster();
       const members = first(1, 2, 3, 4, 5).members;
       for (const id of away) harness.isolate(id);
-      const commitIndex = harness.raft(1).commitIndex;
+      const commitIndex = harness.raft(1).status.commitIndex;
       change(harness, joint({ ...current(harness), members }, ids(1, 4, 5)));
       harness.settle();
-      assert.equal(harness.raft(1).commitIndex, commitIndex, `without ${away}`);
+      assert.equal(harness.raft(1).status.commitIndex, commitIndex, `without ${away}`);
       harness.heal();
       harness.run(1000);
       const [leader] = harness.leaders();
@@ -191,9 +191,9 @@ describe('the members', () => {
     const [leader, ...others] = harness.leaders();
     assert.ok(leader === 2 || leader === 3);
     assert.deepEqual(others, []);
-    const term = harness.raft(leader).currentTerm;
+    const term = harness.raft(leader).status.currentTerm;
     harness.run(3000);
-    assert.equal(harness.raft(leader).currentTerm, term, 'it disturbs nobody');
+    assert.equal(harness.raft(leader).status.currentTerm, term, 'it disturbs nobody');
   });
 
   it('keep one that has left as a candidate while they may need it', () => {

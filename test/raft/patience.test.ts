@@ -59,9 +59,9 @@ for (const [role, begin] of [
     pass(harness, 1);
     assert.equal(grantsPreVote(harness), true);
     pass(harness, harness.timing.electionTimeoutMinMs - 1);
-    assert.equal(harness.raft(1).role, role);
+    assert.equal(harness.raft(1).status.role, role);
     pass(harness, harness.timing.electionTimeoutMaxMs);
-    assert.equal(harness.raft(1).role, 'precandidate');
+    assert.equal(harness.raft(1).status.role, 'precandidate');
   });
 
   test(`L15: a ${role} whose vote is saved quickly keeps its election timeout`, () => {
@@ -84,7 +84,7 @@ test('L15: after a slow vote, a node campaigns before an older build does, but o
   pass(harness, SAVING_MS);
   harness.persist(1);
   pass(harness, SAVING_MS + harness.timing.electionTimeoutMaxMs);
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
   assert.equal(grantsPreVote(harness), false);
   pass(harness, SAVING_MS);
   assert.equal(grantsPreVote(harness), true);
@@ -96,7 +96,7 @@ test('L15: the patience ends with the election, so a silent leader is replaced a
   harness.persist(1);
   harness.deliver(appendEntries(2, 1, 1, [0, 0]));
   pass(harness, harness.timing.electionTimeoutMaxMs);
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
 });
 
 test('L15: after a disk has hung for a minute, the node doesn’t wait another minute', () => {
@@ -104,17 +104,17 @@ test('L15: after a disk has hung for a minute, the node doesn’t wait another m
   pass(harness, 60_000);
   harness.persist(1);
   pass(harness, 2 * harness.timing.storageStallMs + harness.timing.electionTimeoutMaxMs);
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
 });
 
 test('L15: a vote that arrives after the candidate’s timeout counts', () => {
   const harness = withCandidate();
   harness.persist(1);
   pass(harness, SAVING_MS);
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
   harness.deliver(requestVoteResponse(2, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'leader');
-  assert.equal(harness.raft(1).currentTerm, 1);
+  assert.equal(harness.raft(1).status.role, 'leader');
+  assert.equal(harness.raft(1).status.currentTerm, 1);
 });
 
 test('S1: votes and pre-votes are not added up', () => {
@@ -125,7 +125,7 @@ test('S1: votes and pre-votes are not added up', () => {
   harness.timeout(1);
   harness.deliver(preVoteResponse(2, 1, 2, true));
   harness.deliver(requestVoteResponse(3, 1, 1, true));
-  assert.equal(harness.raft(1).role, 'precandidate');
+  assert.equal(harness.raft(1).status.role, 'precandidate');
 });
 
 test('S1: late votes don’t let a node win the same term again, after a restart or a step-down', () => {
@@ -141,7 +141,7 @@ test('S1: late votes don’t let a node win the same term again, after a restart
     end(harness);
     harness.timeout(1);
     for (const peer of [2, 3]) harness.deliver(requestVoteResponse(peer, 1, 1, true));
-    assert.equal(harness.raft(1).role, 'precandidate');
+    assert.equal(harness.raft(1).status.role, 'precandidate');
   }
 });
 
@@ -167,7 +167,7 @@ test('L5: a leader whose votes were slow waits longer for its first answers, but
   harness.deliver(requestVoteResponse(2, 1, 1, true));
   harness.persist(1);
   pass(harness, electionTimeoutMaxMs);
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
   pass(harness, electionTimeoutMinMs + heartbeatMs);
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.role, 'follower');
 });

@@ -21,7 +21,7 @@ function begin(harness: Harness, id: number): () => boolean {
   harness.act(id, (raft) => {
     round = raft.beginRead()!;
   });
-  return () => harness.raft(id).confirmedReads.confirmed >= round;
+  return () => harness.raft(id).status.reads.confirmed >= round;
 }
 
 function propose(harness: Harness, id = 1): void {
@@ -32,7 +32,7 @@ function propose(harness: Harness, id = 1): void {
 
 test('a leader answers a read after a majority has confirmed its term, without an entry', () => {
   const harness = withLeader();
-  const { lastIndex } = harness.raft(1);
+  const { lastIndex } = harness.raft(1).status.log;
   const isConfirmed = begin(harness, 1);
   assert.deepEqual(sent(harness), [
     '1->2 ReadRound term=1 round=1',
@@ -42,8 +42,8 @@ test('a leader answers a read after a majority has confirmed its term, without a
   harness.deliverAll(({ to }) => to === 2);
   harness.deliverAll(({ to }) => to === 1);
   assert.equal(isConfirmed(), true);
-  assert.equal(harness.raft(1).confirmedReads.index, lastIndex);
-  assert.equal(harness.raft(1).lastIndex, lastIndex);
+  assert.equal(harness.raft(1).status.reads.index, lastIndex);
+  assert.equal(harness.raft(1).status.log.lastIndex, lastIndex);
   assert.deepEqual(harness.node(1).persists, [], 'nothing is written');
 });
 
@@ -83,14 +83,14 @@ test('a deposed leader confirms no read before it has asked the new one', () => 
   harness.timeout(2);
   harness.settle();
   assert.equal(isConfirmed(), true);
-  assert.equal(harness.raft(1).confirmedReads.index, harness.raft(2).commitIndex);
+  assert.equal(harness.raft(1).status.reads.index, harness.raft(2).status.commitIndex);
 });
 
 test('§8: a new leader confirms no read before it has committed an entry of its term', () => {
   const harness = Harness.started({ nodes: 3 });
   harness.forgetLeaders();
   harness.until(
-    () => harness.raft(1).role === 'leader',
+    () => harness.raft(1).status.role === 'leader',
     () => {
       if (harness.messages.length === 0) harness.timeout(1);
       harness.deliverAll();
@@ -99,7 +99,7 @@ test('§8: a new leader confirms no read before it has committed an entry of its
   );
   const isConfirmed = begin(harness, 1);
   for (let i = 0; i < 3; i++) harness.deliverAll();
-  assert.equal(harness.raft(1).commitIndex, 0);
+  assert.equal(harness.raft(1).status.commitIndex, 0);
   assert.equal(isConfirmed(), false);
   harness.settle();
   assert.equal(isConfirmed(), true);

@@ -29,7 +29,8 @@ function withEntries(count: number, options: CoreClusterOptions = {}): Harness {
 }
 
 function applyAll(harness: Harness): void {
-  for (const { id } of harness.nodes) harness.act(id, (raft) => raft.applied(raft.commitIndex));
+  for (const { id } of harness.nodes)
+    harness.act(id, (raft) => raft.applied(raft.status.commitIndex));
 }
 
 test('§5.3: an entry is committed once a majority has it on disk, and then on every node', () => {
@@ -39,13 +40,13 @@ test('§5.3: an entry is committed once a majority has it on disk, and then on e
   harness.persist(1);
   harness.persist(2);
   harness.deliverAll();
-  assert.equal(harness.raft(1).commitIndex, at - 1, 'two of five');
+  assert.equal(harness.raft(1).status.commitIndex, at - 1, 'two of five');
   harness.persist(3);
   harness.deliverAll();
-  assert.equal(harness.raft(1).commitIndex, at, 'three of five');
+  assert.equal(harness.raft(1).status.commitIndex, at, 'three of five');
   harness.timeout(1);
   harness.settle();
-  for (const { up } of harness.nodes) assert.equal(up.commitIndex, at);
+  for (const { up } of harness.nodes) assert.equal(up.status.commitIndex, at);
 });
 
 test('a busy leader tells its followers what is committed, and goes on waiting for its next tick', () => {
@@ -58,7 +59,7 @@ test('a busy leader tells its followers what is committed, and goes on waiting f
     assert.deepEqual([message.prevLogIndex, message.leaderCommit], [at, at]);
     harness.act(message.to, (raft) => {
       raft.step(harness.nowMs, message);
-      assert.equal(raft.commitIndex, at);
+      assert.equal(raft.status.commitIndex, at);
     });
   }
   assert.equal(harness.raft(1).nextTickMs, nextTickMs);
@@ -76,7 +77,10 @@ test('a leader keeps its quorum while its followers are busy, and counts no entr
       harness.act(message.to, (raft) => raft.step(harness.nowMs, message));
     }
   }
-  assert.deepEqual([harness.raft(1).role, harness.raft(1).commitIndex], ['leader', at - 1]);
+  assert.deepEqual(
+    [harness.raft(1).status.role, harness.raft(1).status.commitIndex],
+    ['leader', at - 1],
+  );
 });
 
 test('S3: a busy node says nothing without a leader, or before the leader’s term is durable', () => {
@@ -94,7 +98,9 @@ test('a heartbeat is answered without a turn, and entries are not', () => {
   harness.timeout(1);
   harness.act(2, (raft) => {
     raft.step(harness.nowMs, next());
-    assert.deepEqual(raft.takeAnswers().map(say), [say(acknowledgement(2, 1, 1, raft.lastIndex))]);
+    assert.deepEqual(raft.takeAnswers().map(say), [
+      say(acknowledgement(2, 1, 1, raft.status.log.lastIndex)),
+    ]);
     assert.equal(raft.wantsTurn, false);
   });
   harness.drop();
@@ -119,9 +125,9 @@ test('§5.3: the leader sends entries while its own disk writes them, and counts
   harness.deliverAll(isAppend);
   harness.persist(2);
   harness.deliverAll();
-  assert.equal(harness.raft(1).commitIndex, at - 1, 'only node 2 has it');
+  assert.equal(harness.raft(1).status.commitIndex, at - 1, 'only node 2 has it');
   harness.persist(1);
-  assert.equal(harness.raft(1).commitIndex, at);
+  assert.equal(harness.raft(1).status.commitIndex, at);
 });
 
 test('§5.3: two followers can commit an entry that the leader’s own disk still lacks', () => {
@@ -131,8 +137,8 @@ test('§5.3: two followers can commit an entry that the leader’s own disk stil
   harness.persist(2);
   harness.persist(3);
   harness.deliverAll();
-  assert.equal(harness.raft(1).commitIndex, at);
-  assert.equal(harness.raft(1).stableIndex, at - 1);
+  assert.equal(harness.raft(1).status.commitIndex, at);
+  assert.equal(harness.raft(1).status.stableIndex, at - 1);
 });
 
 test('§5.3: the proposals of one turn share one AppendEntries for each follower', () => {
@@ -169,7 +175,7 @@ test('§5.3: a conflicting entry is deleted with all that follow it', () => {
   const harness = Harness.withLogs([[1, 2, 2, 2], [], []]);
   harness.deliver(appendEntries(2, 1, 3, [1, 1], [entryOf(2, 3)]));
   assert.deepEqual(harness.terms(1), [1, 3]);
-  assert.equal(harness.raft(1).stableIndex, 1);
+  assert.equal(harness.raft(1).status.stableIndex, 1);
   harness.persist(1);
   assert.deepEqual(
     harness.node(1).image.entries.map((entry) => entry.term),
@@ -199,11 +205,11 @@ test('§5.3: an acknowledgement covers the request’s entries, not the follower
 test('Figure 2: a follower commits min(leaderCommit, index of last new entry)', () => {
   const harness = Harness.withLogs([[1, 1, 2, 2], [], []]);
   harness.deliver(appendEntries(2, 1, 3, [2, 1], [], 9));
-  assert.equal(harness.raft(1).commitIndex, 2, 'entries 3 and 4 have not been spoken of');
+  assert.equal(harness.raft(1).status.commitIndex, 2, 'entries 3 and 4 have not been spoken of');
   harness.deliver(appendEntries(2, 1, 3, [2, 1], [entryOf(3, 3)], 9));
-  assert.equal(harness.raft(1).commitIndex, 3);
+  assert.equal(harness.raft(1).status.commitIndex, 3);
   harness.deliver(appendEntries(2, 1, 3, [2, 1], [], 1));
-  assert.equal(harness.raft(1).commitIndex, 3, 'it never decreases');
+  assert.equal(harness.raft(1).status.commitIndex, 3, 'it never decreases');
 });
 
 test('S17: a request to delete committed entries fails an assertion', () => {
@@ -216,17 +222,17 @@ test('§5.4.2, Figure 8: an entry of an earlier term is not committed by countin
   const harness = Harness.withLogs([[1, 2], [1, 2], [1]]);
   harness.timeout(1);
   harness.until(
-    () => harness.raft(1).role === 'leader',
+    () => harness.raft(1).status.role === 'leader',
     () => {
       harness.deliverAll((message) => !isAppend(message));
       for (const id of [1, 2, 3]) harness.persist(id);
     },
   );
   // A majority holds entry 2 of term 2; this must not commit it.
-  harness.deliver(acknowledgement(2, 1, harness.raft(1).currentTerm, 2));
-  assert.equal(harness.raft(1).commitIndex, 0);
+  harness.deliver(acknowledgement(2, 1, harness.raft(1).status.currentTerm, 2));
+  assert.equal(harness.raft(1).status.commitIndex, 0);
   harness.settle();
-  assert.equal(harness.raft(1).commitIndex, 3, 'the no-op of term 3 commits all three');
+  assert.equal(harness.raft(1).status.commitIndex, 3, 'the no-op of term 3 commits all three');
 });
 
 /** Node 1 leads and brings node 2 in line; returns how often node 2 had to refuse. */
@@ -264,8 +270,8 @@ test('§5.5: a heartbeat reveals lost messages, which are then sent again', () =
   harness.timeout(1);
   assert(sent(harness).includes('1->2 AppendEntries term=1 prev=5/1 commit=3 entries=()'));
   harness.settle();
-  assert.equal(harness.raft(1).commitIndex, last);
-  assert.equal(harness.raft(3).lastIndex, last);
+  assert.equal(harness.raft(1).status.commitIndex, last);
+  assert.equal(harness.raft(3).status.log.lastIndex, last);
 });
 
 test('§5.5: requests and answers may be repeated and reordered', () => {
@@ -277,33 +283,41 @@ test('§5.5: requests and answers may be repeated and reordered', () => {
   harness.settle();
   harness.timeout(1);
   harness.settle();
-  for (const { up } of harness.nodes) assert.equal(up.commitIndex, 4);
+  for (const { up } of harness.nodes) assert.equal(up.status.commitIndex, 4);
 });
 
 test('S16: a late acknowledgement does not decrease matchIndex', () => {
   const harness = withEntries(5);
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.matchIndex, 6);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.matchIndex, 6);
   harness.deliver(acknowledgement(2, 1, 1, 3));
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.matchIndex, 6);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.matchIndex, 6);
 });
 
 test('a late refusal is recognized by the index that it refuses', () => {
   const harness = withEntries(5);
   harness.deliver(refusal(2, 1, 1, 4, [3, 1]));
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.state, 'replicate', 'known to match');
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.state, 'replicate', 'known to match');
   harness.deliver(refusal(2, 1, 1, 99, [3, 1]));
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.state, 'replicate', 'never asked');
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.state, 'replicate', 'never asked');
 
   harness.act(1, (raft) => raft.peerConnected(harness.nowMs, nodeId(2), 9 as never));
   harness.drop();
-  const { nextIndex } = harness.raft(1).progressOf(nodeId(2))!;
+  const { nextIndex } = harness.raft(1).status.progressOf(nodeId(2))!;
   harness.deliver(refusal(2, 1, 1, 3, [2, 1], 9));
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.nextIndex, nextIndex, 'not the question');
+  assert.equal(
+    harness.raft(1).status.progressOf(nodeId(2))?.nextIndex,
+    nextIndex,
+    'not the question',
+  );
   harness.deliver(refusal(2, 1, 1, nextIndex - 1, [2, 1], 8));
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.nextIndex, nextIndex, 'of another life');
+  assert.equal(
+    harness.raft(1).status.progressOf(nodeId(2))?.nextIndex,
+    nextIndex,
+    'of another life',
+  );
   assert.deepEqual(sent(harness), []);
   harness.deliver(refusal(2, 1, 1, nextIndex - 1, [2, 1], 9));
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.nextIndex, 3);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.nextIndex, 3);
 });
 
 test('after a refusal, the leader probes at the hint, and then pipelines again', () => {
@@ -324,7 +338,7 @@ test('after a refusal, the leader probes at the hint, and then pipelines again',
     '1->2 AppendEntries term=1 prev=2/1 commit=1 entries=(3/1,4/1,5/1)',
   ]);
   harness.settle();
-  assert.equal(harness.raft(2).lastIndex, 5);
+  assert.equal(harness.raft(2).status.log.lastIndex, 5);
 });
 
 test('while a probe waits for its answer, heartbeats repeat it without entries', () => {
@@ -338,8 +352,8 @@ test('while a probe waits for its answer, heartbeats repeat it without entries',
   const question = harness.messages.filter(({ to }) => to === 2);
   assert.deepEqual(question.map(say), ['1->2 AppendEntries term=1 prev=1/1 commit=1 entries=()']);
   harness.settle();
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.state, 'replicate');
-  assert.equal(harness.raft(2).lastIndex, 2);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.state, 'replicate');
+  assert.equal(harness.raft(2).status.log.lastIndex, 2);
 });
 
 test('§10.2 of the dissertation: entries are pipelined, up to a number of messages', () => {
@@ -347,7 +361,7 @@ test('§10.2 of the dissertation: entries are pipelined, up to a number of messa
   for (let i = 0; i < 5; i++) harness.propose(1, `${i}`);
   assert.equal(harness.messages.filter(({ to }) => to === 2).length, 3);
   harness.settle();
-  assert.equal(harness.raft(2).lastIndex, 6);
+  assert.equal(harness.raft(2).status.log.lastIndex, 6);
 });
 
 test('L8: entries are pipelined, up to a number of bytes', () => {
@@ -355,7 +369,7 @@ test('L8: entries are pipelined, up to a number of bytes', () => {
   for (let i = 0; i < 9; i++) harness.propose(1, 'x'.repeat(72));
   assert.equal(harness.messages.filter(({ to }) => to === 2).length, 2, 'of 100 bytes each');
   harness.settle();
-  assert.equal(harness.raft(2).lastIndex, 10);
+  assert.equal(harness.raft(2).status.log.lastIndex, 10);
 });
 
 test('an AppendEntries has a limited size, but a single larger entry is sent alone', () => {
@@ -409,7 +423,7 @@ test('L8: a leader whose own disk hangs stops accepting commands, even if the ot
     harness.persist(2);
     harness.persist(3);
     harness.deliverAll();
-    harness.act(1, (raft) => raft.applied(raft.commitIndex));
+    harness.act(1, (raft) => raft.applied(raft.status.commitIndex));
   }
   assert.equal(state.uncommittedBytes, 0, 'a majority has all of it');
   assert.ok(state.log.bytesInMemory <= 400, `${state.log.bytesInMemory}`);
@@ -443,13 +457,13 @@ test('applied and durable entries leave memory, and a slow follower gets them fr
   const harness = withEntries(0, { limits: { logWindowBytesMax: 0, appendEntriesBytesMax: 100 } });
   harness.isolate(3);
   for (let i = 0; i < 8; i++) harness.propose(1, `entry ${i}`);
-  assert.equal(harness.raft(1).firstIndexInMemory, 2, 'not applied yet');
+  assert.equal(harness.raft(1).status.log.firstIndexInMemory, 2, 'not applied yet');
   harness.deliverAll();
   for (const id of [1, 2]) harness.persist(id);
   harness.settle();
   applyAll(harness);
-  assert.equal(harness.raft(1).firstIndexInMemory, 10);
-  assert.equal(harness.raft(1).entriesInMemory(index(3), 1000, index(9)), null);
+  assert.equal(harness.raft(1).status.log.firstIndexInMemory, 10);
+  assert.equal(harness.raft(1).status.log.entriesInMemory(index(3), 1000, index(9)), null);
 
   harness.heal();
   harness.act(1, (raft) => raft.peerConnected(harness.nowMs, nodeId(3), 1 as never));
@@ -485,7 +499,7 @@ test('a failed read is repeated with the next heartbeat', () => {
   harness.timeout(1);
   assert.equal(harness.node(1).reads.length, 1);
   harness.settle();
-  assert.equal(harness.raft(3).lastIndex, harness.raft(1).lastIndex);
+  assert.equal(harness.raft(3).status.log.lastIndex, harness.raft(1).status.log.lastIndex);
 });
 
 test('entries read from disk are sent only as far as they belong to this leader’s log', () => {
@@ -509,7 +523,7 @@ test('entries read from disk are dropped if the follower has restarted meanwhile
 test('entries read from disk are dropped if the node no longer leads', () => {
   const harness = withLaggard();
   harness.deliver(requestVote(2, 1, 5, [9, 9], true));
-  assert.equal(harness.raft(1).role, 'follower');
+  assert.equal(harness.raft(1).status.role, 'follower');
   harness.answerRead(1);
   assert.deepEqual(sent(harness), []);
 });
@@ -534,7 +548,11 @@ test('after a reconnect during a probe, the leader does not start again at the f
   harness.isolate(2);
   harness.forgetLeaders();
   harness.elect(3);
-  assert.equal(harness.raft(3).progressOf(nodeId(2))?.matchIndex, 0, 'no answer in this term yet');
+  assert.equal(
+    harness.raft(3).status.progressOf(nodeId(2))?.matchIndex,
+    0,
+    'no answer in this term yet',
+  );
   harness.drop();
   harness.heal();
   harness.reconnect();
@@ -544,7 +562,7 @@ test('after a reconnect during a probe, the leader does not start again at the f
     [6],
   );
   harness.settle();
-  assert.equal(harness.raft(2).commitIndex, harness.raft(3).commitIndex);
+  assert.equal(harness.raft(2).status.commitIndex, harness.raft(3).status.commitIndex);
 });
 
 test('S16: a restart of the follower resets what the leader knows about it', () => {
@@ -554,17 +572,17 @@ test('S16: a restart of the follower resets what the leader knows about it', () 
   harness.crash(2);
   harness.start(2);
   harness.act(1, (raft) => raft.peerConnected(harness.nowMs, nodeId(2), 2 as never));
-  const { matchIndex, state } = harness.raft(1).progressOf(nodeId(2))!;
+  const { matchIndex, state } = harness.raft(1).status.progressOf(nodeId(2))!;
   assert.deepEqual([matchIndex, state], [0, 'probe']);
   harness.settle();
-  assert.equal(harness.raft(1).progressOf(nodeId(2))?.matchIndex, 4);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(2))?.matchIndex, 4);
 });
 
 test('entriesInMemory: limits the size, but returns at least one entry', () => {
   const harness = withEntries(5);
   const { up } = harness.node(1);
   const count = (from: number, bytesMax: number, to: number) =>
-    up.entriesInMemory(index(from), bytesMax, index(to))?.length;
+    up.status.log.entriesInMemory(index(from), bytesMax, index(to))?.length;
   assert.equal(count(1, 1e9, 4), 4);
   assert.equal(count(1, 1e9, 99), 6);
   assert.equal(count(2, 1, 6), 1);
@@ -573,7 +591,7 @@ test('entriesInMemory: limits the size, but returns at least one entry', () => {
 
 test('progressOf returns null on followers', () => {
   const harness = withLeader();
-  assert.equal(harness.raft(2).progressOf(nodeId(1)), null);
-  assert.equal(harness.raft(1).progressOf(nodeId(1)), null);
-  assert.equal(harness.raft(1).progressOf(nodeId(3))?.state, 'replicate');
+  assert.equal(harness.raft(2).status.progressOf(nodeId(1)), null);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(1)), null);
+  assert.equal(harness.raft(1).status.progressOf(nodeId(3))?.state, 'replicate');
 });

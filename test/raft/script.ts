@@ -73,7 +73,9 @@ export class Script {
     // elect 1: by the ordinary way, and everything comes to rest.
     elect: ({ words }) => {
       this.quietly(() => this.harness.elect(Number(words[0])));
-      this.out = [`${words[0]} leads term ${this.harness.raft(Number(words[0])).currentTerm}`];
+      this.out = [
+        `${words[0]} leads term ${this.harness.raft(Number(words[0])).status.currentTerm}`,
+      ];
     },
     // timeout 1: its timer runs out; time moves there.
     timeout: ({ words }) => this.harness.timeout(Number(words[0])),
@@ -271,11 +273,11 @@ export class Script {
         continue;
       }
       const terms = this.harness.terms(id).join(',');
-      const { index, term } = raft.base;
+      const { index, term } = raft.status.log.base;
       const base = index === 0 ? '' : `base=${index}/${term} `;
       this.out.push(
-        `${id} ${raft.isSuspect ? 'suspect ' : ''}${raft.role} term=${raft.currentTerm} ${base}log=(${terms}) ` +
-          `stable=${raft.stableIndex} commit=${raft.commitIndex}`,
+        `${id} ${raft.status.isSuspect ? 'suspect ' : ''}${raft.status.role} term=${raft.status.currentTerm} ${base}log=(${terms}) ` +
+          `stable=${raft.status.stableIndex} commit=${raft.status.commitIndex}`,
       );
     }
   }

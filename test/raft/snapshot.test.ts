@@ -57,7 +57,7 @@ const ask = (ofTerm: number, snapshot: SnapshotInfo): InstallSnapshot => ({
   bytes: new Uint8Array(0),
 });
 
-const stateOf = (harness: Harness, id = 3) => harness.raft(1).progressOf(nodeId(id))!.state;
+const stateOf = (harness: Harness, id = 3) => harness.raft(1).status.progressOf(nodeId(id))!.state;
 
 describe('a leader that sends a snapshot', () => {
   test('does not hand leadership over to a follower that needs one', () => {
@@ -174,13 +174,13 @@ describe('a follower that receives a snapshot', () => {
     harness.propose(1, 'd');
     harness.settle();
     harness.act(3, (raft) => raft.step(harness.nowMs, ask(1, { ...old, index: index(3) })));
-    assert.equal(harness.raft(3).lastIndex, 5);
+    assert.equal(harness.raft(3).status.log.lastIndex, 5);
     assert.deepEqual(harness.node(3).chunks, []);
     harness.act(3, (raft) => {
       const older = { ...old, index: index(2) };
       assert.equal(raft.snapshotReceived(harness.nowMs, older, EMPTY_BYTES), 'dropped');
     });
-    assert.equal(harness.raft(3).lastIndex, 5);
+    assert.equal(harness.raft(3).status.log.lastIndex, 5);
   });
 
   test('refuses a leader of an earlier term', () => {
@@ -206,15 +206,15 @@ describe('a follower that receives a snapshot', () => {
     harness.act(3, (raft) => {
       assert.equal(raft.snapshotReceived(harness.nowMs, snapshot, EMPTY_BYTES), 'installed');
     });
-    assert.equal(harness.raft(3).commitIndex, 4);
-    assert.ok(harness.raft(3).stableIndex < 4);
+    assert.equal(harness.raft(3).status.commitIndex, 4);
+    assert.ok(harness.raft(3).status.stableIndex < 4);
     harness.timeout(1);
     harness.deliverAll(({ to }) => to === 3);
     for (const message of harness.messages) {
       if (message.kind === 'AppendEntriesResponse') assert.ok(message.matchIndex < 4);
     }
     harness.persist(3);
-    assert.equal(harness.raft(3).stableIndex, 4);
+    assert.equal(harness.raft(3).status.stableIndex, 4);
   });
 
   test('finishes an installation that a crash has interrupted after the rename', () => {
@@ -223,8 +223,8 @@ describe('a follower that receives a snapshot', () => {
     harness.crash(3);
     harness.node(3).image.snapshots.push(snapshot);
     harness.start(3);
-    assert.deepEqual(harness.raft(3).base, { index: 4, term: 1 });
-    assert.equal(harness.raft(3).commitIndex, 4);
+    assert.deepEqual(harness.raft(3).status.log.base, { index: 4, term: 1 });
+    assert.equal(harness.raft(3).status.commitIndex, 4);
     harness.run(100);
     assert.equal(stateOf(harness), 'replicate', 'B8: the next entry needs no snapshot');
   });
@@ -235,13 +235,13 @@ describe('a follower that receives a snapshot', () => {
     harness.settle();
     const at = harness.propose(1, 'd');
     harness.run(100);
-    assert.equal(harness.raft(3).commitIndex, at);
+    assert.equal(harness.raft(3).status.commitIndex, at);
     for (const text of 'efghijklm') {
       harness.snapshots.apply(1);
       harness.propose(1, text);
       harness.run(100);
     }
-    assert.equal(harness.raft(3).entriesInMemory(at, 1000, at), null);
+    assert.equal(harness.raft(3).status.log.entriesInMemory(at, 1000, at), null);
     for (const id of [1, 3]) harness.snapshots.apply(id);
     assert.deepEqual(harness.node(3).machine, harness.node(1).machine);
   });
@@ -253,11 +253,11 @@ describe('a follower that receives a snapshot', () => {
     harness.forgetLeaders();
     harness.timeout(3);
     harness.timeout(3);
-    assert.equal(harness.raft(3).role, 'precandidate');
+    assert.equal(harness.raft(3).status.role, 'precandidate');
     harness.act(3, (raft) => {
       assert.equal(raft.snapshotReceived(harness.nowMs, snapshot, EMPTY_BYTES), 'installed');
     });
-    assert.equal(harness.raft(3).role, 'follower');
+    assert.equal(harness.raft(3).status.role, 'follower');
   });
 });
 
@@ -273,18 +273,18 @@ describe('a suspect that receives a snapshot', () => {
 
   test('is repaired by it, once its log reaches the required index', () => {
     const harness = suspect();
-    assert.equal(harness.raft(3).isSuspect, true);
+    assert.equal(harness.raft(3).status.isSuspect, true);
     harness.propose(1, 'after the snapshot');
     harness.snapshots.areSlow = false;
     harness.run(200);
-    assert.equal(harness.raft(3).lastIndex, 5);
-    assert.equal(harness.raft(3).isSuspect, false);
+    assert.equal(harness.raft(3).status.log.lastIndex, 5);
+    assert.equal(harness.raft(3).status.isSuspect, false);
   });
 
   test('remains a suspect while it says how much it has', () => {
     const harness = suspect();
     take(harness);
-    assert.equal(harness.raft(1).isPeerSuspect(nodeId(3)), true);
+    assert.equal(harness.raft(1).status.isPeerSuspect(nodeId(3)), true);
   });
 
   test('ignores a Reinstate while its log is being replaced', () => {
@@ -296,7 +296,7 @@ describe('a suspect that receives a snapshot', () => {
     assert.equal(harness.raft(3).state.hardState.suspect, true);
     harness.settle();
     harness.run(200);
-    assert.equal(harness.raft(3).isSuspect, false);
+    assert.equal(harness.raft(3).status.isSuspect, false);
   });
 });
 
@@ -310,8 +310,8 @@ describe("a node's own snapshots", () => {
 
   test('contain only applied and durable entries, and never go back', () => {
     const harness = behind();
-    harness.act(2, (raft) => raft.applied(raft.commitIndex));
-    const { commitIndex } = harness.raft(2);
+    harness.act(2, (raft) => raft.applied(raft.status.commitIndex));
+    const { commitIndex } = harness.raft(2).status;
     assert.throws(() => harness.raft(2).snapshotTaken(info(commitIndex + 1, 7)), /S10/);
     harness.act(2, (raft) => raft.snapshotTaken(info(commitIndex, 8)));
     harness.act(2, (raft) => raft.snapshotTaken(info(commitIndex - 1, 9)));
@@ -320,16 +320,16 @@ describe("a node's own snapshots", () => {
 
   test('cover the entries that are removed from the log', () => {
     const harness = behind();
-    harness.act(2, (raft) => raft.applied(raft.commitIndex));
-    const { commitIndex } = harness.raft(2);
+    harness.act(2, (raft) => raft.applied(raft.status.commitIndex));
+    const { commitIndex } = harness.raft(2).status;
     const at = (i: number, ofTerm = 1) => ({ index: index(i), term: term(ofTerm) });
     assert.throws(() => harness.raft(2).compacted(at(1)), /S10/, 'there is none');
     harness.act(2, (raft) => raft.snapshotTaken(info(commitIndex, 8)));
     assert.throws(() => harness.raft(2).compacted(at(commitIndex + 1)), /S10/);
     assert.throws(() => harness.raft(2).compacted(at(commitIndex, 7)), /S10/);
     harness.act(2, (raft) => raft.compacted(at(commitIndex)));
-    assert.deepEqual(harness.raft(2).base, at(commitIndex));
+    assert.deepEqual(harness.raft(2).status.log.base, at(commitIndex));
     harness.act(2, (raft) => raft.compacted(at(1)));
-    assert.deepEqual(harness.raft(2).base, at(commitIndex), 'overtaken');
+    assert.deepEqual(harness.raft(2).status.log.base, at(commitIndex), 'overtaken');
   });
 });

@@ -40,19 +40,19 @@ function withUnprovenLeader(): Harness {
   harness.start(3);
   harness.forgetLeaders();
   harness.timeout(1);
-  if (harness.raft(1).role === 'follower') harness.timeout(1);
+  if (harness.raft(1).status.role === 'follower') harness.timeout(1);
   for (const node of [2, 1, 1, 2, 2, 1]) {
     harness.deliverAll((message) => message.to === node);
     harness.persist(node);
   }
-  assert.equal(harness.raft(1).role, 'leader');
+  assert.equal(harness.raft(1).status.role, 'leader');
   harness.crash(2);
   harness.drop();
   return harness;
 }
 
 const standing = (harness: Harness, leader: number, of: number) =>
-  harness.raft(leader).progressOf(nodeId(of))?.standing;
+  harness.raft(leader).status.progressOf(nodeId(of))?.standing;
 
 test('a suspect confirms no reads, and begins none', () => {
   const harness = withSuspect(3, 1);
@@ -76,7 +76,7 @@ test('a suspect grants no vote and no pre-vote, and answers with a message of it
     '3->2 SuspectResponse term=1 life=2 refused=0 hint=0/0',
     '3->2 SuspectResponse term=2 life=2 refused=0 hint=0/0',
   ]);
-  assert.equal(harness.raft(3).votedFor, 0);
+  assert.equal(harness.raft(3).status.votedFor, 0);
   harness.deliver(requestVote(2, 3, 1, [9, 1]));
   assert.match(sent(harness).at(-1)!, /SuspectResponse term=2/, 'nor to one of an earlier term');
 });
@@ -85,12 +85,15 @@ test('a suspect never campaigns, even if its leader is gone or asks for it', () 
   const harness = withSuspect(3, 1);
   harness.drop();
   harness.deliver(appendEntries(1, 3, 1, [1, 1]));
-  assert.equal(harness.raft(3).leaderId, 1);
+  assert.equal(harness.raft(3).status.leaderId, 1);
   harness.deliver(timeoutNow(1, 3, 1));
   harness.act(3, (raft) => raft.peerProcessGone(harness.nowMs, nodeId(1), 1 as never));
   for (let i = 0; i < 5; i++) harness.timeout(3);
-  assert.deepEqual([harness.raft(3).role, harness.raft(3).currentTerm], ['follower', 1]);
-  assert.equal(harness.raft(3).leaderId, 0, 'but it no longer believes in the leader');
+  assert.deepEqual(
+    [harness.raft(3).status.role, harness.raft(3).status.currentTerm],
+    ['follower', 1],
+  );
+  assert.equal(harness.raft(3).status.leaderId, 0, 'but it no longer believes in the leader');
   assert.deepEqual(
     sent(harness).filter((line) => !line.includes('SuspectResponse')),
     [],
@@ -108,9 +111,15 @@ test('a suspect’s acknowledgements count only after it is reinstated', () => {
     harness.deliverAll();
     for (const id of [1, 3]) harness.persist(id);
   }
-  assert.deepEqual([harness.raft(3).stableIndex, harness.raft(1).commitIndex], [last, last - 1]);
+  assert.deepEqual(
+    [harness.raft(3).status.stableIndex, harness.raft(1).status.commitIndex],
+    [last, last - 1],
+  );
   harness.run(100);
-  assert.deepEqual([harness.raft(3).isSuspect, harness.raft(1).commitIndex], [false, last]);
+  assert.deepEqual(
+    [harness.raft(3).status.isSuspect, harness.raft(1).status.commitIndex],
+    [false, last],
+  );
 });
 
 test('a suspect is reinstated once it has everything that the leader had when it learned of it', () => {
@@ -134,7 +143,7 @@ test('a leader that has committed no entry of its own term reinstates no suspect
   assert.ok(!asked());
   harness.persist(1);
   harness.deliver(acknowledgement(2, 1, 2, 2));
-  assert.equal(harness.raft(1).commitIndex, 2);
+  assert.equal(harness.raft(1).status.commitIndex, 2);
   harness.deliver(suspectResponse(3, 1, 2, 2, 2));
   assert.ok(asked());
 });
@@ -145,12 +154,12 @@ test('an acknowledgement from before the corruption, or a Reinstate for an earli
   harness.deliver(suspectResponse(3, 1, 1, 2, 2));
   harness.deliver(acknowledgement(3, 1, 1, 5, 1));
   assert.deepEqual(
-    [standing(harness, 1, 3), harness.raft(1).progressOf(nodeId(3))?.matchIndex],
+    [standing(harness, 1, 3), harness.raft(1).status.progressOf(nodeId(3))?.matchIndex],
     ['suspect', 2],
   );
   for (const life of [1, 3]) harness.deliver(reinstate(1, 3, 1, life, 2));
   harness.persist(3);
-  assert.ok(harness.raft(3).isSuspect);
+  assert.ok(harness.raft(3).status.isSuspect);
   // A suspect's word that arrives late does not undo what the same life has said since.
   harness.deliver(acknowledgement(3, 1, 1, 5, 2));
   harness.deliver(suspectResponse(3, 1, 1, 2, 2));
@@ -165,7 +174,7 @@ test('a suspect remains one until its reinstatement is durable', () => {
   assert.match(sent(harness).at(-1)!, /3->1 SuspectResponse/);
   harness.crash(3);
   harness.start(3);
-  assert.ok(harness.raft(3).isSuspect);
+  assert.ok(harness.raft(3).status.isSuspect);
   harness.deliver(reinstate(1, 3, 1, 3, 3));
   harness.persist(3);
   harness.deliver(appendEntries(1, 3, 1, [3, 1]));
@@ -192,9 +201,10 @@ test('suspects count towards a leader’s quorum only if that leader can repair 
     for (let at = 0; at < 10; at++) {
       harness.nowMs = harness.raft(1).nextTickMs;
       harness.act(1, (raft) => raft.tick(harness.nowMs));
-      if (harness.raft(1).role === 'leader') harness.deliver(suspectResponse(3, 1, term, 0, 2));
+      if (harness.raft(1).status.role === 'leader')
+        harness.deliver(suspectResponse(3, 1, term, 0, 2));
     }
-    return harness.raft(1).role;
+    return harness.raft(1).status.role;
   };
   assert.equal(hear(mended, 1), 'leader');
   assert.notEqual(hear(withUnprovenLeader(), 2), 'leader');
@@ -208,14 +218,14 @@ test('a candidate learns that suspects prevent its election, until they are repa
   harness.timeout(2);
   harness.deliverAll();
   harness.deliverAll(fromNode3);
-  assert.ok(harness.raft(2).isPeerSuspect(nodeId(3)));
-  assert.notEqual(harness.raft(2).role, 'leader');
+  assert.ok(harness.raft(2).status.isPeerSuspect(nodeId(3)));
+  assert.notEqual(harness.raft(2).status.role, 'leader');
   harness.start(1);
   harness.elect(1);
   harness.run(200);
-  assert.ok(!harness.raft(3).isSuspect);
+  assert.ok(!harness.raft(3).status.isSuspect);
   harness.deliver(preVote(3, 2, 3, [9, 2]));
-  assert.ok(!harness.raft(2).isPeerSuspect(nodeId(3)));
+  assert.ok(!harness.raft(2).status.isPeerSuspect(nodeId(3)));
 });
 
 test('a candidate learns this from a suspect in an earlier term, too', () => {
@@ -230,7 +240,7 @@ test('a candidate learns this from a suspect in an earlier term, too', () => {
     harness.start(id);
   }
   harness.run(1000);
-  const known = () => [2, 3].map((id) => harness.raft(1).isPeerSuspect(nodeId(id)));
+  const known = () => [2, 3].map((id) => harness.raft(1).status.isPeerSuspect(nodeId(id)));
   assert.deepEqual(known(), [true, true]);
   harness.act(1, (raft) => raft.peerConnected(harness.nowMs, nodeId(2), 9 as never));
   assert.deepEqual(known(), [false, true], 'another life may be a sound one');
@@ -244,5 +254,8 @@ test('a suspect that is the only voter waits', () => {
   harness.rot(1, 0);
   harness.start(1);
   harness.run(5000);
-  assert.deepEqual([harness.raft(1).role, harness.raft(1).isSuspect], ['follower', true]);
+  assert.deepEqual(
+    [harness.raft(1).status.role, harness.raft(1).status.isSuspect],
+    ['follower', true],
+  );
 });

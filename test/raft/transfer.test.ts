@@ -41,7 +41,7 @@ test('§3.10: the target campaigns at once, and wins although the others have ju
   assert(sent(harness).includes('3->1 RequestVote term=2 last=1/1 transfer'));
   harness.settle();
   assert.deepEqual(harness.leaders(), [3]);
-  assert.equal(harness.raft(1).leaderId, 3);
+  assert.equal(harness.raft(1).status.leaderId, 3);
 });
 
 test('§3.10: during a transfer, the leader refuses proposals and sends the target all entries', () => {
@@ -56,7 +56,7 @@ test('§3.10: during a transfer, the leader refuses proposals and sends the targ
   harness.timeout(1);
   harness.settle();
   assert.deepEqual(harness.leaders(), [3]);
-  assert.equal(harness.raft(3).lastIndex, 3);
+  assert.equal(harness.raft(3).status.log.lastIndex, 3);
 });
 
 test('the target is asked only when everything is committed, so that clients get their replies', () => {
@@ -110,8 +110,8 @@ test('a repeated or late TimeoutNow does nothing', () => {
   transfer(harness, 3);
   harness.settle();
   harness.act(3, (raft) => raft.step(harness.nowMs, timeoutNow(1, 3, 1)));
-  assert.equal(harness.raft(3).role, 'leader');
+  assert.equal(harness.raft(3).status.role, 'leader');
   harness.act(2, (raft) => raft.step(harness.nowMs, timeoutNow(1, 2, 1)));
   harness.act(2, (raft) => raft.step(harness.nowMs, timeoutNow(1, 2, 2)));
-  assert.equal(harness.raft(2).role, 'follower', 'node 1 does not lead term 2');
+  assert.equal(harness.raft(2).status.role, 'follower', 'node 1 does not lead term 2');
 });

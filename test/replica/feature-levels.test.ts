@@ -71,7 +71,7 @@ describe('a cluster of different builds', () => {
     world.startAll();
     const { replica } = world.elect();
     const { driver } = replica as unknown as { driver: RaftDriver };
-    const { lastIndex } = driver.raft;
+    const { lastIndex } = driver.raft.status.log;
     assert.equal(driver.propose(encodeCommand(setCommand('k', 'v'), undefined, 2)), 'outdated');
     assert.equal(driver.propose(encodeCommand(setCommand('k', 'v'))), lastIndex + 1);
   });

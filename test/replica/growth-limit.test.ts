@@ -42,18 +42,16 @@ beforeEach(() => {
     quorum,
     membership: { voters, outgoing: [] },
     uncommittedBytes: 0,
+    role: 'leader',
+    get commitIndex() {
+      return machine.lastApplied + waiting;
+    },
+    log: { entriesInMemory: () => Array(waiting).fill({ record }) },
   };
   status = raftState;
   const room = { usableBytes: ROOM * record.length, growthOn: (bytes: number) => bytes };
   waiting = 0;
-  const raft = {
-    role: 'leader',
-    status: raftState,
-    get commitIndex() {
-      return machine.lastApplied + waiting;
-    },
-    entriesInMemory: () => Array(waiting).fill({ record }),
-  };
+  const raft = { status: raftState };
   limit = new GrowthLimit(raft as unknown as Raft, room as unknown as DiskRoom, machine);
   hear(n2, ROOM * record.length);
   hear(n3, 0);

@@ -11,7 +11,7 @@ function started(size = 3, seed = 81): { world: World; leader: Node; client: Sim
 }
 
 const roles = ({ replica }: Node) =>
-  replica!.view.raft!.membership.voters.map((id) => replica!.view.memberOf(id)!.name).join();
+  replica!.view.raft!.status.membership.voters.map((id) => replica!.view.memberOf(id)!.name).join();
 
 describe('a running cluster', () => {
   it('gets a fourth member, which votes once it has caught up', () => {
@@ -180,7 +180,7 @@ describe('a running cluster', () => {
     world.kill(away);
     const four = add(world, client, 'n4', 'REPLACE', other.member.name);
     const isVoter = (node: Node) => {
-      const { outgoing } = leader.replica!.view.raft!.membership;
+      const { outgoing } = leader.replica!.view.raft!.status.membership;
       return outgoing.length === 0 && roles(leader).includes(node.member.name);
     };
     assert.ok(world.until(() => isVoter(four)));

@@ -70,7 +70,7 @@ describe('the log of a node', () => {
     world.upgraded();
     const voters = ({ replica }: Node) => {
       const { raft, voters: all } = replica!.view;
-      return raft!.membership.outgoing.length === 0 ? all.length : 0;
+      return raft!.status.membership.outgoing.length === 0 ? all.length : 0;
     };
     for (const size of [2, 3]) {
       const node = add(world, client, `n${size}`);

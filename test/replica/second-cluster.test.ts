@@ -10,7 +10,7 @@ import { add, type Node, World } from './world.ts';
 /** The voters by the log of this node; empty while they change. */
 function votersOf({ replica }: Node): string {
   const { raft, voters } = replica!.view;
-  return raft!.membership.outgoing.length > 0 ? '' : voters.map(({ name }) => name).join();
+  return raft!.status.membership.outgoing.length > 0 ? '' : voters.map(({ name }) => name).join();
 }
 
 /** A cluster of one that has grown to these members, and holds a=real. */

@@ -56,7 +56,7 @@ describe('a change of the members', () => {
     for (const change of ['REMOVE n3', 'ADD n4 n4:7001 REPLACE n1', 'MOVE n1 n9:7001']) {
       assert.equal(client.ask('MEMBER', 'CHECK', ...change.split(' ')), '+OK');
     }
-    assert.equal(leader.replica!.view.raft!.membership.learners.length, 0);
+    assert.equal(leader.replica!.view.raft!.status.membership.learners.length, 0);
     assert.equal(rolesIn(client.ask('MEMBER', 'LIST')), 'n1 voter, n2 voter, n3 voter');
   });
 
@@ -138,7 +138,7 @@ describe('a second MEMBER ADD for a learner that was never started', () => {
     for (const words of commands) {
       assert.match(change(world, client, 'ADD', ...words.split(' ')), /^\[/, words);
     }
-    const { members, replacements } = leader.replica!.view.raft!.configuration!;
+    const { members, replacements } = leader.replica!.view.raft!.status.configuration!;
     const describe = ({ host, id, port }: Member) =>
       `${id} ${host}:${port}${replacements!.has(id) ? ` for n${replacements!.get(id)}` : ''}`;
     return members.slice(3).map(describe).join(', ');

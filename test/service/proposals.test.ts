@@ -53,7 +53,7 @@ beforeEach(() => {
 
 /** Proposes a request, for which the log has this place. */
 function propose(at: number, ofTerm: number, form: RedirectForm = 'redirect'): boolean {
-  const raft = { currentTerm: term(ofTerm) };
+  const raft = { status: { currentTerm: term(ofTerm) } };
   view.log = { ...idle, propose: () => index(at), raft };
   const connection = {
     answered({ reply }: Request) {

@@ -11,8 +11,8 @@ import { answerAsSuspect } from '../suspects/suspect.ts';
 
 /** §5.2: the election timer has run out without a leader being heard or elected. */
 export function electionTimeout(state: RaftState, nowMs: number): void {
-  // A suspect may lack committed entries, and a node whose disk stalls can't make its vote durable
-  // (L10). So neither can lead, nor can a learner, but it no longer has a leader either.
+  // A suspect may lack committed entries, and a node whose disk stalls can't make its vote durable (L10).
+  // Like a learner, such a node doesn't campaign. It only forgets its leader.
   if (!state.mayCampaign || state.isSuspect || state.isStorageStalled(nowMs)) {
     state.leaderId = NOBODY;
     state.armElectionTimer(nowMs);
@@ -108,8 +108,8 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
     return;
   }
   if (state.patience.awaitsElection(nowMs)) {
-    // It names the durable term, so it needn't wait for the slow disk. Without an answer, the sender
-    // would tell its clients that this node can't be reached.
+    // The refusal names the durable term, so it needn't wait for the slow disk. Without an answer, the
+    // sender would tell its clients that this node can't be reached.
     state.outbox.send(preVoteResponse(state, request, state.durability.durable.currentTerm, false));
     return;
   }
@@ -117,9 +117,9 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
   const isLoyal = state.isLoyal(nowMs);
   if (isLoyal && state.role !== 'leader') state.earlyPreVote = { request, atMs: nowMs };
   const granted =
-    // The refusal tells the sender our term, which it lacks.
+    // If the sender's term is behind, the refusal tells it the current one.
     request.term > state.currentTerm &&
-    // §5.4.1: otherwise it could not win the election either.
+    // §5.4.1: with a less up-to-date log, the sender could not win the election either.
     state.log.isUpToDate(request.lastLogIndex, request.lastLogTerm) &&
     !isLoyal &&
     !state.isStorageStalled(nowMs) &&
@@ -133,7 +133,8 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
   }
   const named = granted ? request.term : state.currentTerm;
   const response = preVoteResponse(state, request, named, granted);
-  // A refusal names our term, which must be durable first (S3). No node is in the term of a grant.
+  // A refusal names our term, which must be durable first (S3). A grant needn't wait: it only repeats the
+  // proposed term, which no node has entered.
   if (granted || state.durability.isTermDurable(state.currentTerm)) state.outbox.send(response);
   else state.outbox.promise(response);
 }
@@ -181,8 +182,7 @@ export function handlePreVoteResponse(
   if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
 }
 
-/** Figure 2, RequestVote RPC. The term is the current one, and step.ts has called
- *  `ignoresCampaign`. */
+/** Figure 2, RequestVote RPC. step.ts has checked the term and called `ignoresCampaign`. */
 export function handleRequestVote(state: RaftState, nowMs: number, request: RequestVote): void {
   if (state.isSuspect) {
     answerAsSuspect(state, request.from);

@@ -29,11 +29,14 @@ const IS_ANSWER: Record<Message['kind'], boolean> = {
  *  The core's own decisions don't depend on it. */
 export class LeaderSearch {
   private readonly state: RaftState;
-  /** Since when no leader is known; Infinity while one is. */
+  /** The time since which no leader is known; Infinity while one is. */
   private leaderlessSinceMs: number;
-  /** When this node asked a question that a majority hasn't answered; Infinity if there is none. */
+  /**
+   * When this node sent a request for votes or pre-votes that no majority has answered; Infinity if there
+   * is none.
+   */
   private unansweredSinceMs = Number.POSITIVE_INFINITY;
-  /** The peers that have answered the latest question. */
+  /** The peers that have answered the latest request. */
   private readonly answered = new Set<NodeId>();
   /** The search isn't given up before this time. */
   private patientUntilMs: number;
@@ -59,8 +62,10 @@ export class LeaderSearch {
     return this.foundMs;
   }
 
-  /** Until then a leader may be elected; Infinity while one is known. The time is short if a
-   *  majority doesn't answer. If one does, there is time to repeat a split vote. */
+  /**
+   * Until this time, it is worth waiting for a leader; Infinity while one is known. The wait is short if
+   * no majority answers. If one does, it is long enough to retry after a split vote.
+   */
   get hopefulUntilMs(): number {
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = this.state.timing;
     const answerMs = (2 / 3) * electionTimeoutMinMs;
@@ -74,7 +79,7 @@ export class LeaderSearch {
     return this.unansweredSinceMs === Number.POSITIVE_INFINITY ? null : this.answered.size + 1;
   }
 
-  /** Must be called before the core handles the message. */
+  /** Notes which peers answer. Must be called before the core handles the message. */
   hear({ kind, from }: Message): void {
     if (this.unansweredSinceMs === Number.POSITIVE_INFINITY || !IS_ANSWER[kind]) return;
     this.takeAnswer(from);
@@ -119,7 +124,7 @@ export class LeaderSearch {
 
   private ask(nowMs: number): void {
     this.answered.clear();
-    // An earlier question that is still unanswered keeps its time.
+    // If an earlier request is still unanswered, the wait is counted from that one.
     if (this.unansweredSinceMs !== Number.POSITIVE_INFINITY) return;
     this.unansweredSinceMs = Math.max(nowMs, this.patientUntilMs);
   }

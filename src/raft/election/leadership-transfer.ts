@@ -10,9 +10,8 @@ import { startElection } from './election.ts';
 
 /**
  * Starts a transfer to `to`, or to the most up-to-date follower that responds if it is null.
- * @param isUnfit which of them can't lead, as the host knows
- * @returns false if this node doesn't lead, a transfer is in progress, or there is no suitable
- * target.
+ * @param isUnfit whether the host knows a reason why a follower can't lead
+ * @returns false if this node doesn't lead, a transfer is in progress, or there is no suitable target.
  */
 export function startTransfer(
   state: RaftState,
@@ -32,8 +31,10 @@ export function startTransfer(
   return true;
 }
 
-/** Only a voter that stays one can lead, and no suspect. A follower that needs a snapshot, or still
- *  loads its data, would take too long. */
+/**
+ * Whether a follower can take over. It must be a voter that isn't being removed, and not a suspect. A
+ * follower that needs a snapshot, or is still loading its data, would take too long.
+ */
 function isEligible(
   { membership }: RaftState,
   { isLoading, peer, standing, state }: Progress,
@@ -59,16 +60,16 @@ function mostUpToDate(
 }
 
 /**
- * Sends TimeoutNow once the target has the whole log. With less it could not win (§5.4.1). All of it must
- * be committed, too: otherwise this node's clients would have to wait for the next leader to commit their
- * commands, and a removed leader would never learn of that.
+ * Sends TimeoutNow once the target has the whole log. With less it could not win (§5.4.1). All of it
+ * must be committed, too: otherwise this node's clients would have to wait for the next leader to commit
+ * their commands, and a removed leader would never learn of that.
  */
 export function continueTransfer(state: RaftState): void {
   const { transfer } = state;
   if (transfer === null || transfer.asked) return;
   if (state.peer(transfer.to)!.countedIndex < state.log.lastIndex) return;
   if (state.commitIndex < state.log.lastIndex) return;
-  // It may have restarted since the transfer began.
+  // The target may have restarted since the transfer began, and be loading its data again.
   if (state.peer(transfer.to)!.isLoading) return;
   transfer.asked = true;
   state.outbox.send({
@@ -79,7 +80,7 @@ export function continueTransfer(state: RaftState): void {
   });
 }
 
-/** §3.10: the leader asks this node to start an election. The term is the current one. */
+/** §3.10: the leader asks this node to start an election. step.ts has checked the term. */
 export function handleTimeoutNow(state: RaftState, nowMs: number, request: TimeoutNow): void {
   // The leader asked before this node restarted as a suspect.
   if (state.isSuspect) return;

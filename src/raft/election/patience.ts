@@ -21,10 +21,10 @@ import { slowMsOf } from '../timing.ts';
 export class Patience {
   /** How long the votes of the others took to arrive when this node last won an election. */
   votesTookMs = 0;
-  /** Until then, this leader doesn't step down for lack of answers. */
+  /** Until this time, a new leader doesn't step down for lack of answers. */
   firstAnswersDueMs = Number.NEGATIVE_INFINITY;
   private readonly state: RaftState;
-  /** Since when the vote of this term is being saved; Infinity if it isn't. */
+  /** When this node began to save its vote of this term; Infinity if it isn't saving one. */
   private savingSinceMs = Number.POSITIVE_INFINITY;
   private savedMs = 0;
   private untilMs = Number.NEGATIVE_INFINITY;
@@ -41,8 +41,10 @@ export class Patience {
     return nowMs - this.savingSinceMs > slowMsOf(timing) || nowMs < this.untilMs;
   }
 
-  /** An older build gives up every slow election, so this node campaigns next instead. The time is
-   *  limited, because this node may be unable to win. */
+  /**
+   * Whether this node should campaign instead of a rival with an older build, which gives up every slow
+   * election. This applies only for a limited time, because this node may be unable to win.
+   */
   goesBefore(nowMs: number, rival: NodeId): boolean {
     const { featureLevel, leaderOfTerm } = this.state;
     if (nowMs >= this.ownTurnUntilMs || leaderOfTerm !== NOBODY) return false;
@@ -69,7 +71,7 @@ export class Patience {
     this.savingSinceMs = Number.POSITIVE_INFINITY;
     this.savedMs = nowMs;
     if (!wasSlow) return;
-    // A voter that needs longer for its two syncs is stalled.
+    // Limit the wait: a voter that needs longer than this for its two syncs counts as stalled.
     const waitMs = Math.min(tookMs, 2 * state.timing.storageStallMs);
     this.untilMs = nowMs + waitMs;
     this.ownTurnUntilMs = this.untilMs + waitMs + state.timing.electionTimeoutMaxMs;
@@ -79,7 +81,8 @@ export class Patience {
   won(nowMs: number): void {
     const { electionTimeoutMaxMs, electionTimeoutMinMs } = this.state.timing;
     this.votesTookMs = nowMs - this.savedMs;
-    // The limit matters if the time was spent by disks, which answers to heartbeats don't wait for.
+    // Limit the wait: the votes may have been slow because of disks, which don't delay answers to
+    // heartbeats.
     const limitMs = electionTimeoutMinMs + electionTimeoutMaxMs;
     this.firstAnswersDueMs = nowMs + Math.min(2 * this.votesTookMs, limitMs);
   }

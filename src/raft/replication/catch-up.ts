@@ -9,7 +9,7 @@ import type { RaftState } from '../state.ts';
 
 /** The fixed cost of decoding, storing and applying an entry, expressed in bytes. */
 const ENTRY_COST = 256;
-/** The rate grows by this multiple of what the log grows, so the follower always gets closer. */
+/** A follower may receive this many times as much as the log grows, so it always gets closer. */
 const GROWTH_FACTOR = 2;
 /** After this many heartbeats without a commit, the majority seems to lack a member. */
 const STALL_HEARTBEATS = 2;
@@ -19,19 +19,23 @@ export function feedCost({ record }: Entry): number {
   return record.length + ENTRY_COST;
 }
 
-/** How much of the rate can be saved up, in ms. A follower that lacks no more than that never
- *  waits. */
+/**
+ * Unused rate accumulates for at most this many ms. A follower that lacks no more than such a burst never
+ * waits.
+ */
 const BURST_MS = 10;
 
 /** Limits the rate at which one follower receives entries. Only leaders use it. */
 export class Pace {
-  /** Entries may be sent while this isn't negative. Sending may make it negative. */
+  /**
+   * How many bytes may still be sent. Sending is allowed while this isn't negative, and may make it so.
+   */
   private credit = 0;
   private atMs = 0;
   private grownCost = 0;
   private hasBegun = false;
 
-  /** Nothing before the next call of `waitMs` counts: neither time, nor what was sent. */
+  /** Resets the limit. Time that passes and bytes that are sent before the next `waitMs` don't count. */
   begin(): void {
     this.hasBegun = false;
   }
@@ -66,7 +70,8 @@ export function mayFeed(state: RaftState, nowMs: number, progress: Progress): bo
   const waitMs = progress.pace.waitMs(nowMs, state);
   if (waitMs === 0) return true;
   if (isNeeded(state, nowMs, progress)) {
-    // What it gets now is no debt. Otherwise, it would get nothing for long once it isn't needed.
+    // Don't count what the follower receives while it is needed. Otherwise it would get nothing for a
+    // long time afterwards.
     progress.pace.begin();
     return true;
   }

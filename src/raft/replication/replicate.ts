@@ -53,7 +53,7 @@ export function replicate(state: RaftState, nowMs: number): void {
 export function mayReplicate(state: RaftState): boolean {
   if (state.heartbeatDue) return true;
   for (const progress of state.peers) {
-    // This state is rare and short, so `replicate` decides.
+    // The `snapshot` state is rare and short, so leave the exact check to `replicate`.
     if (progress.state === 'snapshot') return true;
     const isWaiting =
       progress.state === 'probe'
@@ -64,7 +64,9 @@ export function mayReplicate(state: RaftState): boolean {
   return false;
 }
 
-/** One AppendEntries at a time, repeated with each heartbeat. */
+/**
+ * Looks for the index where the logs agree: sends one AppendEntries, and repeats it with each heartbeat.
+ */
 function sendProbe(state: RaftState, progress: Progress, batches: Batches): void {
   if (progress.probeInFlight) {
     if (state.heartbeatDue) sendHeartbeat(state, progress);
@@ -202,7 +204,7 @@ export function heartbeats(state: RaftState): readonly AppendEntries[] {
     .map((progress) => appendEntries(state, progress, NO_ENTRIES));
 }
 
-/** The term is the current one. */
+/** Handles a follower's answer to AppendEntries. step.ts has checked the term. */
 export function handleAppendEntriesResponse(
   state: RaftState,
   nowMs: number,
@@ -220,8 +222,10 @@ export function handleAppendEntriesResponse(
   if (response.success) continueTransfer(state);
 }
 
-/** The term is the current one. This answer acknowledges no entries. It only shows that the
- *  follower is alive, and how much of the snapshot it has. */
+/**
+ * Handles a follower's answer to InstallSnapshot; step.ts has checked the term. It acknowledges no
+ * entries, and only shows that the follower is alive and how much of the snapshot it has.
+ */
 export function handleInstallSnapshotResponse(
   state: RaftState,
   nowMs: number,
@@ -234,8 +238,10 @@ export function handleInstallSnapshotResponse(
   snapshotAnswered(progress, response);
 }
 
-/** Whether the current process of the follower says this. An answer from a newer process resets
- *  what was known about the follower. */
+/**
+ * Whether a response comes from the follower's current process. A response from a newer process resets
+ * what was known about the follower.
+ */
 export function isOfThisLife(
   state: RaftState,
   progress: Progress,
@@ -274,7 +280,9 @@ export function followResponse(
   return grew;
 }
 
-/** The messages of one turn. Followers that need the same entries share one array. */
+/**
+ * The batches of entries that are sent in one turn. Followers that need the same entries share one array.
+ */
 class Batches {
   private readonly state: RaftState;
   private readonly made: { readonly entries: readonly Entry[]; readonly bytesMax: number }[] = [];

@@ -11,7 +11,7 @@ import type { RaftState } from '../state.ts';
 // What a follower does with a snapshot from its leader (§7, Figure 13), and what each node does
 // with a snapshot that it has taken itself.
 
-/** Figure 13, InstallSnapshot RPC. The term is the current one. The host stores the bytes. */
+/** Figure 13, InstallSnapshot RPC. step.ts has checked the term. The host stores the bytes. */
 export function handleInstallSnapshot(
   state: RaftState,
   nowMs: number,

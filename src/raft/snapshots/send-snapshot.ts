@@ -26,7 +26,10 @@ export function sendSnapshot(state: RaftState, progress: Progress): void {
   if (asks) sendPiece(state, progress, sending, sending.sentOffset, EMPTY_BYTES);
 }
 
-/** The snapshot whose transfer has begun, while the log still follows it, or else the newest. */
+/**
+ * Chooses the snapshot for a follower: the one whose transfer has begun, as long as the log still has the
+ * entries after it, and otherwise the newest.
+ */
 function sendingTo(state: RaftState, progress: Progress): SnapshotSending {
   const { snapshot, log } = state;
   const { sending } = progress;
@@ -87,7 +90,7 @@ export function readSnapshots(state: RaftState, nowMs: number): void {
     const isReady = sending.isStarted && !sending.isWaiting && !sending.isPaused;
     if (!isReady) continue;
     if (sending.offset === sending.snapshot.bytes) {
-      // The follower has all of it, and will say what it did with it.
+      // The follower has the whole snapshot, and will report whether it has installed it.
       sending.sentOffset = sending.offset;
       sending.isWaiting = true;
       continue;

@@ -8,7 +8,7 @@ import type { RaftState } from '../state.ts';
 // missing entries like any follower, but its acknowledgements don't count. Once it has everything
 // that the leader's log had when the leader learned of the suspect, it is reinstated.
 
-/** The term is the current one. */
+/** Handles a suspect's answer to this leader. step.ts has checked the term. */
 export function handleSuspectResponse(
   state: RaftState,
   nowMs: number,
@@ -34,12 +34,18 @@ export function handleSuspectResponse(
   if (isWhole && mayReinstate(state)) reinstate(state, progress);
 }
 
-/** On other nodes than the leader, this only explains why no leader can be elected. */
+/**
+ * Notes that the sender is a suspect. A node that doesn't lead uses this only to explain why no leader
+ * can be elected.
+ */
 export function hearSuspect(state: RaftState, { from }: SuspectResponse): void {
   if (state.role !== 'leader') state.peer(from)!.standing = 'suspect';
 }
 
-/** Repeated with each answer until the node no longer answers as a suspect. */
+/**
+ * Tells a suspect that its log is repaired, once it is. The leader repeats this after each answer, until
+ * the node no longer answers as a suspect.
+ */
 function reinstate(state: RaftState, progress: Progress): void {
   state.outbox.send({
     kind: 'Reinstate',

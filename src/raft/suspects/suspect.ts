@@ -58,7 +58,7 @@ export function answerAsSuspect(state: RaftState, to: NodeId): void {
   else state.outbox.promise(response);
 }
 
-/** A leader has repaired this node's log. The term is the current one. */
+/** A leader has repaired this node's log. step.ts has checked the term. */
 export function handleReinstate(state: RaftState, request: Reinstate): void {
   // The message is a repetition, or was sent to an earlier process of this node, whose log may have
   // had more.
@@ -74,7 +74,7 @@ export function handleReinstate(state: RaftState, request: Reinstate): void {
   state.hardState = { ...state.hardState, suspect: false };
 }
 
-/** The messages that a suspect never sends. The others prove nothing. */
+/** True for the messages that a suspect never sends, which prove that the sender's log is intact. */
 const SAID_BY_SOUND_ONES: Record<Message['kind'], boolean> = {
   PreVote: true,
   PreVoteResponse: true,
@@ -93,7 +93,10 @@ const SAID_BY_SOUND_ONES: Record<Message['kind'], boolean> = {
   ReadIndexResponse: true,
 };
 
-/** Only for nodes that don't lead. A leader must also check the incarnation (reinstate.ts). */
+/**
+ * Notes that the sender is no suspect, if its message proves that. Only for nodes that don't lead: a
+ * leader must also check the incarnation (reinstate.ts).
+ */
 export function hearSound(state: RaftState, message: Message): void {
   if (state.role === 'leader' || !SAID_BY_SOUND_ONES[message.kind]) return;
   const progress = state.peer(message.from);

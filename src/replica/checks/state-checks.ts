@@ -61,7 +61,8 @@ export class StateChecks implements CheckFigures {
 
   private get appendsAtMs(): number {
     const { raft } = this.driver;
-    const appends = raft.role === 'leader' && raft.clusterLevel >= LEVEL_WITH.stateChecks;
+    const appends =
+      raft.status.role === 'leader' && raft.status.log.clusterLevel >= LEVEL_WITH.stateChecks;
     return appends ? this.dueMs : Number.POSITIVE_INFINITY;
   }
 
@@ -129,7 +130,7 @@ export class StateChecks implements CheckFigures {
 
   private judge({ checked, hashes }: CheckResults): void {
     const { operatorLog, view } = this.context;
-    const { outgoing, voters } = this.driver.raft.membership;
+    const { outgoing, voters } = this.driver.raft.status.membership;
     const sets = outgoing.length === 0 ? [voters] : [voters, outgoing];
     const names = sets.map((ids) => ids.map((id) => this.nameOf(id)));
     const { differing, majority } = compareHashes(hashes, names);

@@ -12,11 +12,11 @@ export class ConnectedMembers {
 
   /** @returns the members to be connected to; null if they haven't changed */
   update(raft: Raft): readonly Member[] | null {
-    const { configuration, leaderId, commitIndex, status } = raft;
+    const { configuration, leaderId, commitIndex, log } = raft.status;
     if (configuration === null) return null;
     const isNew = configuration !== this.configuration;
     if (!isNew && this.leaving.length === 0) return null;
-    const { configurations } = status.log;
+    const { configurations } = log;
     if (isNew) {
       const before = configurations.configurationBefore?.members ?? [];
       const stays = ({ id }: Member) => configuration.members.some((member) => member.id === id);

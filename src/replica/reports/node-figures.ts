@@ -87,7 +87,7 @@ export class NodeFigures {
 
   /** Entries up to here are on the disk of this node. */
   get durableIndex(): Index {
-    return this.view.log?.raft.stableIndex ?? this.storage.recovered.lastIndex;
+    return this.view.log?.raft.status.stableIndex ?? this.storage.recovered.lastIndex;
   }
 
   get revision(): number {

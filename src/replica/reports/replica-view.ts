@@ -79,11 +79,11 @@ export class ReplicaView implements NodeView {
   }
 
   get members(): readonly Member[] {
-    return this.raft?.configuration?.members ?? this.firstMembers;
+    return this.raft?.status.configuration?.members ?? this.firstMembers;
   }
 
   get voters(): readonly Member[] {
-    const membership = this.raft?.membership;
+    const membership = this.raft?.status.membership;
     if (membership === undefined) return this.members;
     return this.members.filter(({ id }) => isVoter(membership, id));
   }
@@ -99,14 +99,15 @@ export class ReplicaView implements NodeView {
   /** The highest id that a member ever had, by the latest committed configuration; 0 if unknown. */
   get lastMemberId(): NodeId {
     const { raft } = this;
-    const configuration = raft?.configuration ?? null;
-    const isCommitted = raft !== null && raft.status.log.configurations.since <= raft.commitIndex;
+    const configuration = raft?.status.configuration ?? null;
+    const isCommitted =
+      raft !== null && raft.status.log.configurations.since <= raft.status.commitIndex;
     return isCommitted ? (configuration?.lastId ?? NOBODY) : NOBODY;
   }
 
   /** The highest member id in the latest configuration, committed or not. */
   get newestMemberId(): NodeId {
-    const configuration = this.raft?.configuration ?? null;
+    const configuration = this.raft?.status.configuration ?? null;
     if (configuration !== null) return whole(configuration).lastId;
     return nodeId(Math.max(...this.firstMembers.map(({ id }) => id)));
   }
@@ -117,7 +118,7 @@ export class ReplicaView implements NodeView {
   }
 
   get leader(): Member | null {
-    const leaderId = this.raft?.leaderId ?? NOBODY;
+    const leaderId = this.raft?.status.leaderId ?? NOBODY;
     return leaderId === NOBODY
       ? null
       : (this.parts?.peers.located(leaderId) ?? this.memberOf(leaderId));
@@ -148,15 +149,15 @@ export class ReplicaView implements NodeView {
   }
 
   get role(): Role {
-    return this.raft?.role ?? 'follower';
+    return this.raft?.status.role ?? 'follower';
   }
 
   get term(): Term {
-    return this.raft?.currentTerm ?? this.storage.state.currentTerm;
+    return this.raft?.status.currentTerm ?? this.storage.state.currentTerm;
   }
 
   get commitIndex(): Index {
-    return this.raft?.commitIndex ?? INDEX_ZERO;
+    return this.raft?.status.commitIndex ?? INDEX_ZERO;
   }
 
   get lastApplied(): Index {
@@ -164,7 +165,7 @@ export class ReplicaView implements NodeView {
   }
 
   get lastIndex(): Index {
-    return this.raft?.lastIndex ?? this.storage.recovered.lastIndex;
+    return this.raft?.status.log.lastIndex ?? this.storage.recovered.lastIndex;
   }
 
   get clusterId(): string {
@@ -181,23 +182,23 @@ export class ReplicaView implements NodeView {
   }
 
   get suspect(): boolean {
-    return this.raft?.isSuspect ?? this.storage.state.suspect;
+    return this.raft?.status.isSuspect ?? this.storage.state.suspect;
   }
 
   get suspects(): readonly Member[] {
     return this.members.filter((member) =>
-      member.id === this.firstSelf.id ? this.suspect : this.raft?.isPeerSuspect(member.id),
+      member.id === this.firstSelf.id ? this.suspect : this.raft?.status.isPeerSuspect(member.id),
     );
   }
 
   get followers(): readonly FollowerView[] {
     const raft = this.raft;
-    if (raft === null || raft.role !== 'leader') return [];
+    if (raft === null || raft.status.role !== 'leader') return [];
     const nowMs = this.clock.now();
     return this.members
       .filter((member) => member.id !== this.firstSelf.id)
       .map((member) => {
-        const progress = raft.progressOf(member.id);
+        const progress = raft.status.progressOf(member.id);
         const heard = progress !== null && progress.lastHeardMs > Number.NEGATIVE_INFINITY;
         return {
           id: member.id,
@@ -211,7 +212,7 @@ export class ReplicaView implements NodeView {
   }
 
   get clusterLevel(): FeatureLevel {
-    return this.raft?.clusterLevel ?? this.recoveredLevel.current;
+    return this.raft?.status.log.clusterLevel ?? this.recoveredLevel.current;
   }
 
   levelBlockers(level: FeatureLevel): readonly LevelBlocker[] {
@@ -249,10 +250,10 @@ export class ReplicaView implements NodeView {
 
   othersHolding(index: Index): number {
     const raft = this.raft;
-    if (raft === null || raft.role !== 'leader') return 0;
+    if (raft === null || raft.status.role !== 'leader') return 0;
     let holders = 0;
     for (const { id } of this.members) {
-      const progress = raft.progressOf(id);
+      const progress = raft.status.progressOf(id);
       if (progress !== null && progress.matchIndex >= index) holders++;
     }
     return holders;

@@ -69,7 +69,7 @@ export class SnapshotInstaller {
       return;
     }
     // A leader has clients that wait for its state.
-    if (nowMs < this.pauses.untilMs && this.driver.raft.role !== 'leader') return;
+    if (nowMs < this.pauses.untilMs && this.driver.raft.status.role !== 'leader') return;
     this.readNext = null;
     if (this.read) this.build(wanted, this.restorer);
     else readNext?.();

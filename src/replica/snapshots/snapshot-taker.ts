@@ -116,7 +116,7 @@ export class SnapshotTaker {
     if (taking?.phase === 'walking') this.walk(taking, nowMs);
     if (this.taking !== taking) return;
     if (taking?.phase !== 'waiting') return;
-    if (this.raft.stableIndex >= taking.index) this.finish(taking);
+    if (this.raft.status.stableIndex >= taking.index) this.finish(taking);
     else if (this.storage.isBlocked) this.abandon();
   }
 
@@ -144,7 +144,7 @@ export class SnapshotTaker {
    * its entries to be stored. The leader has to send a snapshot instead.
    */
   private get isStuck(): boolean {
-    return this.machine.lastApplied > this.raft.stableIndex && this.storage.isBlocked;
+    return this.machine.lastApplied > this.raft.status.stableIndex && this.storage.isBlocked;
   }
 
   /**
@@ -152,7 +152,7 @@ export class SnapshotTaker {
    * free too little.
    */
   private get isEarly(): boolean {
-    const { commitIndex, stableIndex } = this.raft;
+    const { commitIndex, stableIndex } = this.raft.status;
     const { lastApplied } = this.machine;
     if (lastApplied >= Math.min(commitIndex, stableIndex)) return false;
     return !this.context.room.leavesRoom(lastApplied);
@@ -185,11 +185,16 @@ export class SnapshotTaker {
     const index = machine.lastApplied;
     // S21: a snapshot covers only committed entries.
     assert(
-      index <= this.raft.commitIndex,
+      index <= this.raft.status.commitIndex,
       () => `a snapshot of entry ${index}, which is not committed`,
     );
     const id = random.u32() * 2 ** 21 + (random.u32() >>> 11);
-    const meta = { index, term: this.raft.termAt(index), id, configuration: this.configuration! };
+    const meta = {
+      index,
+      term: this.raft.status.log.termAt(index),
+      id,
+      configuration: this.configuration!,
+    };
     const writer = storage.snapshots.begin(meta);
     const state = machine.beginSnapshot();
     const { work } = machine;

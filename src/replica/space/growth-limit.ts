@@ -75,7 +75,7 @@ export class GrowthLimit {
 
   /** The members whose disks keep this leader from appending the record; empty: it may. */
   lackSpaceFor(record: Uint8Array, nowMs: number): readonly NodeId[] {
-    if (this.raft.role !== 'leader' || this.allows(record.length, nowMs)) return NONE;
+    if (this.raft.status.role !== 'leader' || this.allows(record.length, nowMs)) return NONE;
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
     const isHarmless = typeof command === 'string' || !mayGrow(command);
     return isHarmless ? NONE : this.shortMembers(record.length, nowMs);
@@ -87,7 +87,7 @@ export class GrowthLimit {
    * its disk can't take the snapshot after the deletes.
    */
   sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
-    if (this.raft.role !== 'leader') return false;
+    if (this.raft.status.role !== 'leader') return false;
     if (nowMs >= this.sparingUntilMs) {
       this.isSparing = this.needsRoomForDeletes(nowMs);
       this.sparingUntilMs = nowMs + MEASURE_MS;
@@ -105,7 +105,7 @@ export class GrowthLimit {
 
   /** Writes into the record how large the data may become. Must follow `stampTime`. */
   stampCeiling(record: Uint8Array, nowMs: number): void {
-    if (this.raft.clusterLevel < LEVEL_WITH.dataCeiling) return;
+    if (this.raft.status.log.clusterLevel < LEVEL_WITH.dataCeiling) return;
     if (nowMs >= this.ceilingUntilMs) {
       this.ceilingBytes = this.machine.dataBytes + this.room.marginOn(this.likelyDiskBytes(nowMs));
       this.ceilingUntilMs = nowMs + MEASURE_MS;
@@ -173,11 +173,11 @@ export class GrowthLimit {
    * this node's disk is tight.
    */
   private get unappliedBytes(): number {
-    const { commitIndex, status } = this.raft;
+    const { commitIndex, log, uncommittedBytes } = this.raft.status;
     const next = indexPlus(this.machine.lastApplied, 1);
-    if (next > commitIndex) return status.uncommittedBytes;
-    const committed = this.raft.entriesInMemory(next, Number.POSITIVE_INFINITY, commitIndex) ?? [];
-    return committed.reduce((sum, { record }) => sum + record.length, status.uncommittedBytes);
+    if (next > commitIndex) return uncommittedBytes;
+    const committed = log.entriesInMemory(next, Number.POSITIVE_INFINITY, commitIndex) ?? [];
+    return committed.reduce((sum, { record }) => sum + record.length, uncommittedBytes);
   }
 
   /**

@@ -44,7 +44,7 @@ export class CurrentState {
    * follower, add the latency of the leader's last message. Null: unknown since the start.
    */
   ageMs(nowMs: number): number | null {
-    if (this.raft.role === 'leader') this.leadFreshness(nowMs);
+    if (this.raft.status.role === 'leader') this.leadFreshness(nowMs);
     else this.followFreshness();
     return this.freshMs === null ? null : Math.max(0, nowMs - this.freshMs);
   }
@@ -64,7 +64,7 @@ export class CurrentState {
    */
   private followFreshness(): void {
     const { commitIndex, heardMs, raft, term } = this;
-    if (raft.role === 'leader') return;
+    if (raft.status.role === 'leader') return;
     const { appliedIndex, log } = raft.status;
     if (heardMs === 0 || appliedIndex < commitIndex || commitIndex < log.base.index) return;
     // This node may have led since then.

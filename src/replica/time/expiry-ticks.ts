@@ -29,7 +29,7 @@ export class ExpiryTicks {
     const { earliestDeadlineMs, lastApplied } = this.machine;
     if (earliestDeadlineMs === Number.POSITIVE_INFINITY) return earliestDeadlineMs;
     const { raft } = this.driver;
-    const isIdle = raft.role === 'leader' && raft.lastIndex === lastApplied;
+    const isIdle = raft.status.role === 'leader' && raft.status.log.lastIndex === lastApplied;
     if (!isIdle) return Number.POSITIVE_INFINITY;
     return Math.max(this.time.whenMs(earliestDeadlineMs), this.pausedUntilMs);
   }

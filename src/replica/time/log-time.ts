@@ -24,12 +24,12 @@ export class LogTime {
   constructor(context: ReplicaContext, raft: Raft) {
     this.context = context;
     this.raft = raft;
-    this.clock = new LeaderClock(raft.membership.voters);
+    this.clock = new LeaderClock(raft.status.membership.voters);
     this.watch = new ClockWatch(context.options.log);
   }
 
   membersChanged(): void {
-    this.clock.setVoters(this.raft.membership.voters);
+    this.clock.setVoters(this.raft.status.membership.voters);
   }
 
   /** A message of another member has arrived, perhaps with its clock. */
@@ -41,7 +41,7 @@ export class LogTime {
 
   /** The time for an entry that this leader appends now. */
   read(nowMs: number): number {
-    if (this.raft.currentTerm !== this.ledTerm) this.lead(nowMs);
+    if (this.raft.status.currentTerm !== this.ledTerm) this.lead(nowMs);
     return this.clock.read(nowMs);
   }
 
@@ -52,13 +52,13 @@ export class LogTime {
 
   /** The moment on the local monotonic clock at which this leader's time reaches `timeMs`. */
   whenMs(timeMs: number): number {
-    if (this.raft.currentTerm !== this.ledTerm) this.lead(this.context.options.clock.now());
+    if (this.raft.status.currentTerm !== this.ledTerm) this.lead(this.context.options.clock.now());
     return this.clock.whenMs(timeMs);
   }
 
   /** To be called with each heartbeat of this leader. */
   correct(nowMs: number): void {
-    if (this.raft.currentTerm !== this.ledTerm) this.lead(nowMs);
+    if (this.raft.status.currentTerm !== this.ledTerm) this.lead(nowMs);
     this.hearOwnClock(nowMs);
     this.clock.correct(nowMs);
     for (const { id, name } of this.context.view.members) {
@@ -69,13 +69,13 @@ export class LogTime {
   /** Keeps up with the times of the entries. Must be called after entries were applied. */
   follow(nowMs: number): void {
     const { clockMs } = this.context.machine;
-    if (clockMs === this.followedMs || this.raft.role === 'leader') return;
+    if (clockMs === this.followedMs || this.raft.status.role === 'leader') return;
     this.followedMs = clockMs;
     this.clock.follow(clockMs, nowMs);
   }
 
   private lead(nowMs: number): void {
-    this.ledTerm = this.raft.currentTerm;
+    this.ledTerm = this.raft.status.currentTerm;
     this.hearOwnClock(nowMs);
     this.clock.lead(this.latestInLog(), nowMs);
   }
@@ -90,11 +90,11 @@ export class LogTime {
     const { raft } = this;
     const { machine, storage } = this.context;
     let latestMs = Math.max(machine.clockMs, storage.recovered.latestTimeMs);
-    const from = Math.max(machine.lastApplied + 1, raft.firstIndexInMemory) as Index;
-    for (const { type, record } of raft.entriesInMemory(
+    const from = Math.max(machine.lastApplied + 1, raft.status.log.firstIndexInMemory) as Index;
+    for (const { type, record } of raft.status.log.entriesInMemory(
       from,
       Number.POSITIVE_INFINITY,
-      raft.lastIndex,
+      raft.status.log.lastIndex,
     ) ?? []) {
       if (type === EntryType.Command) {
         latestMs = Math.max(latestMs, timeOf(record, ENTRY_HEADER_BYTES));

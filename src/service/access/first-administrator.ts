@@ -74,7 +74,10 @@ export class FirstAdministrator {
     const { raft, recovered } = this;
     if (recovered.index === 0) return false;
     if (raft === null) return true;
-    return recovered.index <= raft.lastIndex && raft.termAt(recovered.index) === recovered.term;
+    return (
+      recovered.index <= raft.status.log.lastIndex &&
+      raft.status.log.termAt(recovered.index) === recovered.term
+    );
   }
 
   /** Called when this node has applied a command or restored a snapshot, so the cluster isn't new. */
@@ -92,12 +95,12 @@ export class FirstAdministrator {
     const { raft } = leader;
     this.raft = raft;
     if (this.secret === null || !this.isAwaited) return;
-    const { lastIndex } = raft;
+    const { lastIndex } = raft.status.log;
     const isReady =
-      raft.role === 'leader' &&
-      raft.clusterLevel >= LEVEL_WITH.users &&
+      raft.status.role === 'leader' &&
+      raft.status.log.clusterLevel >= LEVEL_WITH.users &&
       this.machine.lastApplied === lastIndex &&
-      raft.termAt(lastIndex) === raft.currentTerm;
+      raft.status.log.termAt(lastIndex) === raft.status.currentTerm;
     if (!isReady) return;
     if (this.hash === null) this.makeHash(this.secret);
     else if (this.hash !== '') leader.propose(firstUsers(this.name, this.hash));

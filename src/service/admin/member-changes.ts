@@ -52,7 +52,7 @@ export class Members {
    */
   get list(): readonly MemberState[] {
     const { members, raft } = this.view;
-    const settled = raft?.role === 'leader' ? settledMembership(raft) : null;
+    const settled = raft?.status.role === 'leader' ? settledMembership(raft) : null;
     return members.map((member) => {
       const role = this.roleOf(member.id)!;
       const isNew = role === 'voter' && settled !== null && !votesIn(settled, member.id);
@@ -130,7 +130,7 @@ export class Members {
     const hasMajority = (set: readonly Member[]) =>
       set.filter(responds).length >= majorityOf(set.length);
     const left = voters.filter((member) => member.name !== name);
-    return raft?.role === 'leader' && hasMajority(voters) && hasMajority(left);
+    return raft?.status.role === 'leader' && hasMajority(voters) && hasMajority(left);
   }
 
   move(moved: NewMember): Plan {
@@ -165,7 +165,8 @@ export class Members {
 
   /** Why the leader would refuse this change now; null: it would make it. */
   refusalOf(plan: Plan): ErrorReply | null {
-    const { changeRefusal, configuration } = this.view.raft!;
+    const { changeRefusal, status } = this.view.raft!;
+    const { configuration } = status;
     if (changeRefusal !== null) return tryAgain(REASONS[changeRefusal]);
     if (configuration === null) return tryAgain(REASONS.starting);
     const wanted = plan(configuration);
@@ -174,7 +175,8 @@ export class Members {
 
   append(plan: Plan): AppendedChange | ErrorReply {
     const raft = this.view.raft!;
-    const { changeRefusal, configuration, currentTerm, membership } = raft;
+    const { changeRefusal } = raft;
+    const { configuration, currentTerm, membership } = raft.status;
     if (configuration === null) return tryAgain(REASONS.starting);
     const isAppended = changeRefusal === 'changing' && membership.outgoing.length === 0;
     if (changeRefusal !== null && !isAppended) return tryAgain(REASONS[changeRefusal]);
@@ -186,7 +188,7 @@ export class Members {
     if (changeRefusal !== null) return tryAgain(REASONS[changeRefusal]);
     const index = raft.changeMembers(wanted);
     if (typeof index !== 'number') return tryAgain(REASONS[index]);
-    return { index, term: raft.currentTerm, configuration: wanted };
+    return { index, term: raft.status.currentTerm, configuration: wanted };
   }
 
   /** Raises the cluster's feature level without the member of this name, which is about to leave.
@@ -210,7 +212,7 @@ export class Members {
   private roleOf(id: NodeId): MemberState['role'] | undefined {
     const { members, raft } = this.view;
     if (!members.some((member) => member.id === id)) return undefined;
-    const roles = raft?.membership;
+    const roles = raft?.status.membership;
     if (roles === undefined || roles.voters.includes(id)) return 'voter';
     return roles.outgoing.includes(id) ? 'leaving' : 'learner';
   }
@@ -241,9 +243,9 @@ export class Members {
 }
 
 /** The latest membership that is certain: during a change, the one before that change. */
-function settledMembership({ commitIndex, state }: Raft): Membership {
-  const { membership, previous, since } = state.log.configurations;
-  return since <= commitIndex ? membership : previous;
+function settledMembership({ status }: Raft): Membership {
+  const { membership, previous, since } = status.log.configurations;
+  return since <= status.commitIndex ? membership : previous;
 }
 
 /** Whether a member certainly votes. During a change, it must be a voter both before and after. */

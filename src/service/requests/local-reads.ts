@@ -65,7 +65,7 @@ export class LocalReads {
   /** @returns false if this node can't confirm that its state is recent */
   private awaitRound(request: Request): boolean {
     const raft = this.context.view.log?.raft;
-    if (raft === undefined || raft.clusterLevel < LEVEL_WITH.readIndex) return false;
+    if (raft === undefined || raft.status.log.clusterLevel < LEVEL_WITH.readIndex) return false;
     const round = raft.beginRead();
     if (round === null) return false;
     const last = this.batches.length === 0 ? null : this.batches.at(this.batches.length - 1);
@@ -82,7 +82,7 @@ export class LocalReads {
   get isReady(): boolean {
     const oldest = this.batches.peek();
     if (oldest === undefined) return this.stale.length > 0;
-    return oldest.round <= this.context.view.log!.raft.confirmedReads.confirmed;
+    return oldest.round <= this.context.view.log!.raft.status.reads.confirmed;
   }
 
   /** Answers what can be answered now, as far as it fits into one turn. */
@@ -128,7 +128,7 @@ export class LocalReads {
    * never reach it.
    */
   private learnIndexes(): void {
-    const { confirmed, index } = this.context.view.log!.raft.confirmedReads;
+    const { confirmed, index } = this.context.view.log!.raft.status.reads;
     for (let at = 0; at < this.batches.length; at++) {
       const batch = this.batches.at(at);
       if (batch.round > confirmed) return;

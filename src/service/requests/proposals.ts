@@ -66,7 +66,7 @@ export class Proposals {
       return true;
     }
     if (typeof index !== 'number') return false;
-    const term = log!.raft.currentTerm;
+    const term = log!.raft.status.currentTerm;
     const last = this.queue.length === 0 ? null : this.queue.at(this.queue.length - 1);
     assert(
       last === null || term > last.term || (term === last.term && index > last.index),

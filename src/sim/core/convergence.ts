@@ -25,7 +25,8 @@ export function checkConvergence(cluster: CoreCluster): void {
   cluster.run(2 * ROUND_MS);
   const members = membersOf(cluster);
   for (const { id } of members) cluster.snapshots.apply(id);
-  const isApplied = ({ up, machine }: CoreNode) => up.commitIndex >= last && machine.index >= last;
+  const isApplied = ({ up, machine }: CoreNode) =>
+    up.status.commitIndex >= last && machine.index >= last;
   if (members.every(isApplied)) return;
   fail(cluster, 'L2', `entry ${last} is not committed and applied on all nodes`);
 }
@@ -34,30 +35,31 @@ export function checkConvergence(cluster: CoreCluster): void {
 function membersOf(cluster: CoreCluster): readonly CoreNode[] {
   const [leader] = cluster.leaders();
   if (leader === undefined) return cluster.nodes;
-  const { voters, outgoing, learners } = cluster.raft(leader).membership;
+  const { voters, outgoing, learners } = cluster.raft(leader).status.membership;
   return cluster.nodes.filter(({ id }) => [...voters, ...outgoing, ...learners].includes(id));
 }
 
 function hasConverged(cluster: CoreCluster): boolean {
   const members = membersOf(cluster);
-  const { leaderId, lastIndex, membership } = members[0]!.up;
+  const { leaderId, log, membership } = members[0]!.up.status;
+  const { lastIndex } = log;
   if (membership.outgoing.length > 0) return false;
   return members.every(
     ({ up }) =>
-      up.leaderId !== 0 &&
-      up.leaderId === leaderId &&
-      up.lastIndex === lastIndex &&
-      up.commitIndex === lastIndex &&
-      up.stableIndex === lastIndex &&
-      !up.isSuspect,
+      up.status.leaderId !== 0 &&
+      up.status.leaderId === leaderId &&
+      up.status.log.lastIndex === lastIndex &&
+      up.status.commitIndex === lastIndex &&
+      up.status.stableIndex === lastIndex &&
+      !up.status.isSuspect,
   );
 }
 
 function fail({ nodes }: CoreCluster, invariant: string, what: string): never {
   const states = nodes.map(
     ({ name, up }) =>
-      `${name} ${up.role} of term ${up.currentTerm}, follows n${up.leaderId}, ` +
-      `last ${up.lastIndex}, stable ${up.stableIndex}, commit ${up.commitIndex}`,
+      `${name} ${up.status.role} of term ${up.status.currentTerm}, follows n${up.status.leaderId}, ` +
+      `last ${up.status.log.lastIndex}, stable ${up.status.stableIndex}, commit ${up.status.commitIndex}`,
   );
   throw new Violation(invariant, [what, ...states].join('\n'));
 }

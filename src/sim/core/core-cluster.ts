@@ -368,7 +368,7 @@ export class CoreCluster {
   }
 
   leaders(): number[] {
-    return this.nodes.filter(({ raft }) => raft?.role === 'leader').map(({ id }) => id);
+    return this.nodes.filter(({ raft }) => raft?.status.role === 'leader').map(({ id }) => id);
   }
 }
 

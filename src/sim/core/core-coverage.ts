@@ -114,7 +114,7 @@ export class CoreCoverage implements Partial<Witness> {
     if (outcome === 'installed') {
       this.count('snapshot installed');
       if (before.lastIndex >= index) this.count('snapshot installed over a conflicting suffix');
-      if (node.up.isSuspect) this.count('snapshot installed by a suspect');
+      if (node.up.status.isSuspect) this.count('snapshot installed by a suspect');
     } else {
       this.offered(snapshot, node.up.state.log, before);
     }
@@ -126,7 +126,9 @@ export class CoreCoverage implements Partial<Witness> {
 
   delivered(message: Message, { up }: CoreNode): void {
     this.count('message delivered');
-    if (message.kind === 'InstallSnapshot') this.offered(message.snapshot, up.state.log, up);
+    if (message.kind !== 'InstallSnapshot') return;
+    const { commitIndex, log } = up.state;
+    this.offered(message.snapshot, log, { lastIndex: log.lastIndex, commitIndex });
   }
 
   /** How a node treats an offered or completely received snapshot. */

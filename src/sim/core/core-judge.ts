@@ -202,7 +202,7 @@ export class CoreJudge implements Judged {
       );
       this.entries.set(key, content);
       this.records.set(key, entry.record);
-      if (entry.type === EntryType.Configuration && node.up.role === 'leader') {
+      if (entry.type === EntryType.Configuration && node.up.status.role === 'leader') {
         const wrong = wrongStep(log, node.up.state.commitIndex);
         must(wrong === null, 'S20', () => `${node.name} ${wrong}`);
       }
@@ -250,12 +250,12 @@ export class CoreJudge implements Judged {
   /** S6 again: after a commit in this term, leaders of later terms must already have the entry. */
   private judgeLaterLeaders(at: number, term: Term, inTerm: Term): void {
     for (const { name, raft } of this.cluster.nodes) {
-      if (raft?.role !== 'leader' || raft.currentTerm <= inTerm) continue;
+      if (raft?.status.role !== 'leader' || raft.status.currentTerm <= inTerm) continue;
       const holds = raft.state.log.matches(index(at), term);
       must(
         holds,
         'S6',
-        () => `${name} leads term ${raft.currentTerm}, but lacks committed entry ${at}`,
+        () => `${name} leads term ${raft.status.currentTerm}, but lacks committed entry ${at}`,
       );
     }
   }
@@ -328,7 +328,8 @@ export class CoreJudge implements Judged {
     const isDurable = upTo <= lastIndexOf(image);
     must(isDurable, 'D1', () => `${name} acknowledges entry ${upTo}, which is not durable`);
     const leader = this.cluster.node(to).raft;
-    if (upTo === 0 || leader?.role !== 'leader' || leader.currentTerm !== term) return;
+    if (upTo === 0 || leader?.status.role !== 'leader' || leader.status.currentTerm !== term)
+      return;
     const isEqual = this.isSameAt(upTo, image, leader.state.log);
     must(isEqual, 'S15', () => `${name} acknowledges entry ${upTo}, but has another entry there`);
   }

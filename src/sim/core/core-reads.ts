@@ -58,7 +58,7 @@ export class CoreReads implements Pick<Witness, 'started' | 'crashing' | 'steppe
 
   stepped({ id, name, up }: CoreNode): void {
     const pending = this.pending.get(id)!;
-    const { confirmed, index } = up.confirmedReads;
+    const { confirmed, index } = up.status.reads;
     while (pending.length > 0 && pending[0]!.round <= confirmed) {
       const { round, floor } = pending.shift()!;
       this.confirmed++;
@@ -76,7 +76,7 @@ export class CoreReads implements Pick<Witness, 'started' | 'crashing' | 'steppe
     if (this.weight === 0) return;
     const { cluster } = this;
     const [leader] = cluster.leaders();
-    const { voters } = cluster.raft(leader!).membership;
+    const { voters } = cluster.raft(leader!).status.membership;
     for (const id of voters) this.begin(cluster.node(id));
     cluster.run(ANSWER_MS);
     for (const id of voters) {

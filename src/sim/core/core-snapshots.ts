@@ -91,14 +91,14 @@ export class CoreSnapshots {
     const file = this.files.size + 1;
     const configuration = node.up.state.log.configurations.payloadAt(index);
     this.files.set(file, { bytes: new Prng(file).bytes(bytes), hash, configuration });
-    node.unpublished = { index, term: node.up.termAt(index), id: file, bytes };
+    node.unpublished = { index, term: node.up.status.log.termAt(index), id: file, bytes };
   }
 
   /** Publishes the written snapshot. The node keeps the newest two, and those being sent. */
   publish(id: number): void {
     const node = this.cluster.node(id);
     const { unpublished: snapshot, image } = node;
-    if (snapshot === null || node.up.stableIndex < snapshot.index) return;
+    if (snapshot === null || node.up.status.stableIndex < snapshot.index) return;
     node.unpublished = null;
     const pins = node.up.snapshotPins(this.cluster.nowMs);
     const isPinned = (one: SnapshotInfo) => pins.some((pin) => isSameSnapshot(pin, one));
@@ -178,7 +178,8 @@ export class CoreSnapshots {
 
   private received(node: CoreNode, snapshot: SnapshotInfo): void {
     const { nowMs, witnesses } = this.cluster;
-    const { lastIndex, commitIndex } = node.up;
+    const { commitIndex, log } = node.up.status;
+    const { lastIndex } = log;
     const before = { lastIndex, commitIndex };
     const { configuration } = this.fileOf(snapshot);
     this.cluster.act(node.id, (raft) => {
@@ -189,7 +190,7 @@ export class CoreSnapshots {
 }
 
 function entryOf({ up, image }: CoreNode, at: Index): Entry {
-  const inMemory = up.entriesInMemory(at, 0, at);
+  const inMemory = up.status.log.entriesInMemory(at, 0, at);
   const entry = inMemory?.[0] ?? image.entries[at - image.base.index - 1];
   assert(entry?.index === at, () => `entry ${at} is neither in memory nor on disk`);
   return entry;

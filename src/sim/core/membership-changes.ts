@@ -50,7 +50,7 @@ export class MembershipChanges {
   /** Asks each node that leads for a random change. */
   change(cluster: CoreCluster, log: (line: string) => void): void {
     for (const leader of cluster.leaders()) {
-      const { configuration, membership } = cluster.raft(leader);
+      const { configuration, membership } = cluster.raft(leader).status;
       if (configuration === null || membership.outgoing.length > 0) continue;
       const next = this.next(cluster, whole(configuration));
       if (next === null) continue;
@@ -89,7 +89,7 @@ export class MembershipChanges {
     const first = { voters: this.firstVoters, outgoing: [], learners: [] };
     const known = nodes.flatMap(({ image, raft }) => {
       const durable = new ConfigurationHistory(first, snapshots.configurationsOf(image));
-      return [durable.membership, durable.previous, raft?.membership ?? first];
+      return [durable.membership, durable.previous, raft?.status.membership ?? first];
     });
     const sets = this.weight === 0 ? [this.firstVoters] : known.flatMap(setsOf);
     return sets.every((voters) => voters.filter(isLost).length <= (voters.length - 1) / 2);

@@ -223,7 +223,7 @@ export class Torture {
    */
   private separate(node: CoreNode): void {
     const { cluster, random } = this;
-    const hears = node.raft !== null && node.raft.role !== 'leader' && random.chance(0.7);
+    const hears = node.raft !== null && node.raft.status.role !== 'leader' && random.chance(0.7);
     if (hears) {
       this.propose();
       cluster.deliverAll();
@@ -235,7 +235,7 @@ export class Torture {
     }
     this.isolate(node);
     // An isolated leader appends entries that no other node will receive.
-    for (let i = random.below(6); i > 0 && node.raft?.role === 'leader'; i--) this.propose();
+    for (let i = random.below(6); i > 0 && node.raft?.status.role === 'leader'; i--) this.propose();
     if (!hears) return;
     for (let at = cluster.messages.length - 1; at >= 0; at--) cluster.loseAt(at);
     for (const { id, raft } of cluster.nodes) if (raft !== null) cluster.persist(id);

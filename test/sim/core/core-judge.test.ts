@@ -113,12 +113,12 @@ describe('core judge: leaders and logs', () => {
     harness.isolate(5);
     harness.cut(1, 4);
     harness.elect(1);
-    assert.equal(harness.raft(1).commitIndex, 3);
+    assert.equal(harness.raft(1).status.commitIndex, 3);
     harness.heal();
     harness.isolate(5);
     // Node 4 gets one entry at a time, read back from the leader's disk, with the leader's commit
     // index.
-    const isWaiting = () => harness.raft(4).commitIndex < 2;
+    const isWaiting = () => harness.raft(4).status.commitIndex < 2;
     while (isWaiting()) {
       if (harness.messages.length === 0) harness.timeout(1);
       while (harness.messages.length > 0 && isWaiting()) {
