@@ -149,6 +149,26 @@ describe('a cluster for tests', () => {
     await all;
   });
 
+  it('does the same in one long advance as in many short ones', async () => {
+    const handOver = async (seed: number, steps: number) => {
+      await using cluster = await testCluster({ seed });
+      const [first, second] = [cluster.connect(), cluster.connect()];
+      const { clock } = second.map('');
+      const ledAtMs: number[] = [];
+      for (const db of [first, second]) {
+        db.elect('e', { ttl: '3s' }, () => void ledAtMs.push(clock.now()));
+        await cluster.advance('1s');
+      }
+      await first.end();
+      const beganMs = clock.now();
+      for (let i = 0; i < steps; i++) await cluster.advance(2000 / steps);
+      assert.equal(Math.round(clock.now() - beganMs), 2000);
+      assert.equal(ledAtMs.length, 2);
+      return ledAtMs;
+    };
+    for (const seed of [1, 2]) assert.deepEqual(await handOver(seed, 1), await handOver(seed, 8));
+  });
+
   it('is open to other clients', async () => {
     await using cluster = await testCluster();
     const redis = new Redis(await cluster.listen());

@@ -34,6 +34,13 @@ export interface ClusterHost extends Pick<DatabaseHost, 'newAbort' | 'realTimer'
 /** A node by its name, such as `n1`, or by its present role. */
 export type NodeChoice = 'leader' | 'follower' | (string & {});
 
+/** A call of `advance` that hasn't ended. */
+interface Advance {
+  readonly untilMs: number;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
 const DEADLINE = '10s';
 /** How long time still passes after the last call, so that nodes can deliver things such as messages. */
 const SETTLE_MS = 100;
@@ -61,6 +68,7 @@ export class SimulatedCluster {
   /** The simulated network from which `dial` connects, on behalf of clients outside the simulation. */
   private door: Network | null = null;
   private readonly pending: PendingCalls;
+  private readonly advances = new Set<Advance>();
   private recoveredAtMs = 0;
   private hasCuts = false;
   private settledAtMs = 0;
@@ -150,10 +158,13 @@ export class SimulatedCluster {
     return first!.term < 0 ? null : first!.member.name;
   }
 
-  /** Lets time pass, for the cluster and its clients. It takes no real time. */
+  /** Lets time pass, for the cluster and its clients. It only takes the time to compute it. */
   async advance(duration: Duration): Promise<void> {
     const untilMs = this.scheduler.nowMs + msOf(duration, 'the duration');
-    await this.runUntil(() => this.scheduler.nowMs >= untilMs, untilMs);
+    await new Promise<void>((resolve, reject) => {
+      this.advances.add({ untilMs, resolve, reject });
+      void this.run();
+    });
   }
 
   /** Ends the process of a node at once. Its disk stays. @returns its name */
@@ -283,9 +294,10 @@ export class SimulatedCluster {
   /** Whether all nodes have caught up, and have had time to deliver the resulting messages. */
   private hasSettled(): boolean {
     const { nowMs } = this.scheduler;
-    const last = Math.max(...this.nodes.map(({ lastIndex }) => lastIndex));
-    const isBehind = nowMs < this.caughtUpAtMs && !this.nodes.every((one) => one.hasApplied(last));
-    if (isBehind) this.settledAtMs = nowMs + SETTLE_MS;
+    if (nowMs < this.caughtUpAtMs) {
+      const last = Math.max(...this.nodes.map(({ lastIndex }) => lastIndex));
+      if (!this.nodes.every((one) => one.hasApplied(last))) this.settledAtMs = nowMs + SETTLE_MS;
+    }
     return nowMs >= this.settledAtMs;
   }
 
@@ -294,29 +306,51 @@ export class SimulatedCluster {
     return pending.needTime || (pending.count > 0 && this.scheduler.nowMs < this.recoveredAtMs);
   }
 
-  /** Lets time pass while a call needs it, and shortly after the last one. */
+  private isIdle(): boolean {
+    return !this.needsTime() && this.hasSettled() && this.advances.size === 0;
+  }
+
+  /**
+   * Lets time pass for `advance`, while a call needs it, and shortly after the last call. This is the
+   * only loop that moves time: a second one would go on before the program has reacted to the first.
+   */
   private async run(): Promise<void> {
     if (this.isRunning) return;
     this.isRunning = true;
-    const isIdle = () => !this.needsTime() && this.hasSettled();
-    await this.runUntil(isIdle, Number.POSITIVE_INFINITY);
-    this.isRunning = false;
+    try {
+      while (!this.isClosed) {
+        // The caller may be in the middle of a call, and the program may have work to do first.
+        await new Promise<void>((resolve) => this.host.soon(resolve));
+        if (this.isClosed || this.isIdle()) break;
+        this.step();
+      }
+      for (const { resolve } of this.advances) resolve();
+    } catch (error) {
+      if (this.advances.size === 0) throw error;
+      for (const { reject } of this.advances) reject(error);
+    } finally {
+      this.advances.clear();
+      this.isRunning = false;
+    }
   }
 
-  private async runUntil(isDone: () => boolean, untilMs: number): Promise<void> {
-    // The caller may be in the middle of a call, and the program may have work to do first.
-    await new Promise<void>((resolve) => this.host.soon(resolve));
-    while (!isDone() && !this.isClosed) {
-      const { count } = this.pending;
-      let events = 0;
-      this.hasClientRun = false;
-      const mustWait = () => {
-        this.afterEvent();
-        if (this.hasClientRun) return true;
-        return ++events > EVENTS_PER_STEP || this.pending.count < count || isDone();
-      };
-      if (!this.scheduler.runUntil(mustWait, untilMs)) this.scheduler.run(untilMs);
-      await new Promise<void>((resolve) => this.host.soon(resolve));
+  /** Runs events until the program may have something to react to, such as the end of an `advance`. */
+  private step(): void {
+    const untilMs = Math.min(...Array.from(this.advances, (advance) => advance.untilMs));
+    const { count } = this.pending;
+    let events = 0;
+    this.hasClientRun = false;
+    const mustWait = () => {
+      this.afterEvent();
+      if (this.hasClientRun) return true;
+      return ++events > EVENTS_PER_STEP || this.pending.count < count || this.isIdle();
+    };
+    if (this.scheduler.runUntil(mustWait, untilMs)) return;
+    this.scheduler.run(untilMs);
+    for (const advance of this.advances) {
+      if (advance.untilMs > untilMs) continue;
+      this.advances.delete(advance);
+      advance.resolve();
     }
   }
 }
