@@ -8,6 +8,7 @@ import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Activity } from './activity.ts';
 import { nameOf } from './arguments.ts';
+import { isPromise } from './schema.ts';
 import { Turns } from './turns.ts';
 import { UnknownOptions } from './unknown-options.ts';
 
@@ -55,6 +56,7 @@ export class Caller {
   readonly writers: Turns;
   /** The commands that wait for an asynchronous schema, and those that must not overtake them. */
   private readonly unsent: Turns;
+  private readonly warnedOf = new Set<string>();
   private readonly answered = (): void => this.activity.finish('command');
 
   constructor(client: Client, host: DatabaseHost, timeoutMs: number) {
@@ -144,12 +146,19 @@ export class Caller {
    */
   report(subject: string, problem: unknown, listener?: (error: Error) => void): void {
     const error = isError(problem) ? problem : new Error(String(problem));
+    const warn = (thrown: unknown) => this.host.warn(`${subject}: ${String(thrown)}`);
     try {
-      if (listener === undefined) this.host.warn(`${subject}: ${error.message}`);
-      else listener(error);
+      if (listener === undefined) warn(error.message);
+      else catchRejection(listener(error), warn);
     } catch (thrown) {
-      this.host.warn(`${subject}: ${String(thrown)}`);
+      warn(thrown);
     }
+  }
+
+  /** Warns of a mistake in the program, once for each topic. */
+  warnOnce(topic: string, message: string): void {
+    if (!this.warnedOf.has(topic)) this.host.warn(message);
+    this.warnedOf.add(topic);
   }
 
   /** Runs a call that also waits between its commands. */
@@ -162,6 +171,11 @@ export class Caller {
       transport.callsChanged?.(-1);
     }
   }
+}
+
+/** Takes what a listener has returned. If it is asynchronous, its rejection would end the process. */
+export function catchRejection(returned: unknown, onError: (error: unknown) => void): void {
+  if (isPromise(returned)) returned.then(undefined, onError);
 }
 
 /** Unlike `instanceof`, this also knows the errors of another realm, as in Jest. */

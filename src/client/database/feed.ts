@@ -1,6 +1,6 @@
 import { type Change, type ChangesOptions, replyOf } from '../changes.ts';
 import { argumentOf } from './arguments.ts';
-import type { Caller } from './caller.ts';
+import { type Caller, catchRejection } from './caller.ts';
 import { Cancellation } from './cancellation.ts';
 import type { OptionNames } from './unknown-options.ts';
 
@@ -37,7 +37,9 @@ export class Feed<T> implements AsyncIterable<T> {
     const warn = (reason: string | null) => {
       if (reason !== null) caller.report(`${prefix}*`, `changes are delayed: ${reason}`);
     };
-    const { onTrouble = warn, signal } = options;
+    const { onTrouble: listener = warn, signal } = options;
+    const onTrouble = (reason: string | null) =>
+      catchRejection(listener?.(reason), (error) => caller.report(`${prefix}*`, error));
     const now = ['CHANGES', '', 'FROM', 'NOW'];
     const from = options.from ?? replyOf(await caller.command(now, signal ? { signal } : {})).next;
     const cancellation = new Cancellation(signal, caller.activity.ending);

@@ -2,7 +2,7 @@ import { utf8Decode } from '../../base/utf8.ts';
 import { type Change, TooOldError } from '../changes.ts';
 import { UnavailableError } from '../errors.ts';
 import { inBackground } from '../transport.ts';
-import type { Caller } from './caller.ts';
+import { type Caller, catchRejection } from './caller.ts';
 import { Cancellation } from './cancellation.ts';
 import { isOutage } from './outage.ts';
 import { copyPrefix } from './prefix-copy.ts';
@@ -14,8 +14,8 @@ import type { OptionNames } from './unknown-options.ts';
 export interface MirrorOptions<T> {
   /** Called after each change of the copy. The copy then has all changes of the same transaction. */
   readonly onChange?: (change: TypedChange<T>) => void;
-  /** A value is invalid and was left out, or the copy can't follow the cluster. The mirror goes on by
-   *  itself. Default: a warning of the process. */
+  /** A value is invalid and was left out, `onChange` has failed, or the copy can't follow the cluster.
+   *  The mirror goes on by itself. Default: a warning of the process. */
   readonly onProblem?: (error: Error) => void;
 }
 
@@ -218,8 +218,9 @@ export class Mirror<T> implements Iterable<[string, T]> {
   }
 
   private notify(change: TypedChange<T>): void {
+    if (this.closing.aborted) return;
     try {
-      if (!this.closing.aborted) this.options.onChange?.(change);
+      catchRejection(this.options.onChange?.(change), (error) => this.report(error));
     } catch (error) {
       this.report(error);
     }

@@ -46,5 +46,62 @@ export function parsed<T>(
   return isPromise(result) ? result.then(accepted) : accepted(result);
 }
 
+/*
+ * A function that only checks is a common mistake: a predicate returns a boolean, an assertion nothing.
+ * One result can't tell it from a function that transforms, such as `Boolean`. So reads and `set` only
+ * warn. `update` refuses, because it would replace the data by something made of that result.
+ */
+
+const RULE = 'A function as schema must return the value, or throw.';
+
+const isFunction = <T>(schema: Schema<T> | undefined): schema is (value: unknown) => T =>
+  typeof schema === 'function' && !('~standard' in schema);
+
+/** Whether the result looks like a verdict on the value, and not like the value. */
+const isVerdict = (value: unknown, result: unknown): boolean =>
+  result === undefined ? value !== null : typeof result === 'boolean' && typeof value !== 'boolean';
+
+/** The same schema. If it is a function, it warns whenever it seems to return a verdict. */
+export function withWarning<T>(
+  schema: Schema<T> | undefined,
+  warn: (message: string) => void,
+): Schema<T> | undefined {
+  if (!isFunction(schema)) return schema;
+  return (value) => {
+    const seen = (result: T): T => {
+      if (isVerdict(value, result))
+        warn(`the schema returned ${result}, which reads take as the value. ${RULE}`);
+      return result;
+    };
+    const result = schema(value);
+    return isPromise(result) ? (result.then(seen) as T) : seen(result);
+  };
+}
+
+/**
+ * Checks that an update may build on what the schema has made of a stored text.
+ * @throws UsageError if that is a verdict
+ */
+export async function checkUpdatable<T>(
+  schema: Schema<T> | undefined,
+  text: string,
+  result: T,
+  key: string,
+): Promise<void> {
+  if (!isFunction(schema) || (result !== undefined && typeof result !== 'boolean')) return;
+  if (!isVerdict(JSON.parse(text), result)) return;
+  if (result !== undefined && (await keepsBooleans(schema))) return;
+  throw new UsageError(`${key} was not updated: its schema returned ${result}. ${RULE}`);
+}
+
+/** An update stores a result of the schema. So a transform to boolean must read both of them back. */
+async function keepsBooleans(schema: (value: unknown) => unknown): Promise<boolean> {
+  try {
+    return (await schema(true)) === true && (await schema(false)) === false;
+  } catch {
+    return false;
+  }
+}
+
 export const isPromise = <T>(value: T | Promise<T>): value is Promise<T> =>
   typeof (value as Partial<Promise<T>> | null)?.then === 'function';

@@ -90,6 +90,7 @@ async function finish<T>(
     return null;
   }
   await run.settle();
+  run.seal();
   const committed = run.commit();
   onSent();
   return (await committed) ? { value } : null;

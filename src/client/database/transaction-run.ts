@@ -23,6 +23,9 @@ export type KeysAtOnce = ReadonlyMap<string, Found>;
 /** The number of the command that has failed in a TRANSACTION … ATOMIC, and its own error. */
 const UNDONE = /^EXECABORT command (\d+) [^:]*: (.*) \(TRANSACTION/s;
 
+const TOO_LATE =
+  'a write to a transaction was dropped, because its function had already returned. Await all that uses tx.';
+
 /** One run of the function of a transaction or update: what it has read, and what it wants to write. */
 export class TransactionRun {
   private readonly caller: Caller;
@@ -32,6 +35,7 @@ export class TransactionRun {
   /** The reads that have returned. None of these keys may change before the commit. */
   private readonly found = new Map<string, Found>();
   private readonly commands: (readonly Argument[])[] = [];
+  private isSealed = false;
 
   constructor(caller: Caller, prefetched: KeysAtOnce = new Map()) {
     this.caller = caller;
@@ -70,7 +74,13 @@ export class TransactionRun {
 
   /** Adds any command on data to the commit, also a script. If it fails there, all others are undone. */
   write(command: readonly Argument[]): void {
-    this.commands.push(command);
+    if (this.isSealed) this.caller.warnOnce(TOO_LATE, TOO_LATE);
+    else this.commands.push(command);
+  }
+
+  /** Takes no more writes. A late one doesn't throw, because it comes from code that nothing awaits. */
+  seal(): void {
+    this.isSealed = true;
   }
 
   /** Waits for the reads that the function has started but not awaited. */

@@ -11,7 +11,7 @@ import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { keysWith } from './key-scan.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
-import { isPromise, parsed, type Schema } from './schema.ts';
+import { checkUpdatable, isPromise, parsed, type Schema, withWarning } from './schema.ts';
 import { storedEntries } from './stored-entries.ts';
 import { transact } from './transact.ts';
 import type { OptionNames } from './unknown-options.ts';
@@ -20,7 +20,7 @@ import { type DeleteOptions, type SetOptions, Values, wordsOf } from './values.t
 export interface MapOptions<T> {
   /** Time to live of each value. Default: none. */
   readonly ttl?: Duration;
-  /** Checks each value that is read or written. */
+  /** Checks each value that is read or written. A function must return the value, or throw. */
   readonly schema?: Schema<T>;
 }
 
@@ -60,7 +60,10 @@ export class TypedMap<T> {
     this.prefix = prefix;
     this.caller = caller;
     caller.options.check('map', options, MAP_OPTIONS);
-    this.options = { ...options };
+    const schema = options?.schema;
+    // The topic is the source text, because a program may make the same map for each request.
+    const warn = (message: string) => caller.warnOnce(String(schema), `${prefix}*: ${message}`);
+    this.options = { ...options, ...(schema && { schema: withWarning(schema, warn)! }) };
     this.texts = new Values(caller, asText);
   }
 
@@ -115,8 +118,10 @@ export class TypedMap<T> {
       body: async (run) => {
         const { value: bytes } = await run.read(full);
         if (bytes === null && initial === undefined) return null;
+        const stored = bytes === null ? null : utf8Decode(bytes);
         // `change` may modify its argument, and may run again.
-        const old = bytes === null ? copied(initial!) : await this.parsed(key, utf8Decode(bytes));
+        const old = stored === null ? copied(initial!) : await this.parsed(key, stored);
+        if (stored !== null) await checkUpdatable(this.options.schema, stored, old, full);
         const value = await change(old);
         if (value === null) run.write(['DEL', full]);
         else {
@@ -206,7 +211,12 @@ export class TypedMap<T> {
 }
 
 function jsonOf(value: unknown, key: string): string {
-  const text = JSON.stringify(value);
-  if (text !== undefined) return text;
-  throw new UsageError(`the value of ${JSON.stringify(key)} can't be stored as JSON`);
+  let reason = '';
+  try {
+    const text = JSON.stringify(value);
+    if (text !== undefined) return text;
+  } catch (error) {
+    reason = `: ${String(error)}`;
+  }
+  throw new UsageError(`the value of ${JSON.stringify(key)} can't be stored as JSON${reason}`);
 }

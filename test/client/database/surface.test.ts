@@ -14,6 +14,56 @@ const schemaOf = <T>(validate: (value: unknown) => Result<T>): StandardSchema<T>
 const number = (value: unknown): Awaited<Result<number>> =>
   typeof value === 'number' ? { value } : { issues: [{ message: 'must be a number' }] };
 
+describe('a mistake of the program', () => {
+  it("is a UsageError if JSON can't hold a value", async () => {
+    const map = (await start()).cluster.connect().map('m:');
+    const circle: unknown[] = [];
+    circle.push(circle);
+    for (const value of [1n, circle]) {
+      await assert.rejects(map.set('a', value), UsageError);
+      await assert.rejects(
+        map.update('a', () => value, { initial: 0 }),
+        UsageError,
+      );
+    }
+  });
+
+  it('is one warning if it writes to a transaction that has ended', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const tx = await db.transaction((scope) => scope);
+    tx.set('late', 1);
+    tx.increment('late');
+    assert.deepEqual([await db.get('late'), warnings.length], [null, 1]);
+    assert.match(warnings[0]!, /was dropped/);
+  });
+
+  it('is a warning if an asynchronous listener rejects', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const fail = (name: string) => () => Promise.reject(new Error(`in ${name}`));
+    const told: string[] = [];
+    await db
+      .map('m:')
+      .mirror({ onChange: fail('onChange'), onProblem: ({ message }) => told.push(message) });
+    await db.set('m:a', 1);
+    await cluster.advance('1s');
+    assert.deepEqual(told, ['in onChange']);
+
+    await db.subscribe('news', { onGap: fail('onGap'), onProblem: fail('onProblem') });
+    const changes = await db.changes('none:', { onTrouble: fail('onTrouble') });
+    const reading = changes[Symbol.asyncIterator]().next();
+    for (const name of cluster.names) cluster.kill(name);
+    await cluster.advance('20s');
+    for (const name of cluster.names) cluster.restart(name);
+    await cluster.advance('20s');
+    changes.close();
+    await reading;
+    for (const name of ['onGap', 'onProblem', 'onTrouble'])
+      assert.match(warnings.join(), new RegExp(`in ${name}`));
+  });
+});
+
 describe('a schema', () => {
   it('that is also a function is used as a Standard Schema', async () => {
     const db = (await start()).cluster.connect();
@@ -41,6 +91,36 @@ describe('a schema', () => {
       );
       assert.equal(await numbers.get('1'), 1);
     }
+  });
+
+  it('that only checks causes one warning, and no update builds on its result', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const schemas: ((value: unknown) => unknown)[] = [
+      (value) => typeof value === 'object',
+      async (value) => value !== null,
+      (value) => assert.ok(value),
+    ];
+    for (const [i, schema] of schemas.entries()) {
+      const map = () => db.map('p:', { schema });
+      await map().set('a', { n: 1 });
+      for (const changed of [{ seen: 1 }, true, null]) {
+        await assert.rejects(
+          map().update('a', () => changed),
+          { code: 'USAGE', message: /must return the value/ },
+        );
+      }
+      assert.deepEqual([await db.get('p:a'), warnings.length], ['{"n":1}', i + 1]);
+    }
+  });
+
+  it('may turn values into booleans', async () => {
+    const db = (await start()).cluster.connect();
+    await db.set('flag:a', 1);
+    const flags = db.map<boolean>('flag:', { schema: Boolean });
+    assert.equal(await flags.get('a'), true);
+    await flags.update('a', (isOn) => !isOn);
+    assert.equal(await db.get('flag:a'), 'false');
   });
 
   it("doesn't transform what is stored", async () => {
