@@ -65,7 +65,7 @@ Every node, leader or not, answers \`WAIT\` and the commands about connections, 
 - \`CLUSTER COUNTKEYSINSLOT\` looks at every key. A key that is created or deleted meanwhile may be counted or not.
 - \`HELLO\` returns \`server dkvs\` and \`mode cluster\`. \`HELLO\` and \`INFO\` report Redis ${redis.version}.0, for clients that choose commands by
   version. The version of DKVS is \`dkvs_version\` in \`INFO\`.
-- \`CONFIG GET\` knows many Redis settings, the default of \`--reads\`, and every limit of the node: \`CONFIG GET *-max\`. Which ones \`CONFIG SET\` changes is [below](#others).
+- \`CONFIG GET\` knows many Redis settings, the default of \`--reads\`, and many limits of the node: \`CONFIG GET *-max\`. Which ones \`CONFIG SET\` changes is [below](#others).
 `;
 
 /** @param {{ name: string }[]} commands @param {{ name: string, lack: string }[]} planned */

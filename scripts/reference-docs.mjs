@@ -105,7 +105,7 @@ async function limitsPage() {
     'Limits',
     '`src/base/limits.ts`, `src/lua/limits.ts` and other constants',
     'These are the defaults. `--key-bytes-max`, `--value-bytes-max` and `--max-clients` [change three of them](settings.md), and\n' +
-      'raise those that depend on them. `CONFIG GET *-max` shows the limits of a running node.',
+      'raise those that depend on them. `CONFIG GET *-max` shows many limits of a running node.',
     '## Data and commands',
     limits(rows('base/limits.ts', 'CommandLimits', defaultLimits), fixed),
     '## Scripts',

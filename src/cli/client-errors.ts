@@ -16,6 +16,10 @@ const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
 export const START_NODES = 'Start the nodes, or name them with --connect HOST:PORT,…';
 /** What to do if a node accepts no connection like this one. */
 const CONNECTION_HINTS: ReadonlyMap<Finding['state'], string> = new Map([
+  [
+    'checks-login',
+    'A wrong login is answered slowly. Check --user and the password, or raise --timeout.',
+  ],
   ['tls-needed', 'Add --tls-ca FILE, with the authority of the nodes.'],
   ['not-tls', 'If the nodes are meant to run without TLS, say --tls=off.'],
   ['unknown-authority', 'Name the file with the authority of the nodes: --tls-ca FILE.'],

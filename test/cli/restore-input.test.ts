@@ -63,6 +63,7 @@ describe('a backup', () => {
     for (const input of [small, gzipSync(small)]) {
       assert.deepEqual(await restored('-', 1, input), expected);
       assert.match((await dkvs(['export', '--from', '-'], input)).out, /"greeting"/);
+      assert.match((await dkvs(['snapshot', 'verify', '-'], input)).out, /^ok: /);
     }
   });
 

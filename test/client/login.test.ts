@@ -145,6 +145,15 @@ describe('a client with a user', () => {
     assert.deepEqual([node.connections, other.connections], [1, 0]);
   });
 
+  it('says that the login is pending if the deadline comes first', async () => {
+    const cluster = new FakeCluster();
+    for (const id of [1, 2])
+      cluster.node(id, ([name]) => (name === 'PING' ? '+PONG\r\n' : silence));
+    const failure = clientOf(cluster, 'pw').command(SET, { deadlineMs: 500 }).catch(String);
+    await cluster.run(600);
+    assert.match(String(await failure), /hasn't answered the login yet/);
+  });
+
   it('leaves a node that stops while it checks the password', async () => {
     const cluster = new FakeCluster();
     cluster.node(1, ([name]) => (name === 'PING' ? '+PONG\r\n' : silence));

@@ -7,6 +7,9 @@ import { systemText } from '../../host/system-error.ts';
 import type { Chunks } from '../arguments/compressed-input.ts';
 import type { Io } from '../output/io.ts';
 
+/** What messages call the input `-`. */
+export const STANDARD_INPUT = 'standard input';
+
 /** The size of a read. No piece of a snapshot is larger. */
 export const READ_BYTES = 1024 * 1024;
 
@@ -27,7 +30,7 @@ export async function withBackup<T>(
   io: Io,
   use: (backup: BackupInput) => Promise<T>,
 ): Promise<T> {
-  const name = path === '-' ? 'standard input' : path;
+  const name = path === '-' ? STANDARD_INPUT : path;
   const opened: number[] = [];
   try {
     if (path !== '-') opened.push(openFile(path));

@@ -163,7 +163,11 @@ function nextStep({ isLocal, members, restored }: RestorePlan, settings: Setting
   const others = members.filter((member) => member.name !== name).map((member) => member.name);
   const first = others.length === 0 ? '' : `restore ${others.join(', ')} too, then `;
   const serve = `dkvs serve --name ${name} --cluster ${shellWord(settings.text('cluster'))} --data ${data}`;
-  if (isLoopback(host)) return `${first}start it: ${serve}`;
+  if (isLoopback(host)) {
+    const flags =
+      'Add the flags or the --config with its TLS and peer secret, or --tls=off to do without.';
+    return `${first}start it: ${serve}\n  ${flags}`;
+  }
   const { authority, node } = certificateFiles(SECRETS);
   const hosts = shellWord([...new Set(members.map((member) => member.host))].join(','));
   return [

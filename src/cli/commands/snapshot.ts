@@ -1,7 +1,8 @@
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { bytesText, counted } from '../../host/texts.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';
+import { STANDARD_INPUT, withBackup } from '../backup/backup-input.ts';
 import {
   configurationOf,
   countExpiring,
@@ -26,7 +27,7 @@ export const command: CliCommand = {
     'keys, and how many of them have a TTL ("expiring": null if the file is corrupt).',
     'verify reads the whole file and checks every checksum, every item, and the hash of the state. It',
     'exits with 0 if the snapshot is intact. Otherwise it exits with 1 and says which block is corrupt.',
-    'For a data directory DIR, both read all its snapshots, newest first.',
+    'For a data directory DIR, both read all its snapshots, newest first. verify - reads a pipe.',
     'With --json, they print one object per line.',
   ],
   examples: [
@@ -43,7 +44,10 @@ export const command: CliCommand = {
     installNodeNative();
     const isJson = settings.flag('json');
     let code: ExitCode = ExitCode.Ok;
-    for (const file of snapshotFilesAt(path)) {
+    if (path === '-' && action === 'inspect') {
+      throw usageError('inspect needs a file', 'to check a pipe: dkvs snapshot verify -');
+    }
+    for (const file of path === '-' ? [path] : snapshotFilesAt(path)) {
       const isGood =
         action === 'verify' ? await verify(file, io, isJson) : await inspect(file, io, isJson);
       if (!isGood) code = ExitCode.Other;
@@ -81,7 +85,9 @@ async function inspect(file: string, io: Io, isJson: boolean): Promise<boolean> 
 
 async function verify(file: string, io: Io, isJson: boolean): Promise<boolean> {
   try {
-    const { snapshot, blocks, state } = await readSnapshotFile(file);
+    const { snapshot, blocks, state } = await (file === '-'
+      ? withBackup(file, io, readSnapshotFile)
+      : readSnapshotFile(file));
     const { index, term, id, bytes } = snapshot;
     const { revision, count: keys } = state;
     if (isJson) {
@@ -118,6 +124,6 @@ export function corruptError(file: string, error: unknown): unknown {
   return new CliError(
     ExitCode.Other,
     `${file} is not an intact backup: ${message} (byte ${offset})`,
-    `to see what is corrupt: dkvs snapshot verify ${file}`,
+    `to see what is corrupt: dkvs snapshot verify ${file === STANDARD_INPUT ? '-' : file}`,
   );
 }

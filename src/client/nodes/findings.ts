@@ -14,7 +14,7 @@ export interface Finding {
 }
 
 /** Why a node hasn't replied to commands. One that refuses a login has replied. */
-type Trouble = Exclude<ConnectionTrouble, 'login-refused'> | 'untried';
+type Trouble = Exclude<ConnectionTrouble, 'login-refused'> | 'untried' | 'checks-login';
 
 const TROUBLES: Record<Trouble, string> = {
   ...DIAL_TROUBLES,
@@ -22,6 +22,7 @@ const TROUBLES: Record<Trouble, string> = {
   foreign: 'not a DKVS client port',
   crowded: 'too many clients',
   untried: 'not asked in time',
+  'checks-login': "it runs, but hasn't answered the login yet",
   'tls-needed': 'it only accepts connections with TLS',
   'member-port': 'this port is for members, use the one for clients',
 };

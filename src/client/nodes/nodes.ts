@@ -280,6 +280,7 @@ function stateOf({ connection, trouble: last }: Node): Finding['state'] {
   const trouble = last === 'login-refused' ? 'answers' : last;
   if (connection === null) return trouble ?? 'untried';
   if (connection.isOpen) return connection.silentMs() > SILENT_MS ? 'silent' : 'answers';
+  if (connection.isCheckingLogin) return 'checks-login';
   // While the client reconnects again and again, the last failure is the best explanation.
   if (trouble !== null) return trouble;
   return connection.isConnected ? 'silent' : 'unreachable';
