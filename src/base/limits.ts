@@ -82,7 +82,8 @@ export interface Limits extends CommandLimits {
   /** Or the commands since the last one must have cost this much work (kv/work.ts), because a start
    *  would do it again. */
   readonly snapshotWorkMin: number;
-  /** The work of one command or transaction (kv/work.ts): some seconds, or about ten million elements. */
+  /** The work of one command or transaction (kv/work.ts): about ten million elements, or up to a
+   *  minute. */
   readonly entryWorkMax: number;
   /** The elements that one command returns. Clients with more unread bytes are disconnected anyway. */
   readonly replyBytesMax: number;

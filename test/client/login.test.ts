@@ -147,8 +147,10 @@ describe('a client with a user', () => {
 
   it('says that the login is pending if the deadline comes first', async () => {
     const cluster = new FakeCluster();
-    for (const id of [1, 2])
-      cluster.node(id, ([name]) => (name === 'PING' ? '+PONG\r\n' : silence));
+    const node = cluster.node(1, (args, time) => {
+      node.delayMs = args[0] === 'PING' ? 900 : 1; // for the next command, AUTH
+      return leads(args, time);
+    });
     const failure = clientOf(cluster, 'pw').command(SET, { deadlineMs: 500 }).catch(String);
     await cluster.run(600);
     assert.match(String(await failure), /hasn't answered the login yet/);

@@ -67,7 +67,29 @@ const LARGE: readonly string[] = [
   "for i = 1, 200000 do redis.call('SET', 'key:' .. i, i) end return 1",
 ];
 
+/** Each has millions of characters that are replaced. `String.replace` would keep an object for each. */
+const REPLACING: readonly string[] = [
+  "error(('a\\n'):rep(1e7))",
+  ...(runsAll
+    ? [
+        "return {ok = ('a\\n'):rep(1e7)}",
+        "return #('%q'):format(('a\\n'):rep(1e7))",
+        "return #cjson.encode(('a\\n'):rep(4e6))",
+        "return #('aB'):rep(1e7):upper()",
+        "redis.call('HSETEX', 'h', ('a\\n'):rep(1e7), 'FIELDS', 1, 'f', 'v')",
+        "redis.call('EXPIRE', 'k', 1, ('a\\n'):rep(1e7))",
+      ]
+    : []),
+];
+
 describe(`with a heap of ${HEAP_MIB} MiB`, () => {
+  for (const source of REPLACING) {
+    it(`the node survives: ${source}`, async () => {
+      const results = await apply([evalOf(source), ['SET', 'k', 'v']]);
+      assert.deepEqual(results[1], { outcome: 'simple', hasChanged: true });
+    });
+  }
+
   for (const source of GREEDY) {
     it(`a script is stopped and undone: ${source.slice(0, 100)}`, async () => {
       const [result] = await apply([evalOf(`redis.call('SET', 'k', 'v') ${source}`)]);

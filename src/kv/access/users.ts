@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { oneLine } from '../../base/one-line.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { murmur3 } from '../murmur3.ts';
@@ -187,6 +188,4 @@ export function applyRules(before: User, rules: readonly string[]): User | Error
 
 /** Redis's error for a wrong rule, with any password removed. */
 export const ruleError = (rule: string, why: string): ErrorReply =>
-  error(
-    `ERR Error in ACL SETUSER modifier '${withoutPassword(rule).replace(/[\r\n]/g, ' ')}': ${why}`,
-  );
+  error(`ERR Error in ACL SETUSER modifier '${oneLine(withoutPassword(rule))}': ${why}`);

@@ -1,3 +1,4 @@
+import { oneLine } from '../../base/one-line.ts';
 import type { Reply } from '../../base/reply.ts';
 import { type Edition, NEWEST_EDITION } from '../edition.ts';
 import { createEnvironment } from '../environment.ts';
@@ -10,7 +11,7 @@ import { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 import { compile, type InvalidScript, type Outcome, run, type Script } from '../script.ts';
 import { type CallCommand, redisLibrary } from './redis-library.ts';
-import { oneLine, ScriptReply } from './script-reply.ts';
+import { ScriptReply } from './script-reply.ts';
 
 /** The input of one run of a script. */
 export interface ScriptArguments {

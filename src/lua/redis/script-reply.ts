@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter, writeU32 } from '../../base/bytes.ts';
+import { oneLine } from '../../base/one-line.ts';
 import { readReply, writeHead, writeReply } from '../../base/packed-reply.ts';
 import { NULL, type Reply } from '../../base/reply.ts';
 import {
@@ -121,6 +122,3 @@ function integerOf(value: number): number | bigint {
   const whole = Math.trunc(value) + 0;
   return Number.isSafeInteger(whole) ? whole : BigInt(whole);
 }
-
-/** A status or an error has only one line. */
-export const oneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');

@@ -1,5 +1,6 @@
 import { HEAP } from '../limits.ts';
 import type { Memory } from '../runtime/memory.ts';
+import { flatCopy } from './flat-copy.ts';
 
 const PARTS_PER_CHUNK = 1024;
 const SLICE_LENGTH = 16 * 1024;
@@ -32,10 +33,11 @@ export class TextBuilder {
     this.parts = [];
   }
 
-  /** Adds what `convert` makes of each slice of a text. `String.replace` takes memory for each match. */
+  /** Adds what `convert` makes of each slice of a text. The result of `String.replace` keeps memory for
+   *  each match until it is copied. */
   addConverted(text: string, convert: (slice: string) => string): void {
     for (let at = 0; at < text.length; at += SLICE_LENGTH) {
-      this.add(convert(text.slice(at, at + SLICE_LENGTH)));
+      this.add(flatCopy(convert(text.slice(at, at + SLICE_LENGTH))));
     }
   }
 

@@ -2,6 +2,7 @@ import { byteString } from '../../../base/bytes.ts';
 import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { oneLine } from '../../../base/one-line.ts';
 import { array, type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { METADATA, READ_WRITE, WRITE } from '../../access/user.ts';
 import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
@@ -406,7 +407,7 @@ function parseSetOptions(args: readonly Uint8Array[]): SetOptions | ErrorReply {
     } else if (isWord(word, 'fnx') || isWord(word, 'fxx')) {
       if (condition !== 'none') return oneCondition;
       condition = isWord(word, 'fnx') ? 'nx' : 'xx';
-    } else return error(`ERR unknown argument: ${byteString(word).replace(/[\r\n]/g, ' ')}`);
+    } else return error(`ERR unknown argument: ${oneLine(byteString(word))}`);
   }
   return wrongArity('hsetex');
 }

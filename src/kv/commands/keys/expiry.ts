@@ -1,5 +1,6 @@
 import { byteString } from '../../../base/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { oneLine } from '../../../base/one-line.ts';
 import { bulk, type ErrorReply, error, integer, NULL } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -109,7 +110,7 @@ function parseExpire(
 
 /** Line ends in the option are replaced, because an error has only one line. */
 const unsupportedOption = (option: Uint8Array): ErrorReply =>
-  error(`ERR Unsupported option ${byteString(option).replace(/[\r\n]/g, ' ')}`);
+  error(`ERR Unsupported option ${oneLine(byteString(option))}`);
 
 export const persist = defineCommand({
   ...oneKey('persist'),
