@@ -217,7 +217,7 @@ export class ChangeFollower {
 
   private async refused(text: string): Promise<void> {
     if (errorCode(text) === 'TOOOLD') throw new TooOldError(text);
-    // A node that has just started may not know yet what the cluster can do. The others do.
+    // A node that has just started may not know the cluster's feature level yet, so the others are tried.
     if (!NOT_APPLIED_CODES.has(errorCode(text))) this.refusing.add(this.current);
     if (this.refusing.size === this.nodes.size) throw new ReplyError(text);
     await this.failed(text);

@@ -42,7 +42,7 @@ export interface StaleReply {
 const DEADLINE_MS = 2000;
 const ATTEMPT_MS = 400;
 const CONNECT_MS_MIN = 500;
-/** After this time, another attempt reaches a host sooner than the system's next one. */
+/** The longest connect timeout. After it, a new attempt is faster than TCP's next retransmission. */
 const CONNECT_MS_MAX = 5000;
 const PENDING_MAX = 65_536;
 
@@ -341,7 +341,8 @@ function kept(args: readonly Argument[]): readonly Argument[] {
   return args.every((arg) => typeof arg === 'string') ? args : args.map(copied);
 }
 
-/** Connects for as long as a command may take: a distant node needs several round trips. */
+/** Returns the transport with a connect timeout that follows the command timeout, because a distant node
+ *  needs several round trips. */
 function patient(transport: Transport, deadlineMs: number): Transport {
   const { clock, idleClock, login = null, network, reports } = transport;
   const connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, deadlineMs));

@@ -28,7 +28,7 @@ interface ErrorClass {
 }
 
 function isInstance(type: ErrorClass, value: unknown): boolean {
-  // A class of the program itself has no kind of its own.
+  // A subclass that the program has defined has no `kind`, so the normal `instanceof` applies.
   if (!Object.hasOwn(type, 'kind')) return Function.prototype[Symbol.hasInstance].call(type, value);
   let found: ErrorClass | null = value instanceof Error ? (value.constructor as ErrorClass) : null;
   while (found !== null && found.kind !== type.kind) found = Object.getPrototypeOf(found);

@@ -4,7 +4,8 @@ import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import { ANY_READ } from './messages/message-stream.ts';
 import type { AttemptOutcome } from './nodes/connection.ts';
 
-/** The second question costs the cluster a round of heartbeats, but more users have permission for it. */
+/** The commands that tell whether a node has a leader. The second costs the cluster a round of
+ *  heartbeats, but more users have permission for it. */
 const QUESTIONS: readonly (readonly string[])[] = [
   ['CLUSTER', 'INFO'],
   ['READS', 'index', ...ANY_READ],
@@ -16,7 +17,7 @@ const QUESTIONS: readonly (readonly string[])[] = [
  * cluster.
  */
 export class LeaderQuestion {
-  /** The first question that the user isn't known to lack permission for. */
+  /** The index in `QUESTIONS` of the first command that wasn't refused for lack of permission. */
   private allowed = 0;
 
   /** @returns null if the node didn't say */

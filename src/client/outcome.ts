@@ -32,15 +32,13 @@ export interface Recipient {
 export interface Turn {
   /** A retry could change the order: others come before this command, or were sent after it. */
   readonly hasOthers: boolean;
-  /** One of them has to be retried, so nothing may follow it yet. */
+  /** A command on one of its keys has to be retried, so nothing may follow it yet. */
   readonly isInterrupted: boolean;
-  /** Shared with the commands that wait for this one. */
+  /** The nodes that know of no leader. The commands that wait for this one share the record. */
   readonly leaderless: LeaderlessNodes;
-  /** This command has to be retried. */
+  /** Stops the queues of this command's keys, because it has to be retried. */
   interrupt(): void;
-  /**
-   * It had no effect, and never will have. Its call ends next, and another begins when it is its
-   * turn.
-   */
+  /** Returns the command to its queue: it had no effect, and never will. Its call ends next, and a new
+   *  one begins when it is its turn. */
   stepBack(): void;
 }

@@ -23,10 +23,8 @@ export interface Transport {
    * commands. Default: `clock.soon`, which may come later.
    */
   atEndOfTurn?(callback: () => void): void;
-  /**
-   * Called with 1 when a call begins to wait for the cluster, and with -1 when it ends. A simulated
-   * cluster lets time pass meanwhile.
-   */
+  /** Called with 1 when a call begins to wait for the cluster, and with -1 when it ends. A simulated
+   *  cluster advances its clock while calls wait. */
   callsChanged?(change: 1 | -1): void;
   /** Where the client reports commands and connections. Without it, the client reports nothing. */
   readonly reports?: Reports | null | undefined;

@@ -31,6 +31,7 @@ export const DIAL_TROUBLES: Record<DialTrouble, string> = {
   'certificate-needed': 'it only accepts clients with a certificate from its authority',
 };
 
-/** The sentence for a trouble that another node has told; perhaps of a newer build. */
+/** The text for a connection problem that another node has reported. A newer build may send unknown
+ *  ones. */
 export const dialTroubleText = (trouble: string): string =>
   new Map<string, string>(Object.entries(DIAL_TROUBLES)).get(trouble) ?? trouble;

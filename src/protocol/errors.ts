@@ -32,7 +32,7 @@ export function errorCode(text: string): string {
 export const NOTHING_APPLIED = '; nothing was applied';
 const MAY_BE_APPLIED = '; it may or may not be applied, now or later';
 
-/** The text of an error without its code and its promise, for use in another sentence. */
+/** The text of an error without its code and without `NOTHING_APPLIED`, for use in another sentence. */
 export function reasonIn(text: string): string {
   const reason = text.replace(/^[A-Z]+ /, '');
   const end = [NOTHING_APPLIED, MAY_BE_APPLIED].find((promise) => reason.endsWith(promise)) ?? '';
@@ -56,7 +56,7 @@ export const NOT_APPLIED_CODES: ReadonlySet<string> = new Set([
 export const TOO_MANY_CLIENTS = 'ERR max number of clients reached';
 /** The answer to a client without TLS, in plain text. */
 export const TLS_NEEDED = 'ERR this port only accepts connections with TLS';
-/** The answer to a client with TLS. */
+/** The answer to a TLS client without an accepted certificate. */
 export const CERTIFICATE_NEEDED =
   'ERR this node only accepts clients with a certificate from its authority';
 
@@ -257,7 +257,8 @@ export const transactionAborted: ErrorReply = error(
 /** EXEC itself was refused. @param why its own error */
 export const transactionRefused = (why: ErrorReply): ErrorReply =>
   error(`EXECABORT Transaction discarded because of: ${why.text.replace(/^ERR /, '')}`);
-/** With OPTIN a client asks before it caches a key, so DKVS can refuse that. */
+/** CLIENT TRACKING is accepted only with OPTIN: then a client asks before it caches a key, and DKVS can
+ *  refuse. */
 export const trackingNeedsOptIn: ErrorReply = error(
   'ERR CLIENT TRACKING ON is supported only with OPTIN: DKVS sends no invalidation messages',
 );

@@ -58,7 +58,7 @@ export interface ExplainedStep {
 
 /** What the node did, or what happened on the way to it. */
 export const stepTexts = {
-  /** On the leader: until the log had room for it. For a disk: until that was free. */
+  /** On the leader, the wait for room in the log. On a disk, the wait for the previous write. */
   queued: 'waited for its turn',
   appended: 'added it to the log',
   disk: 'wrote and synced it to disk',
@@ -69,7 +69,7 @@ export const stepTexts = {
   network: 'on the network',
   /** Network and disk together: the follower has an older build, which doesn't report its times. */
   follower: 'received it, and synced it to disk',
-  /** A majority had it on disk. The leader finished what came before. */
+  /** A majority had the entry on disk, and the leader was finishing earlier work. */
   quorum: 'committed it',
   applied: 'applied it to the data',
   replied: 'wrote the reply',

@@ -14,18 +14,20 @@ export interface NoLeader {
   readonly corrupt: readonly string[];
 }
 
-/** The sentence for people and for clients of Redis, with the facts for clients that ask for them.
- *  @param end what became of the command, or what to do */
+/**
+ * The CLUSTERDOWN error: a sentence for people, with `why` as details for clients that ask for them.
+ * @param end what became of the command, or what to do
+ */
 export const noLeaderError = (why: NoLeader, end: string): ErrorReply =>
   error(`CLUSTERDOWN ${noLeaderText(why)}${end}`, why);
 
-/** The facts in an error reply; null if it has none, as those of older nodes. */
+/** The details of a CLUSTERDOWN error; null if it has none, as in the errors of older nodes. */
 export function noLeaderIn(reply: RespValue): NoLeader | null {
   const details = reply.kind === 'error' ? reply.details : undefined;
   return details !== undefined && 'voters' in details ? (details as NoLeader) : null;
 }
 
-/** Without the end of the sentence. Older clients find the numbers in it. */
+/** The start of the error's sentence. Older clients parse the numbers in it. */
 export function noLeaderText(why: NoLeader): string {
   const { node, reached, term, voters } = why;
   const reach = reached === null ? '' : ` and ${reachesText(reached, voters)}`;
@@ -46,11 +48,12 @@ export function problemsOf({ corrupt, isDiskFull, node, voters }: NoLeader): rea
   return [...problems, found + wayOut];
 }
 
-/** `reaches 1 of 3 members, 2 needed`, about a node */
+/** A text about one node, such as `reaches 1 of 3 members, 2 needed`. */
 export const reachesText = (reached: number, voters: number): string =>
   `reaches ${reached} of ${voters} members, ${majorityOf(voters)} needed`;
 
-/** `1 of 3 nodes reachable, 2 needed`, as a client or an operator sees them. A majority needs no more. */
+/** A text such as `1 of 3 nodes reachable, 2 needed`. The last part is left out if a majority is
+ *  reachable. */
 export function reachableText(reached: number, voters: number): string {
   const needed = majorityOf(voters);
   const seen = `${reached} of ${voters} nodes reachable`;

@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 
-/** How long a sender relies on a new id. The cluster accepts it for 60 s. */
+/** How long a sender may use a new session id for a first write. The cluster accepts it for 60 s. */
 export const NEW_ID_MS = 30_000;
 /** How long a sender relies on an idle session. The cluster forgets it after 10 minutes. */
 const IDLE_MS = 5 * 60_000;
@@ -31,7 +31,7 @@ export class Session {
   }
 
   end(sequence: number): void {
-    // Otherwise the cluster would forget the reply to a write that is still to come.
+    // Acknowledging an unused sequence number would make the cluster forget the reply to a future write.
     assert(
       sequence <= this.lastSequence,
       () => `write ${sequence} of a session ended before it began`,

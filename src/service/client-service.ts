@@ -76,7 +76,7 @@ export class ClientService implements Service {
     this.router.close();
   }
 
-  // Turns.
+  // The replica calls these methods in each turn, which is one pass of its event loop.
 
   beginTurn(): void {
     this.connections.beginTurn();
@@ -117,7 +117,7 @@ export class ClientService implements Service {
     return this.connections.hasDeferred || this.router.isWaiting || this.router.reads.isReady;
   }
 
-  // The log.
+  // The replica calls these methods on events of the Raft log and on changes of leader.
 
   private get log(): ReplicaLog {
     return this.context.view.log!;
@@ -191,7 +191,7 @@ export class ClientService implements Service {
     subscriptions.disconnectAll();
   }
 
-  // Shutdown.
+  // The replica calls these methods when the node shuts down.
 
   get unanswered(): number {
     return this.router.unanswered;

@@ -30,7 +30,7 @@ export interface AnswerHost {
   readonly transport: Transport;
   /** Whether errors name the command, its key and the node in their message. */
   readonly detailedErrors: boolean;
-  /** Called once for each answer, when it is there. */
+  /** Called once for each answer, when its command has ended. */
   answered(answer: Answer): void;
 }
 
@@ -38,7 +38,7 @@ export interface AnswerHost {
 export class Answer implements Recipient {
   readonly args: readonly Argument[];
   readonly signal: CancelSignal | undefined;
-  /** Null until the call has handedOver, and if it never will. */
+  /** Null until the call has begun, and if it never will. */
   call: PendingCall | null = null;
   private readonly host: AnswerHost;
   /** When the call was made; null if no listener wants its duration. */
@@ -117,7 +117,7 @@ function errorOf(outcome: Failure, place: Place | null): DkvsError {
   const subject = `${command} ${shortened(key)}`.trim();
   switch (outcome.kind) {
     case 'refused': {
-      // The text begins with its code.
+      // The location is appended, because the message must begin with the error code.
       const where = node === undefined ? subject : `${subject} at ${node}`;
       return new ReplyError(place === null ? outcome.text : `${outcome.text} (${where})`);
     }

@@ -29,7 +29,7 @@ export interface CallOptions {
    */
   readonly patienceMs?: number | undefined;
   /** After this time without a reply, a read also goes to another node. After half of it without an open
-   *  connection, any command also waits for the others. */
+   *  connection, any command also waits for connections to the other nodes. */
   readonly attemptMs: number;
 }
 
@@ -60,7 +60,7 @@ export class Call {
   private readonly request: ClientRequest;
   private readonly options: CallOptions;
   private readonly deadlineAtMs: number;
-  /** Null: the command needn't keep an order. */
+  /** The command's place in the order of its keys; null if it needn't keep an order. */
   private readonly turn: Turn | null;
   private done: ((outcome: Outcome) => void) | null;
   /** The node that was asked last, or has replied. */
@@ -294,7 +294,7 @@ export class Call {
 
   /**
    * Called when one of the connections that the command waits for has opened.
-   * @returns false if another node has got the command, or a reply would come too late
+   * @returns false if the command was sent to another node, or a reply would come too late
    */
   private claim(attempt: Attempt, connection: Connection, address: Address): boolean {
     const { isRead } = this.options;
@@ -384,9 +384,9 @@ export class Call {
       }
       this.reason = `${formatAddress(address)} does not answer`;
       if (attempt.isSent) {
-        // A write that was sent can't go to another node. A read can, and this reply still counts
-        // if it comes first: otherwise a slow leader could never answer a read.
-        // A read among others would have to give up this reply, so it waits for the leader, too.
+        // A write that was sent can't go to another node. A read can, and this reply still counts if it
+        // comes first: otherwise a slow leader could never answer a read. A read that is ordered with
+        // other commands on its key would have to give up this reply, so it waits for the leader, too.
         const staysInOrder = this.turn?.hasOthers === true && this.nodes.isLeader(address);
         if ((!this.options.isRead || staysInOrder) && attempt !== this.inquiry) {
           this.endSearch();
@@ -394,7 +394,7 @@ export class Call {
           return;
         }
       } else if (attempt === this.inquiry || isOpen) {
-        // An open connection sends it as soon as the network takes more.
+        // The attempt is withdrawn, or an open connection would send it once its socket has room.
         this.live.get(attempt)?.withdraw(attempt);
         this.live.delete(attempt);
       } else {

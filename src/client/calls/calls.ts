@@ -95,7 +95,7 @@ export class Calls {
     return connection.isOpen && connection.silentMs() < this.attemptMs;
   }
 
-  /** The outcome of a command that no node has got in time. */
+  /** The outcome of a command that timed out before it was sent to any node. */
   unavailable(reason: string, { isRead }: CallOptions, leaderless: LeaderlessNodes): Outcome {
     const nodes = this.nodes.findings();
     const reply = leaderless.longestReply;
@@ -109,7 +109,7 @@ export class Calls {
     for (const call of this.listed()) call.giveUp(reason);
   }
 
-  // For direct calls.
+  // The methods that a `DirectCall` calls.
 
   remove(call: DirectCall): void {
     assert(this.direct[call.place] === call, () => 'a direct call has ended twice');
@@ -164,7 +164,7 @@ export class Calls {
     }
   }
 
-  /** The direct calls. Those that end meanwhile are left out. */
+  /** Iterates over the direct calls, skipping those that end during the iteration. */
   private *listed(): Generator<DirectCall, void, undefined> {
     for (const call of [...this.direct]) if (call.place >= 0) yield call;
   }
@@ -187,7 +187,8 @@ export class Calls {
     return clock.timer(this.lookAtMs, () => this.look());
   }
 
-  /** Hands over the direct calls whose node is silent, or whose deadline comes before the next look. */
+  /** Hands a direct call over to a `Call` if its node is silent, or its deadline is before the next
+   *  check. */
   private look(): void {
     const { attemptMs } = this;
     const soonMs = this.transport.clock.now() + attemptMs;
@@ -196,7 +197,7 @@ export class Calls {
     this.timer = null;
     for (const call of this.listed()) {
       const { connection } = call;
-      // Replies come in order: a node that sends any will send this one, too.
+      // Replies come in order, so a node that is still sending earlier replies doesn't count as silent.
       const silentMs =
         connection === null ? attemptMs : (silences.get(connection) ?? connection.silentMs());
       if (connection !== null) silences.set(connection, silentMs);

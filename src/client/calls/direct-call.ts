@@ -10,7 +10,7 @@ import { Read } from '../requests/read.ts';
 import type { Call, CallOptions } from './call.ts';
 import type { Calls } from './calls.ts';
 
-/** A shorter wait in the client's queue counts against the deadline. */
+/** A wait in the client's queue restarts the timeout only if it is longer than this. */
 const WAIT_MS = 100;
 
 /**
@@ -21,7 +21,7 @@ const WAIT_MS = 100;
 export class DirectCall extends Attempt {
   readonly options: CallOptions;
   deadlineAtMs: number;
-  /** Its place in the list of `Calls`, which writes it; -1 once it has ended or was handed over. */
+  /** Its index in the list of `Calls`, which sets it; -1 once it has ended or was handed over. */
   place = -1;
   /** Null until the client has found a node. */
   connection: Connection | null = null;
@@ -61,7 +61,10 @@ export class DirectCall extends Attempt {
     return this.options.patienceMs !== undefined && !this.isSent;
   }
 
-  /** It is about to be sent. @returns false if it would overtake a command that has to be retried */
+  /**
+   * Called just before the command is sent.
+   * @returns false if it would overtake a command that has to be retried
+   */
   leave(): boolean {
     if (this.recipient.turn?.isInterrupted) {
       this.handOver(null);
@@ -71,7 +74,7 @@ export class DirectCall extends Attempt {
     return true;
   }
 
-  /** The time limit begins again if it had to wait. */
+  /** Restarts the timeout if the command had to wait in the client's queue. */
   private restartClock(): void {
     if (this.options.patienceMs === undefined) return;
     const fullMs = this.calls.nowMs + this.options.patienceMs;
@@ -89,7 +92,7 @@ export class DirectCall extends Attempt {
     this.successor.giveUp(reason);
   }
 
-  /** Leaves the rest to a `Call`. @param outcome of this attempt; null: there is none yet */
+  /** Hands the command over to a `Call`. @param outcome of this attempt; null: there is none yet */
   handOver(outcome: AttemptOutcome | null): Call {
     this.calls.remove(this);
     if (this.mayWait) this.restartClock();

@@ -41,10 +41,8 @@ class KeyQueue {
   applied = 0;
   /** When the cluster last answered a command that others were waiting for. */
   answeredAtMs = Number.NEGATIVE_INFINITY;
-  /**
-   * The nodes that have had no leader since then. The next command may lack the time to find that
-   * out again.
-   */
+  /** The nodes that have reported no leader since `answeredAtMs`. The next command may lack the time to
+   *  find that out again. */
   leaderless: LeaderlessNodes | null = null;
 
   constructor(key: string) {
@@ -62,7 +60,7 @@ interface Link {
 
 /** A command with keys, from its call to its outcome. */
 export class OrderedCall implements Recipient, Turn {
-  /** Counts the calls of the client. */
+  /** The position of this call among all calls of the client. */
   readonly number: number;
   readonly request: ClientRequest;
   readonly options: CallOptions;
@@ -73,11 +71,11 @@ export class OrderedCall implements Recipient, Turn {
   running: Call | DirectCall | null = null;
   /** It was sent before its predecessor had ended. */
   hasFollowed = false;
-  /** The next outcome only means that it waits here again. */
+  /** The command returns to this queue, so the next outcome of its call isn't its result. */
   hasSteppedBack = false;
   /** Why the program no longer wants it; null: it does. */
   abortReason: string | null = null;
-  /** For the deadline, while it waits here. */
+  /** The timer for the deadline while the command waits here. */
   timer: Timer | null = null;
   private readonly order: KeyOrder;
 
@@ -117,7 +115,7 @@ export class OrderedCall implements Recipient, Turn {
     return this.links.some(({ queue }) => queue.applied > this.number);
   }
 
-  // For the running call.
+  // The members of `Turn`, which the running call uses.
 
   get turn(): Turn {
     return this;
@@ -198,7 +196,7 @@ export class KeyOrder {
     return call;
   }
 
-  /** Ends the commands that wait here. Final. */
+  /** Fails the commands that wait here, because the client is closed. */
   close(reason: string): void {
     this.closeReason = reason;
     for (const call of this.waiting) call.giveUp(reason);
@@ -211,7 +209,7 @@ export class KeyOrder {
       queue.running--;
     }
     const isAnswer = outcome.kind === 'reply' || outcome.kind === 'refused';
-    // The read ran before the retry of an earlier command.
+    // A read that ran before the retry of an earlier command has to run again.
     const isEarly =
       isAnswer && call.options.isRead && call.hasFollowed && (!call.isFirst || call.isInterrupted);
     if (call.hasSteppedBack || isEarly) {
@@ -287,7 +285,7 @@ export class KeyOrder {
     call.timer = null;
   }
 
-  /** Ends a waiting command whose time is over. @returns false if it isn't */
+  /** Fails a waiting command whose deadline has passed. @returns false if it still has time */
   private expire(call: OrderedCall): boolean {
     const { patienceMs } = call.options;
     for (const { queue } of patienceMs === undefined ? [] : call.links) {
@@ -298,7 +296,7 @@ export class KeyOrder {
     return true;
   }
 
-  /** The command had no effect, and waits for its turn again. */
+  /** Puts a command that had no effect back, to wait for its turn again. */
   private takeBack(call: OrderedCall): void {
     const reason = call.abortReason ?? this.closeReason;
     if (reason !== null) {

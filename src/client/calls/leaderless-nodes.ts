@@ -1,7 +1,7 @@
 import { type Address, formatAddress } from '../address.ts';
 import type { NodeError } from '../nodes/findings.ts';
 
-/** A node may take longer the next time, by this factor. */
+/** The next "no leader" reply may be slower than the earlier ones by this factor. */
 const AGAIN_FACTOR = 1.1;
 /** The delay of any reply on a busy machine. */
 const AGAIN_MS = 50;
@@ -32,7 +32,7 @@ export class LeaderlessNodes {
     return replies[0] ?? null;
   }
 
-  /** How long another such reply may take; without any, no time. */
+  /** How long the next "no leader" reply may take; -Infinity if there was none so far. */
   get nextReplyMs(): number {
     if (this.replies.size === 0) return Number.NEGATIVE_INFINITY;
     return AGAIN_FACTOR * Math.max(...[...this.replies.values()].map(({ ms }) => ms)) + AGAIN_MS;

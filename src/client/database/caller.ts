@@ -16,10 +16,11 @@ import { UnknownOptions } from './unknown-options.ts';
 export interface DatabaseHost {
   /** A name for one holder of a lock. It names this process, and no two calls return the same. */
   newOwner(): string;
-  /** A monotonic clock that goes on while the process is blocked or the machine suspended, because locks
-   *  expire meanwhile. */
+  /** A monotonic clock that keeps running while the process is paused or the machine suspended, because
+   *  locks expire during that time, too. */
   readonly leaseClock: Pick<Clock, 'now' | 'timer'>;
-  /** Only if the client's time is simulated, and so may stand still while the program works. */
+  /** A real-time timer. It exists only if the client's clock is simulated, and so may stop while the
+   *  program runs. */
   readonly realTimer?: ((ms: number, callback: () => void) => Timer) | undefined;
   /** A signal that the platform's functions accept, such as `fetch`. */
   newAbort(): AbortHandle;
@@ -81,7 +82,7 @@ export class Caller {
     options?: CommandOptions,
     check?: Promise<unknown>,
   ): Promise<Answer> {
-    // It may be rejected before the command has its turn.
+    // `check` may reject before anything awaits it, which must not be an unhandled rejection.
     check?.catch(() => {});
     if (!this.activity.accepts('command') && !this.client.isClosed) {
       return Promise.reject(Object.assign(new UnavailableError(CLOSED), placeOf(args, null)));
@@ -98,12 +99,12 @@ export class Caller {
     options: CommandOptions | undefined,
     check: Promise<unknown> | undefined,
   ): Promise<Answer> {
-    // Any argument of an unknown command may be a key. A checked command has one key.
+    // Any argument of an arbitrary command may be a key. A command with a schema check has one key.
     const keys = args.slice(1, check === undefined ? args.length : 2).map(nameOf);
     const copy = { ...options };
     const { answer } = await this.unsent.take(keys, async (awaitProgram) => {
       if (check !== undefined) await awaitProgram(check);
-      // The turn ends when the command is sent, not when it is answered.
+      // The next command on these keys may go once this one is sent, without waiting for its reply.
       return { answer: this.client.ask(args, copy) };
     });
     return await answer;
@@ -173,7 +174,7 @@ export class Caller {
   }
 }
 
-/** Takes what a listener has returned. If it is asynchronous, its rejection would end the process. */
+/** Handles the rejection of an async listener, which would otherwise end the process. */
 export function catchRejection(returned: unknown, onError: (error: unknown) => void): void {
   if (isPromise(returned)) returned.then(undefined, onError);
 }

@@ -211,7 +211,7 @@ export class Database extends Values<string> {
     });
     this.endWaits();
     caller.activity.whenIdle(this.onClosed);
-    // Simulated time must not race while a function of the program finishes its work.
+    // With a simulated clock, the timeout must not pass while a function of the program is still running.
     await (caller.activity.runsProgram ? finished : caller.whileWaiting(() => finished));
   }
 

@@ -8,7 +8,7 @@ export type FeedOptions = ChangesOptions;
 
 const OPTIONS: OptionNames<FeedOptions> = { from: true, signal: true, onTrouble: true };
 
-/** The reason of a `Feed` that its reader has closed. */
+/** The abort reason of a `Feed` that its reader has closed. */
 const CLOSED = Symbol('closed');
 
 /**

@@ -29,7 +29,7 @@ export async function* keysWith(
 ): AsyncGenerator<Uint8Array[]> {
   const pattern = patternFor(prefix);
   const few = await keysLike(caller, pattern).catch((error: unknown) => {
-    // Too many keys, or no right to KEYS.
+    // There are too many keys, or the user has no permission for KEYS.
     if (error instanceof ReplyError) return null;
     throw error;
   });

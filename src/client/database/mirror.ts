@@ -30,12 +30,12 @@ export interface Mirrored<T> {
 
 interface Copied<T> {
   readonly value: T;
-  /** That of its last change. */
+  /** The revision of the key's last change. */
   readonly revision: number;
 }
 
 const PAUSE_MS = 500;
-/** A refusal, such as a missing permission, tends to last. So attempts after one become rare. */
+/** The longest pause between retries. A refusal, such as a missing permission, tends to last. */
 const PAUSE_MAX_MS = 30_000;
 
 /**
@@ -135,7 +135,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
         return;
       } catch (error) {
         if (closing.aborted) return;
-        // After a long time without a connection, the copy begins again.
+        // The cluster no longer has the missed changes, so the copy is loaded again.
         if (error instanceof TooOldError) from = null;
         else {
           this.report(error);

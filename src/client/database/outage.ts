@@ -6,7 +6,8 @@ export const isOutage = (error: unknown): error is UnavailableError | UnknownOut
   (error instanceof UnavailableError &&
     !(error instanceof ConflictError || error instanceof LockedError));
 
-/** The error for a call that leaves nothing behind, whatever has become of its command. */
+/** Turns an `UnknownOutcomeError` into an `UnavailableError`, for calls that have no lasting effect even
+ *  if their command was applied. */
 export function withoutDoubt(error: unknown): unknown {
   if (!(error instanceof UnknownOutcomeError)) return error;
   const { command, key, message, node } = error;

@@ -15,7 +15,7 @@ export interface PrefixCopy {
   readonly next: number;
 }
 
-/** Between two questions to a node that lags behind. */
+/** The pause between two requests to a node that lags behind. */
 const PAUSE_MS = 20;
 
 /**

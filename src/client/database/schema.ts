@@ -57,11 +57,12 @@ const RULE = 'A function as schema must return the value, or throw.';
 const isFunction = <T>(schema: Schema<T> | undefined): schema is (value: unknown) => T =>
   typeof schema === 'function' && !('~standard' in schema);
 
-/** Whether the result looks like a verdict on the value, and not like the value. */
+/** Whether the result looks like that of a predicate or an assertion, and not like the value. */
 const isVerdict = (value: unknown, result: unknown): boolean =>
   result === undefined ? value !== null : typeof result === 'boolean' && typeof value !== 'boolean';
 
-/** The same schema. If it is a function, it warns whenever it seems to return a verdict. */
+/** Wraps a schema function so that it warns if it seems to only check the value instead of returning
+ *  it. */
 export function withWarning<T>(
   schema: Schema<T> | undefined,
   warn: (message: string) => void,
@@ -79,8 +80,8 @@ export function withWarning<T>(
 }
 
 /**
- * Checks that an update may build on what the schema has made of a stored text.
- * @throws UsageError if that is a verdict
+ * Checks that an update may use the schema's result for a stored text.
+ * @throws UsageError if the schema seems to only check the value instead of returning it
  */
 export async function checkUpdatable<T>(
   schema: Schema<T> | undefined,
@@ -94,7 +95,8 @@ export async function checkUpdatable<T>(
   throw new UsageError(`${key} was not updated: its schema returned ${result}. ${RULE}`);
 }
 
-/** An update stores a result of the schema. So a transform to boolean must read both of them back. */
+/** Whether the schema maps true to true and false to false. A real transform to boolean must, because an
+ *  update stores the schema's result and reads it back. */
 async function keepsBooleans(schema: (value: unknown) => unknown): Promise<boolean> {
   try {
     return (await schema(true)) === true && (await schema(false)) === false;

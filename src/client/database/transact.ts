@@ -28,7 +28,7 @@ export interface Transaction<T> {
   body(run: TransactionRun): Promise<T>;
 }
 
-/** Null: another client has changed what was read. */
+/** The result of one run; null if another client has changed what it read. */
 type Result<T> = { readonly value: T } | null;
 
 /** Runs a transaction until it commits. @throws ConflictError */
@@ -61,12 +61,12 @@ async function retry<T>(
       last === null ? undefined : await (readAhead ?? readAtOnce(caller, last.keys));
     readAhead = null;
     const run = new TransactionRun(caller, prefetched);
-    // A slow read must not count as a slow function, which would lose its turn.
+    // The reads come first, so that their latency doesn't count against the time limit of the function.
     await Promise.all(keys.map((key) => run.read(key)));
     const result = await finish(run, awaitProgram(body(run)), () => {
       if (!hasPaused || !run.hasWrites) return;
       readAhead = readAtOnce(caller, run.keys);
-      // If the commit succeeds, nothing awaits it.
+      // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
       readAhead.catch(() => {});
     });
     if (result !== null) return result.value;

@@ -30,7 +30,7 @@ const TOO_LATE =
 export class TransactionRun {
   private readonly caller: Caller;
   private readonly prefetched: KeysAtOnce;
-  /** By name. The function may ask for a key twice at the same time, and has to get the same value. */
+  /** The reads by key name. Two concurrent reads of one key have to return the same value. */
   private readonly reads = new Map<string, Promise<Found>>();
   /** The reads that have returned. None of these keys may change before the commit. */
   private readonly found = new Map<string, Found>();
@@ -57,7 +57,7 @@ export class TransactionRun {
     if (reading === undefined) {
       reading = this.fetch(name, key);
       this.reads.set(name, reading);
-      // It can be read again after an error.
+      // A failed read is forgotten, so that the key can be read again.
       reading.catch(() => this.reads.delete(name));
     }
     return reading;
@@ -110,7 +110,7 @@ export class TransactionRun {
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       const { message } = error;
-      // An older build takes the word for the length of a command.
+      // An older build misreads ATOMIC as the length of a command.
       if (isTooNew(message, 'ATOMIC') || message.startsWith(`${notAnInteger.text} (TRANSACTION`)) {
         return null;
       }

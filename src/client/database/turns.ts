@@ -12,7 +12,8 @@ export interface TurnHost {
 /** Waits for the result of a function of the program. */
 export type AwaitProgram = <T>(result: Promise<T>) => Promise<T>;
 
-/** Tasks that were queued together have waited slightly less long than the first of them. */
+/** After an outage, queued tasks fail if they have waited for this share of the timeout. It is below 1
+ *  because tasks that were queued together have waited slightly less than the first one. */
 const TIMEOUT_SHARE = 0.9;
 
 /**
@@ -29,7 +30,8 @@ const TIMEOUT_SHARE = 0.9;
 export class Turns {
   private readonly host: TurnHost;
   private readonly programMsMax: number;
-  /** By key, the end of its last turn, with the outage that has ended it. */
+  /** For each key, a promise that resolves when its last task ends: with that task's outage error, or
+   *  null. */
   private readonly last = new Map<string, Promise<Error | null>>();
 
   /** @param programMsMax how long a function of the program may block a queue */

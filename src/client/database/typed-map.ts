@@ -61,7 +61,8 @@ export class TypedMap<T> {
     this.caller = caller;
     caller.options.check('map', options, MAP_OPTIONS);
     const schema = options?.schema;
-    // The topic is the source text, because a program may make the same map for each request.
+    // Warnings are deduplicated by the schema's source text, because a program may create the same map
+    // for each request.
     const warn = (message: string) => caller.warnOnce(String(schema), `${prefix}*: ${message}`);
     this.options = { ...options, ...(schema && { schema: withWarning(schema, warn)! }) };
     this.texts = new Values(caller, asText);

@@ -9,7 +9,7 @@ import { briefly, Holding, type Taken } from './holding.ts';
 import { RENEW } from './lease.ts';
 import { LockKey } from './lock-key.ts';
 
-/** Between two attempts. It is random, so that all waiting clients have the same chance. */
+/** The pause between two attempts is random, so that all waiting clients have the same chance. */
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 250;
 /** However little of the waiting time is left, a command may take this long. */
@@ -19,11 +19,11 @@ export interface Wanted {
   readonly name: string;
   readonly key: Argument;
   readonly ttlMs: number;
-  /** 0: one attempt, which has the usual timeout. */
+  /** How long to wait for the lock; 0 makes one attempt, with the usual timeout. */
   readonly waitMs: number;
   /** Ends the waiting, with its reason as the error. */
   readonly signal: CancelSignal;
-  /** Told after each failed attempt why the cluster didn't answer; null: it did. */
+  /** Called after each failed attempt, with the outage error, or null if the cluster answered. */
   readonly onAttempt?: (outage: Error | null) => void;
 }
 
@@ -78,7 +78,8 @@ class Acquisition {
     for (;;) {
       if (signal.aborted) throw signal.reason;
       let outcome = await this.attempt();
-      // After a failover, the next attempt is quick.
+      // The attempt took too long, as in a failover. The next one is likely to be fast, so it follows at
+      // once.
       if (outcome === 'late') outcome = await this.attempt();
       if (typeof outcome === 'object' && 'token' in outcome) return outcome;
       if (signal.aborted) throw signal.reason;

@@ -101,7 +101,7 @@ export class Election {
     }
   }
 
-  /** @returns null if the candidate has left, or can try again */
+  /** Handles a failed attempt to take the lock. @returns null if the candidate has left, or can retry */
   private async refused(error: unknown): Promise<null> {
     if (this.leaving.aborted) return null;
     if (!(error instanceof ReplyError && PASSING_CODES.has(error.replyCode))) throw error;

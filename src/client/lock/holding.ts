@@ -27,7 +27,7 @@ export interface Taken {
 export class Holding {
   readonly token: number;
   readonly signal: HostSignal;
-  /** Aborted together with `signal`. Looking at it checks nothing. */
+  /** Aborted together with `signal`. Unlike reading `signal`, reading it doesn't check the lease. */
   readonly stopped: Cancellation = new Cancellation();
   /** Why the lock was lost while it was held; null: it wasn't. */
   loss: LockLostError | null = null;
@@ -39,7 +39,7 @@ export class Holding {
   private readonly checkMs: number;
   /** Null once the lock is no longer renewed. */
   private timer: Timer | null = null;
-  /** A holder that ignores the request to stop must not keep the lock forever. */
+  /** When renewals end, so that a holder that ignores its signal can't keep the lock forever. */
   private renewsUntilMs = Number.POSITIVE_INFINITY;
   private readonly onEnding = (): void => {
     // After `close`, the lock is valid until its lease runs out.
@@ -75,7 +75,7 @@ export class Holding {
     this.abort.abort(reason);
   }
 
-  /** The same, without further renewals. */
+  /** Tells the holder to stop, and ends the renewals at once. */
   abandon(reason: unknown): void {
     const { activity } = this.caller;
     if (this.timer === null) return;
@@ -86,7 +86,7 @@ export class Holding {
     activity.finish('lock');
   }
 
-  /** @returns false if it was lost before */
+  /** Releases the lock. @returns false if it was already lost */
   release(): Promise<boolean> {
     return this.caller.activity.during('lock', () => {
       this.abandon(new LockLostError('the lock was released'));
@@ -132,7 +132,8 @@ function checkedOnUse(signal: HostSignal, check: () => void): HostSignal {
   return signal;
 }
 
-/** Waits for a release, unless the cluster is unreachable. It then goes on in the background. */
+/** Waits briefly for a release. If the cluster is unreachable, the release continues in the
+ *  background. */
 export async function briefly(caller: Caller, released: Promise<unknown>): Promise<void> {
   const done = new Cancellation();
   const end = () => done.cancel(null);

@@ -8,7 +8,7 @@ import type { Transport } from '../transport.ts';
 
 /** The interval between questions while no messages arrive. */
 const ASK_MS = 1000;
-/** An election is over after this many questions. */
+/** After this many "no leader" answers in a row, a normal election would have ended. */
 const LEADERLESS_MAX = 2;
 /** A connection that has owed a reply for this long is replaced. */
 const SILENT_MS = 4000;
@@ -35,7 +35,7 @@ export class CutOffWatch {
   private readonly transport: Transport;
   private readonly address: Address;
   private readonly handlers: WatchHandlers;
-  /** By node. */
+  /** The connections for the leader checks, by node address. */
   private readonly connections = new Map<string, Connection>();
   private readonly question = new LeaderQuestion();
   private hasNews = false;
@@ -49,7 +49,7 @@ export class CutOffWatch {
     this.address = address;
     this.handlers = handlers;
     this.timer = this.lookLater();
-    // The program may have named only this node.
+    // The other members are looked up, because the program may have named only this node.
     void this.send(address, MEMBERS).then((outcome) => {
       if (outcome.kind === 'reply') handlers.members(membersIn(outcome.value));
     });

@@ -24,7 +24,7 @@ const MIB = 1024 * 1024;
 const UNREAD_BYTES_MAX = 4 * MIB;
 /** How far a loop may fall behind: more than a node keeps for a slow client. */
 const BEHIND_BYTES_MAX = 40 * MIB;
-/** Short messages need much more memory than their bytes. */
+/** The limit on the number of messages, because short ones need much more memory than their bytes. */
 const MESSAGES_MAX = 500_000;
 
 /**
@@ -44,7 +44,7 @@ export class Inbox implements Listener {
   private back: Message[] = [];
   private bytes = 0;
   private readers = 0;
-  /** What the last loop has left for the next one. */
+  /** The bytes of unread messages that the last `for await` loop has left for the next one. */
   private leftBytes = 0;
   private end: { readonly error: ReplyError | null } | null = null;
   private sleepers: (() => void)[] = [];
@@ -89,7 +89,7 @@ export class Inbox implements Listener {
       this.bytes = 0;
       this.leftBytes = 0;
     }
-    // Another subscription may get the same bytes.
+    // The bytes are copied, because another subscription may get the same ones.
     this.back.push({ ...message, text: new Uint8Array(message.text) });
     this.bytes += message.text.length;
     this.wake();

@@ -179,7 +179,7 @@ export class MessageHub {
       if (ready === null) listener.outage?.(trouble);
   }
 
-  /** @returns how it ended; null: no reader is left */
+  /** Listens at one node. @returns how the stream ended; null if no reader is left */
   private listen(address: Address, answered: () => void): Promise<StreamEnd | null> {
     return new Promise((resolve) => {
       let watch: CutOffWatch | null = null;

@@ -29,17 +29,15 @@ const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 're
 
 /** Sent before the login. Any reply, even an error, shows that the node is alive. */
 const PING = encodeRequest(['PING']);
-/**
- * Beyond this many unsent bytes, commands wait in the client. There, a lost connection leaves no
- * doubt about them.
- */
+/** Beyond this many buffered bytes, commands wait in the client. If the connection is lost, they are
+ *  known to be unsent. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /**
  * The session keeps the replies to all writes in flight, and refuses writes when it is full. So no more
  * commands are in flight than would fill half of it, if each got a reply as long as the recent ones.
  */
 const INFLIGHT_REPLY_BYTES = defaultLimits.sessions.sessionBytesMax / 2;
-/** What a short reply counts there, at most. */
+/** The most bytes that a short reply uses in the session. */
 const SHORT_REPLY_BYTES = 128;
 const REPLIES_REMEMBERED = 16;
 /** How long a live node may take to check a password. Other logins can come first. */
@@ -92,7 +90,7 @@ export class Attempt implements PipelinedCommand {
 const wordsOf = ({ request }: Attempt): RequestWords | Uint8Array =>
   request instanceof Uint8Array ? request : request.words();
 
-/** About what a reply takes besides `SHORT_REPLY_BYTES`. */
+/** Estimates the bytes that a reply uses in the session, in addition to `SHORT_REPLY_BYTES`. */
 function textBytes(value: RespValue): number {
   if (value.kind === 'bulk') return value.bytes.length;
   if (value.kind === 'array')
@@ -119,7 +117,7 @@ export class Connection extends CommandConnection<Attempt> {
   private loginStep: 'ping' | 'password' | null;
   /** The login that the node checks. */
   private login: Login | null;
-  /** The replies before that to the login. They belong to a login that the node has refused. */
+  /** The number of replies to skip: they answer the settings that were sent with a refused login. */
   private staleReplies = 0;
   private isRefused = false;
 
@@ -200,7 +198,8 @@ export class Connection extends CommandConnection<Attempt> {
     channel.publish({ node: formatAddress(this.address), state, reason });
   }
 
-  /** Except to the login, any reply will do: it shows that the process is alive. */
+  /** Handles a reply to the greeting. Only the login must succeed; any other reply shows that the node is
+   *  alive. */
   protected override greeted(reply: RespValue, isLast: boolean): boolean {
     if (this.staleReplies > 0) {
       this.staleReplies--;

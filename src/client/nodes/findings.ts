@@ -31,7 +31,7 @@ const TROUBLES: Record<Trouble, string> = {
 export const troubleText = (finding: Finding | undefined): string | null =>
   finding === undefined || finding.state === 'answers' ? null : TROUBLES[finding.state];
 
-/** The same with the address. */
+/** Like `troubleText`, with the node's address. */
 export function whySilent(finding: Finding): string | null {
   const trouble = troubleText(finding);
   return trouble === null ? null : `${formatAddress(finding.address)}: ${trouble}`;
@@ -60,7 +60,7 @@ export function whyUnavailable(findings: readonly Finding[], reply: NodeError | 
   }
 }
 
-/** @param why what a node says to programs; null: it has only said it to people */
+/** @param why the details of the node's error; null if it has sent only a text */
 function whyNoLeader(
   findings: readonly Finding[],
   answering: number,
@@ -82,7 +82,7 @@ function whyNoLeader(
   return `No leader: ${reason}${special}`;
 }
 
-/** The nodes name a leader that the client can't reach. */
+/** The explanation if the nodes name a leader that the client can't reach. */
 function whyNoWayToLeader(findings: readonly Finding[], leader: string): string {
   const address = parseAddress(leader);
   const found = findings.find((finding) => {

@@ -26,7 +26,7 @@ export function stateIn(reply: RespValue): NodeState {
   try {
     return isJson ? stateInStatus(reply.bytes) : stateInNodes(byteString(reply.bytes));
   } catch {
-    // It isn't a node.
+    // The server isn't a DKVS node.
     return UNKNOWN;
   }
 }

@@ -15,9 +15,9 @@ const REPLACE_AFTER_MS = 1000;
 /** A node that has owed a reply for this time is reported as silent. One that waits for a leader
  *  may take a second. */
 const SILENT_MS = 1200;
-/** A node that has owed a reply for this time gets no reads that others can answer, … */
+/** A node that has owed a reply for this long gets no reads that other nodes can answer. */
 const SLOW_MS = 100;
-/** … and neither does one that has failed, for this time. */
+/** After a failure, a node gets no such reads for this long. */
 const AVOID_MS = 1000;
 
 /** How long the list of nodes that can answer reads is reused. */
@@ -47,7 +47,7 @@ export class Nodes {
   private readonly byName: Map<string, Node> = new Map();
   private readonly connections: Set<Connection> = new Set();
   private leader: string | null = null;
-  /** The leader that listeners know of. */
+  /** The leader that was last reported to diagnostics listeners. */
   private reportedLeader = '';
   /** Counts the reads that any node can answer. */
   private reads = 0;

@@ -15,7 +15,10 @@ function counted(args: readonly Argument[], countAt: number): readonly Argument[
   return count > 0 ? args.slice(countAt + 1, countAt + 1 + count) : [];
 }
 
-/** Half of the arguments after STREAMS. @param from a group can have that name, too */
+/**
+ * The keys of XREAD or XREADGROUP: the first half of the arguments after STREAMS.
+ * @param from where the search for STREAMS starts, because a group can have that name, too
+ */
 function streams(args: readonly Argument[], from: number): readonly Argument[] {
   const at = args.findIndex((arg, i) => i >= from && isWord(arg, 'streams'));
   return at === -1 ? [] : args.slice(at + 1, at + 1 + (args.length - at - 1) / 2);
@@ -42,7 +45,8 @@ function inTransaction(args: readonly Argument[]): readonly Argument[] {
 const each = (names: string, find: KeyFinder) =>
   names.split(' ').map((name) => [name, find] as const);
 
-/** The commands whose keys `firstKey` doesn't tell completely. A test compares them with the nodes'. */
+/** The commands that have other keys than `firstKey` finds. A test compares them with the server's
+ *  table. */
 const FINDERS: ReadonlyMap<string, KeyFinder> = new Map([
   ...each('mget del unlink exists touch keyrev', (args) => args.slice(1)),
   ...each('sinter sunion sdiff sinterstore sunionstore sdiffstore', (args) => args.slice(1)),

@@ -17,11 +17,11 @@ const COUNTED_FIRST = words(lists.COUNTED_FIRST);
 const SUBCOMMANDS = words(lists.SUBCOMMANDS);
 const STREAMS = words(lists.STREAMS);
 
-/** These concern one connection, which all callers share. They take no arguments, … */
+/** Commands without arguments that change the state of a connection, which all callers share. */
 const BARE = words('multi exec discard unwatch');
-/** … or at least one, … */
+/** Commands that change the state of a connection and take at least one argument. */
 const WITH_NAMES = words('watch subscribe psubscribe ssubscribe');
-/** … or any number. */
+/** Commands that change the state of a connection and take any number of arguments. */
 const WITH_ANY = words('unsubscribe punsubscribe sunsubscribe');
 
 /** How a command is routed and retried. `other` commands go to the leader, once. */

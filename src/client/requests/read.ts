@@ -4,7 +4,7 @@ import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Argument } from './argument.ts';
 
-/** How long reads go without a level after a node has refused one: the time of an upgrade is minutes. */
+/** How long reads are sent without a level after a node has refused one. An upgrade takes minutes. */
 const ASK_AGAIN_MS = 10_000;
 
 /** Whether the nodes know READS. The older ones answer every read through the log. */

@@ -10,8 +10,11 @@ import type { Argument } from './argument.ts';
 /** Asks a node for the id of a new session. Every node answers at once. */
 export const OPEN_SESSION = encodeRequest(['ONCE', 'OPEN']);
 
-/** How long a client waits before it asks again whether the cluster supports sessions. One that waits for
- *  a member soon does, one with an old build may not for weeks: each wait is twice the last one. */
+/**
+ * How long a client waits before it asks again whether the cluster supports sessions. Each wait is twice
+ * the last: a cluster that waits for a member soon supports them, one with an old build may not for
+ * weeks.
+ */
 const ASK_AGAIN_MIN_MS = 50;
 const ASK_AGAIN_MAX_MS = 10_000;
 
@@ -49,7 +52,7 @@ export class Sessions {
   private askAgainMs = ASK_AGAIN_MIN_MS;
   /** The error with which the cluster has refused sessions; empty if no write can succeed anyway. */
   private refusal = '';
-  /** Tells the program of that, once; null afterwards. */
+  /** Warns the program that writes go without a session; null once it was called. */
   private warn: ((message: string) => void) | null;
 
   /** @param warn called when the first write has to go without a session */
@@ -123,10 +126,11 @@ export class Write {
   private session: Session | null = null;
   private sequence = 0;
   private restarts = 0;
-  /** All earlier writes of the session that had ended when this one was first sent. */
+  /** The sequence number up to which all writes of the session had ended when this one was first sent. */
   private acknowledged = 0;
   private isPlaced = false;
-  /** Only asks for the outcome of earlier copies. If none was applied, the session cancels them all. */
+  /** Whether a retry only asks for the outcome of earlier copies. If none was applied, the session
+   *  cancels them all. */
   isQuestion = false;
 
   constructor(sessions: Sessions, args: readonly Argument[]) {

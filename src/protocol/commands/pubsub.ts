@@ -1,6 +1,6 @@
 import { defineConnectionCommands, helpAbout } from './connection-definition.ts';
 
-/** Subscriptions belong to a connection, so they are in order with its other commands. */
+/** Subscriptions are state of the connection, so these commands wait for its earlier commands. */
 const subscribing = {
   group: 'pubsub',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],

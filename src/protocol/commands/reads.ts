@@ -1,6 +1,6 @@
 import { defineConnectionCommands } from './connection-definition.ts';
 
-/** How reads are answered (protocol/read-level.ts). */
+/** READS chooses the consistency level of reads (protocol/read-level.ts). */
 export const readCommands = defineConnectionCommands([
   {
     name: 'reads',

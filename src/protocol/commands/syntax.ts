@@ -12,7 +12,7 @@ export interface Argument {
   readonly token: string;
   readonly optional: boolean;
   readonly multiple: boolean;
-  /** All of them in this order for a block, one of them for a oneof. */
+  /** The nested arguments: a `block` takes all of them in this order, and a `oneof` takes one. */
   readonly parts: readonly Argument[];
 }
 
@@ -60,7 +60,7 @@ class SyntaxReader {
     return this.readSequence();
   }
 
-  /** Up to a closing bracket, an alternative or the end. */
+  /** Reads up to a closing bracket, a `|` or the end. */
   private readSequence(): Argument[] {
     const items: Argument[] = [];
     for (let word = this.words[this.at]; word !== undefined; word = this.words[this.at]) {
@@ -98,14 +98,14 @@ class SyntaxReader {
     };
   }
 
-  /** After "<", up to and including ">". */
+  /** Reads from after "<" up to and including ">". */
   private readGroup(): Argument {
     const group = this.readAlternatives();
     this.at++;
     return group;
   }
 
-  /** After "[", up to and including "]". `[x ...]` after x means that x can be repeated. */
+  /** Reads from after "[" up to and including "]". `[x ...]` after x means that x can be repeated. */
   private readOptional(before: Argument[]): void {
     const group = this.readAlternatives();
     const repeats = this.words[this.at] === '...';

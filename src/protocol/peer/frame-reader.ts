@@ -25,7 +25,7 @@ import { type PeerProof, PROOF_BYTES } from './peer-proof.ts';
 
 const PING: Frame = { kind: 'Ping' };
 const PONG: Frame = { kind: 'Pong' };
-/** Room for several chunks of a busy peer. */
+/** The size of the blocks that frames are copied into: enough for several chunks from a busy peer. */
 const ARENA_BYTES = 256 * 1024;
 
 /**
@@ -83,7 +83,7 @@ export class FrameReader {
       return null;
     }
     this.at = at + needed;
-    // The copy is for what follows the fields: entries, or a piece of a snapshot.
+    // A frame is copied only if entries or a piece of a snapshot follow its fields.
     const known = fieldBytes.get(chunk[at + 8]!);
     const stays = known !== undefined && needed > FRAME_HEADER_BYTES + known + chunk[at + 10]!;
     if (!stays) return this.decode(chunk, at, at + needed);

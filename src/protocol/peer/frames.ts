@@ -94,7 +94,7 @@ export interface Introduction {
   readonly place: Place | null;
   /**
    * The sender's cluster has a leader, and counts the receiver among its members. False before feature
-   * level 7. A receiver of another cluster may have begun that one by mistake
+   * level 7. If the receiver is in another cluster, it may have bootstrapped that cluster by mistake
    * (docs/internals/admission.md).
    */
   readonly claimsReceiver: boolean;
@@ -146,7 +146,7 @@ export interface Challenge {
 export const DenyCode = {
   /** The acceptor asks for proof, and the dialer gave none. */
   SECRET_MISSING: 1,
-  /** The dialer asks for proof, and the acceptor has nothing to prove with. */
+  /** The dialer asks for proof, and the acceptor has no secret. */
   SECRET_UNEXPECTED: 2,
   /** The dialer has another secret. */
   SECRET_WRONG: 3,

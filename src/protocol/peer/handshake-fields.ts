@@ -53,7 +53,7 @@ function memberName(fields: FieldStream, name: string): string {
   return read;
 }
 
-/** The first release doesn't send these fields, and later ones not all of them. */
+/** The fields that were added after the first release. An older sender omits some or all of them. */
 function addedFields(fields: FieldStream, its: Introduction): Added {
   const featureLevel = fields.isAtEnd ? FIRST_FEATURE_LEVEL : fields.u32(its.featureLevel);
   if (featureLevel < FIRST_FEATURE_LEVEL) fields.reject();

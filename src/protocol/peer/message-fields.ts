@@ -164,7 +164,7 @@ const snapshot = (fields: FieldStream, { index, term, id, bytes }: SnapshotInfo)
   bytes: fields.u64(bytes),
 });
 
-/** The fields have a checksum of the bytes. */
+/** Writes or verifies the checksum of a snapshot piece, which is one of the frame's fields. */
 function checkedPiece(fields: FieldStream, bytes: Uint8Array): Uint8Array {
   const crc = native.crc32(bytes, 0, bytes.length, 0);
   if (fields.u32(crc) !== crc) fields.reject('a wrong checksum of its bytes');

@@ -19,11 +19,11 @@ import {
 } from '../errors.ts';
 import { RespReader, type RespValue } from './reply-reader.ts';
 
-/** A command on its way to a node. */
+/** A command that is queued or in flight to a node. */
 export interface PipelinedCommand {
   /** A RESP array. Absent if the connection overrides `encode` and `sizeOf`. */
   readonly command?: Uint8Array;
-  /** Written by the connection: the bytes were handed to the network, so the node may get them. */
+  /** Set by the connection once the bytes were handed to the network, so the node may get them. */
   isSent: boolean;
 }
 
@@ -97,9 +97,9 @@ export abstract class CommandConnection<
   protected readonly bufferedBytesMax: number = Number.POSITIVE_INFINITY;
   /** While this many commands are unanswered, further ones wait here. */
   protected inflightMax: number = Number.POSITIVE_INFINITY;
-  /** That number was reached, so replies have to make room. */
+  /** Whether `inflightMax` was reached, so that sending resumes only when replies arrive. */
   private isFull = false;
-  /** Oldest first. */
+  /** The commands that wait to be sent, oldest first. */
   private unsent: Command[] = [];
   /** Sent but unanswered, oldest first. */
   private readonly inflight = new Queue<Command>();
@@ -107,7 +107,7 @@ export abstract class CommandConnection<
   private heardAtMs = 0;
   /** Whether the next byte answers what was sent at `heardAtMs`. */
   private isTimed = false;
-  /** The time of the fastest reply so far: a distant node always needs it. Null: there was none. */
+  /** The fastest reply time so far, as an estimate of the round trip; null before the first reply. */
   private fastestMs: number | null = null;
 
   /** @param greeting returns the commands that set up the connection. They may contain a password, so
@@ -175,7 +175,7 @@ export abstract class CommandConnection<
     return this.inflight.peek() ?? this.unsent[0];
   }
 
-  /** The time that a reply needs on its way, as far as it is known. */
+  /** The estimated round-trip time to the node. */
   get roundTripMs(): number {
     return this.fastestMs ?? 0;
   }
@@ -197,7 +197,7 @@ export abstract class CommandConnection<
     this.unsent.push(command);
   }
 
-  /** Calls back when the commands of this turn are known. */
+  /** Calls back at the end of this event loop turn, when all its commands have been queued. */
   protected atEndOfTurn(callback: () => void): void {
     this.clock.soon(callback);
   }

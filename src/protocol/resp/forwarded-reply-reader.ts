@@ -26,11 +26,11 @@ import { parseDouble, Type } from './reply-reader.ts';
 
 const CR = 0x0d;
 const LF = 0x0a;
-/** The lists in a longer reply stay packed, … */
+/** In a reply longer than this, nested lists stay packed as bytes instead of becoming objects. */
 const OBJECT_BYTES_MAX = 64 * 1024;
-/** … and so does the reply itself if it has more items than a transaction can have commands. */
+/** The outer list stays packed, too, if it has more items than this. No transaction has more commands. */
 const OBJECT_ITEMS_MAX = 65_536;
-/** `txt:` */
+/** The length of the format prefix of a verbatim string, `txt:`. */
 const FORMAT_BYTES = 4;
 
 /** A list whose elements are still arriving. */
@@ -53,9 +53,9 @@ export class ForwardedReplyReader {
   private readonly input = new InputBuffer();
   /** The reply so far, in the form of base/packed-reply.ts. */
   private packed = new ByteWriter();
-  /** Outermost first. */
+  /** The lists that are still incomplete, outermost first. */
   private readonly frames: Frame[] = [];
-  /** The mark came before this reply. */
+  /** Whether `RESULT_MARK` (protocol/verdict.ts) came before this reply. */
   private isResult = false;
 
   /** The chunk must not change until `keep` is called. */
@@ -157,7 +157,8 @@ export class ForwardedReplyReader {
     if (count < 0) return 'malformed';
     let kind: Frame['kind'] = 'plain';
     if (type === Type.Set && count > 0) {
-      // No real set contains a list, so its first element tells what it stands for.
+      // A real set never contains a list, so the first element tells whether this set encodes another
+      // type.
       if (end === input.end) return 'more';
       if (input.bytes[end] === Type.Array) kind = 'pairs';
       if (input.bytes[end] === Type.Map && count === 1) kind = 'by-key';
@@ -172,7 +173,7 @@ export class ForwardedReplyReader {
     return 'read';
   }
 
-  /** An element ends before `end`, and with it each list whose last one it is. */
+  /** Completes the element that ends before `end`, and every list of which it is the last element. */
   private completed(end: number): Step {
     const { frames } = this;
     this.input.at = end;

@@ -44,7 +44,7 @@ export class InputBuffer {
 
   feed(chunk: Uint8Array): void {
     if (this.at === this.end) {
-      // A plain Uint8Array, because Node returns instances of its own subclass.
+      // The chunk becomes a plain Uint8Array, because Node passes instances of its own subclass, Buffer.
       this.bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
       this.at = 0;
       this.end = chunk.length;

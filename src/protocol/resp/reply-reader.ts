@@ -13,7 +13,7 @@ export type RespValue =
   | { readonly kind: 'simple'; readonly text: string }
   | ({ readonly kind: 'error'; readonly text: string } & ErrorAttributes)
   | { readonly kind: 'integer'; readonly value: Int64 }
-  /** A copy, so it keeps no other memory. */
+  /** The bytes are a copy, so they don't keep the input buffer in memory. */
   | { readonly kind: 'bulk'; readonly bytes: Uint8Array }
   | { readonly kind: 'null' }
   | { readonly kind: 'array' | 'set' | 'push'; readonly items: readonly RespValue[] }
@@ -25,7 +25,7 @@ export type RespValue =
 
 /** What a node says about an error, if the client has asked for it. */
 interface ErrorAttributes {
-  /** The same as the text, for programs. */
+  /** The facts in the error's text, in a form for programs. */
   readonly details?: object;
   /** It is the command's own error (protocol/verdict.ts). */
   readonly isResult?: true;
@@ -44,8 +44,8 @@ export interface ReplyLimits {
   readonly lineBytesMax: number;
 }
 
-/** Every reply of a node is within them. A script can nest 100 tables, and return an error as long as any
- *  string. */
+/** Every reply of a node fits these limits. A script can nest 100 tables, and return an error as long as
+ *  any string. */
 export const defaultReplyLimits: ReplyLimits = {
   bulkBytesMax: 512 * 1024 * 1024,
   itemsMax: 16 * 1024 * 1024,
@@ -91,7 +91,7 @@ export class RespReader {
   private readonly limits: ReplyLimits;
   /** `at` is the start of the current element. Earlier elements are in `frames`. */
   private readonly input = new InputBuffer();
-  /** Outermost first. */
+  /** The aggregates that are still incomplete, outermost first. */
   private readonly frames: Frame[] = [];
   /** The attributes of the next element, which count if it is an error. */
   private attributes: ErrorAttributes | null = null;

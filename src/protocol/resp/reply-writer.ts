@@ -34,9 +34,9 @@ const BLOCK_MAX = 16 * 1024;
  * large.
  */
 const REST_MIN = 64;
-/** A packed reply leaves in parts of this length, instead of being copied to ever larger blocks. */
+/** A packed reply is sent in parts of this length, instead of being copied to ever larger blocks. */
 const PART_BYTES = 256 * 1024;
-/** Type, sign, 19 digits, CR LF. */
+/** The longest line with a number: type, sign, 19 digits, CR LF. */
 const NUMBER_LINE_MAX = 24;
 
 /**
@@ -49,18 +49,18 @@ export class RespWriter {
   protocol: ProtocolVersion = 2;
   /** The client wants the details of errors. */
   hasDetails = false;
-  /** Whether RESP3 has pairs as a set of pairs, and what several keys have as a set with a map. A
-   *  follower has to know them from other arrays and maps, and the two nulls from each other: its own
-   *  client may speak RESP2. */
+  /**
+   * Whether RESP3 output keeps the shape of a reply for a forwarding follower: pairs become a set of
+   * pairs, and results by key a set that holds a map. The follower must tell these from other arrays and
+   * maps, and the two kinds of null from each other, because its own client may speak RESP2.
+   */
   keepsPairs = false;
   private block: Uint8Array = EMPTY_BYTES;
   /** The bytes that `take` hasn't returned yet are block[start, end). */
   private start = 0;
   private end = 0;
-  /**
-   * Everything before that: blobs, which are passed on without copying, and the replies between
-   * them.
-   */
+  /** The pending output before the current block: blobs, which aren't copied, and the replies between
+   *  them. */
   private parts: Uint8Array[] = [];
   private partsBytes = 0;
 
@@ -156,7 +156,7 @@ export class RespWriter {
     }
   }
 
-  /** As an attribute, which RESP has for facts beside a reply. */
+  /** Writes the details of an error as a RESP3 attribute. */
   private writeDetails({ details }: ErrorReply): void {
     if (details === undefined) return;
     this.writeNumber(BAR, 1);
@@ -177,7 +177,7 @@ export class RespWriter {
     return kind === 'pairs';
   }
 
-  /** Writes the next value of a packed reply, from bytes to bytes. */
+  /** Writes the next value of a packed reply, without creating an object for it. */
   private writeNext(cursor: ReplyCursor): void {
     if (this.end - this.start >= PART_BYTES) this.startPart();
     cursor.next();

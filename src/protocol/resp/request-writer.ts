@@ -4,9 +4,9 @@ import { utf8Encode } from '../../base/utf8.ts';
 /** A command and its arguments. Strings are sent as UTF-8. */
 export type RequestWords = readonly (string | Uint8Array)[];
 
-/** What a request needs besides its words, and often more. */
+/** An estimate, usually too high, of the RESP framing bytes of one request. */
 const REQUEST_BYTES = 64;
-/** Longer texts are encoded by the host. */
+/** Texts up to this length are written byte by byte. Longer ones go to the platform's UTF-8 encoder. */
 const SHORT_LENGTH_MAX = 128;
 const ARRAY = 0x2a;
 const BULK = 0x24;
@@ -55,8 +55,10 @@ function writeBulk(out: ByteWriter, bytes: Uint8Array): void {
   out.raw(bytes).u8(CR).u8(LF);
 }
 
-/** Writes a short text, byte by byte. Anything else takes several times as long.
- *  @returns false if it isn't ASCII, and nothing was written */
+/**
+ * Writes a short text byte by byte, which is several times faster than calling an encoder.
+ * @returns false if it isn't ASCII, and nothing was written
+ */
 function writeAscii(out: ByteWriter, text: string): boolean {
   const before = out.length;
   writeLength(out, BULK, text.length);

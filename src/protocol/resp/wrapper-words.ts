@@ -1,6 +1,6 @@
 import type { Limits } from '../../base/limits.ts';
 
-/** The longest first word that is looked for, as a bulk string. */
+/** The length of the longest wrapper command name, encoded as a bulk string. */
 const START_BYTES = '$11\r\nTRANSACTION\r\n'.length;
 
 /**

@@ -38,7 +38,7 @@ export class FirstAdministrator {
   /** A command in the log that this node hasn't applied since its start; index 0: there is none. */
   private readonly recovered: { readonly index: Index; readonly term: Term };
   private raft: Raft | null = null;
-  /** The password's hash; null: not started; empty: not finished. */
+  /** The password's hash; null before hashing has started, and empty while it runs. */
   private hash: string | null = null;
 
   constructor(options: NodeOptions, storage: Storage, machine: StateMachine, turns: Turns) {

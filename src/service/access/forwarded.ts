@@ -28,7 +28,7 @@ export const forward: ConnectionHandler<'peerAuth'> = ({ identity }, { peerAuth,
   return OK;
 };
 
-/** AS user command …: the leader checks the rights of the user again. */
+/** AS user command …: runs a forwarded command as that user, whose permissions are checked again. */
 export const as: RequestHandler<'random' | 'traces'> = (connection, services, args) => {
   const { identity } = connection;
   if (!identity.isMember) return notAMember;

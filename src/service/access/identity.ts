@@ -88,7 +88,8 @@ export class Identity {
   refusalTo(info: CommandSpec, args: readonly Uint8Array[]): ErrorReply | null {
     const { account } = this;
     if (account?.rights.areFull === true || FREE.has(info.name)) return null;
-    // Their only other commands prepare the connection.
+    // A follower's connection needs no login for connection commands, which only set it up. ONCE and
+    // EXPLAIN are exceptions, because they wrap another command.
     const hasCommand = info.name === 'once' || info.name === 'explain';
     if (this.isMember && info.where === 'connection' && !hasCommand) return null;
     return account === null ? notLoggedIn : refusalOf(account.name, account.rights, info, args);

@@ -13,7 +13,7 @@ import type { FirstAdministrator } from './first-administrator.ts';
 
 /** After a wrong password, the next one from the same host waits for this time. */
 const WRONG_MS = 250;
-/** How long a node waits until it knows all users, before it says that a password is wrong. */
+/** The longest wait for this node to catch up on the users before it refuses a login. */
 const USERS_MS = 1000;
 const tooEarly = tryAgain('the first user of this cluster is being created');
 const usersUnknown = tryAgain('this node is behind, and may not know the user yet');
@@ -58,10 +58,8 @@ export class Logins {
   /** The hosts with pending logins, by address. The first one has the next turn. */
   private readonly hosts = new Map<string, Host>();
   private isBusy = false;
-  /**
-   * Passwords that were right, each as its stored hash with a fast one. They are never written
-   * anywhere.
-   */
+  /** A cache of verified passwords: each entry is the stored slow hash plus a fast SHA-256. It exists
+   *  only in memory. */
   private readonly known = new Set<string>();
 
   constructor(context: ServiceContext, wake: () => void) {
@@ -153,7 +151,7 @@ export class Logins {
       const login = host.logins.shift();
       if (login === undefined) continue;
       this.hosts.set(address, host); // as the last one
-      // After a change of leader, many clients of one user log in at once.
+      // The cache is checked again, because after a failover many clients of one user log in at once.
       const known = this.recognized(login);
       if (known !== null) {
         login.result = known;
@@ -217,7 +215,7 @@ export class Logins {
 const fastHash = (secret: Uint8Array): string => ` ${hex(sha256(secret))}`;
 const isSame = (one: string, other: string): boolean => bytesEqual(bytesOf(one), bytesOf(other));
 
-/** One hash for each salt. All passwords of a user usually have the same. */
+/** Picks one hash for each distinct salt. A user's passwords usually share one salt. */
 export const saltsOf = (hashes: readonly string[]): readonly string[] => [
   ...new Map(hashes.map((hash) => [hash.slice(0, hash.lastIndexOf('$')), hash])).values(),
 ];

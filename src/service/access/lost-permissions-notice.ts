@@ -70,7 +70,8 @@ export function lostPermissions(accounts: readonly Account[]): LogLine | null {
   };
 }
 
-/** The names for rules that give them back: a command stands for its subcommands if all are lost. */
+/** The commands that the user loses, named as in ACL rules. If all subcommands of a command are lost,
+ *  only the command is listed. */
 function lostCommands(user: Rights['user']): readonly string[] {
   const [before, after] = [new Rights(user, LEVEL - 1), new Rights(user, LEVEL)];
   const lost = commands.filter((spec) => before.mayRun(spec) && !after.mayRun(spec));

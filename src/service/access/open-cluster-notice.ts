@@ -20,7 +20,7 @@ export class OpenClusterNotice {
     this.context = context;
   }
 
-  /** Starts the checks. Called when this node has taken its place in the cluster. */
+  /** Starts the checks. Called once this node is a member of the cluster. */
   start(): void {
     if (this.context.options.expectsUsers === true) this.checkLater();
   }

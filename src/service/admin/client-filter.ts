@@ -73,7 +73,8 @@ export function listFilter(args: readonly Uint8Array[]): ClientFilter | ErrorRep
   return filter;
 }
 
-/** CLIENT KILL ip:port | option value …; the old form may hit the connection that asks. */
+/** CLIENT KILL ip:port | option value …; the old form, `ip:port`, may close the caller's own
+ *  connection. */
 export function killFilter(
   args: readonly Uint8Array[],
   services: Services,

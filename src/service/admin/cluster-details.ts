@@ -132,7 +132,7 @@ function isDown(view: NodeView, member: Member): boolean {
   return voters.filter((voter) => !looksDown(view, voter)).length >= majorityOf(voters.length);
 }
 
-/** Every node notices when the process of a follower ends. Only the leader notices a silent one. */
+/** Every node notices when a follower's process exits. Only the leader notices a follower that hangs. */
 function looksDown(view: NodeView, member: Member): boolean {
   if (isOwner(view, member)) return false;
   if (!view.isConnectedTo(member.id)) return true;

@@ -46,8 +46,8 @@ function settings({
   return [...redis, ['reads', router.readLevel], ...own];
 }
 
-/** For each class of clients: the bytes above which one is disconnected, and no limits over a time.
- *  Followers have the class `slave`. */
+/** The value of `client-output-buffer-limit`: a hard limit in bytes for each class of clients, and no
+ *  soft limits. Followers have the class `slave`. */
 const outputLimits = (limits: Limits): string =>
   `normal ${limits.clientOutputBytesMax} 0 0 slave ${limits.peerOutputBytesMax} 0 0 ` +
   `pubsub ${limits.subscriberOutputBytesMax} 0 0`;

@@ -72,15 +72,15 @@ export class Members {
       // This is a retry after a lost reply if the new member is as requested and has never started.
       const isRepeated = taken !== undefined && isAsAsked(configuration, taken, added, replaces);
       if (isRepeated && this.isUnheard(taken.id)) return configuration;
-      // A member that lost its directory before it could vote has promised nothing, so it may start
-      // again.
+      // A member that lost its data directory before it could vote has no Raft state that others rely on,
+      // so it may be added again.
       const before = taken === undefined ? configuration : withoutMember(configuration, taken.id);
       if (replaces !== null) return this.addInPlaceOf(before, added, replaces);
       const { replacements, voters } = whole(configuration);
       const replaced = taken === undefined ? undefined : replacements.get(taken.id);
       if (replaced !== undefined) return withLearner(before, added, replaced);
       const { members } = whole(before);
-      // The successor of a member that has left needs a place of its own.
+      // A learner counts against the limit on voters, unless the voter that it replaces is still there.
       const hasPlace = (id: NodeId) => voters.includes(replacements.get(id) ?? id);
       const newcomers = members.filter(({ id }) => !hasPlace(id));
       if (voters.length + newcomers.length >= VOTERS_MAX) {
@@ -121,7 +121,7 @@ export class Members {
   }
 
   /** Whether enough members have responded in the last `withinMs` to remove this one: a majority of the
-   *  voters with it, and one of those without it. */
+   *  current voters, and a majority of the voters that would remain. */
   respondWithout(name: string, withinMs: number): boolean {
     const { followers, raft, self, voters } = this.view;
     const responds = ({ id }: Member) =>
@@ -191,9 +191,11 @@ export class Members {
     return { index, term: raft.status.currentTerm, configuration: wanted };
   }
 
-  /** Raises the cluster's feature level without the member of this name, which is about to leave.
-   *  @returns the entry that does it; null if others have to be upgraded or started first, or if this
-   *  member is connected */
+  /**
+   * Raises the cluster's feature level, ignoring the named member, which is about to be removed.
+   * @returns the entry that raises it; null if other members have to be upgraded or started first, or if
+   *   the named member is connected
+   */
   raiseLevelWithout(name: string, level: FeatureLevel): Index | null {
     const { view } = this;
     const blockers = view.levelBlockers(level);
@@ -280,7 +282,8 @@ function addressError({ members }: Configuration, wanted: NewMember): ErrorReply
   return error(`ERR ${other.name} has this address: choose another one`);
 }
 
-/** Whether the learner has this address, and takes the place of this member unless that has left. */
+/** Whether the learner matches the request: it has this address, and it replaces the member `replaces` if
+ *  that is still in the cluster. */
 function isAsAsked(
   configuration: Configuration,
   learner: Member,

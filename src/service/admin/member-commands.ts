@@ -26,7 +26,7 @@ const COMMIT_MS = 5000;
 const TRANSFER_MS = 1500;
 const PEER_PORT_OFFSET = 10_000;
 const NAME = /^[\w.-]{1,64}$/;
-/** No host name is longer, and so a configuration always fits into an entry. */
+/** The host has at most 255 characters, as in DNS, so a configuration always fits into a log entry. */
 const ADDRESS = /^(\[[\da-fA-F:.%]{1,255}\]|[^\s:@,/[\]]{1,255}):(\d{1,5})(?:@(\d{1,5}))?$/;
 
 const badName = error(
@@ -85,7 +85,7 @@ export const change: ConnectionHandler<'members' | 'router'> = (connection, serv
   return raisingLevel(services, raise, wanted, untilMs);
 };
 
-/** MEMBER CHECK: the refusal that the change would get, or OK. */
+/** MEMBER CHECK: a dry run. It returns the error that the change would get, or OK. */
 export const check: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const wanted = changeOf(services.members, args.slice(2));
   if ('kind' in wanted) return wanted;
@@ -187,10 +187,8 @@ function removing(services: Services<'members'>, change: Change, untilMs: number
   });
 }
 
-/**
- * Waits until the cluster has the feature level that a change needs, and then makes the change. The
- * member that leaves has kept the level down.
- */
+/** Waits until the cluster has the feature level that a change needs, and then makes the change. The
+ *  level was too low because of the member that is being removed. */
 function raisingLevel(
   services: Services<'members'>,
   raise: Index,

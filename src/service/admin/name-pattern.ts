@@ -1,6 +1,7 @@
 import { Glob } from '../../kv/commands/glob.ts';
 
-/** No name of a command or a setting is longer, and a long pattern takes long to match. */
+/** The longest pattern. Names of commands and settings are shorter, and long patterns are slow to
+ *  match. */
 export const PATTERN_BYTES_MAX = 256;
 
 /** A glob pattern for names. The case doesn't matter. */

@@ -8,7 +8,7 @@ import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import { statusJson } from '../../replica/reports/status-json.ts';
 import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 
-// Short answers about a node. INFO is in info.ts.
+// The handlers of small commands that describe this node, such as ROLE. INFO is in info.ts.
 
 export const status: ConnectionHandler = (_connection, { view }) => bulk(statusJson(view));
 
@@ -18,7 +18,7 @@ export const time: ConnectionHandler = (_connection, { view }) => {
   return array([bulk(String(seconds)), bulk(String(micros - seconds * 1e6))]);
 };
 
-/** Redis counts bytes of a replication stream, DKVS entries of the log. */
+/** ROLE. Its replication offsets are log indexes, where Redis counts bytes. */
 export const role: ConnectionHandler<never, RequestingClient> = (_connection, { view }): Reply => {
   if (view.role === 'leader') {
     const heard = view.followers.filter(

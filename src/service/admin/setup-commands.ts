@@ -30,7 +30,7 @@ import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 
 const RESET = simple('RESET');
 
-/** Limits the memory that the names of many clients use. */
+/** The longest name that a client may give itself or its library. This limits the memory per client. */
 export const CLIENT_TEXT_MAX = 256;
 
 export const ping: ConnectionHandler<never, ConnectedClient> = (connection, _services, args) => {

@@ -78,7 +78,8 @@ export class Backups {
           const state = `${view.self.name} has applied ${view.lastApplied}, and ${index} is asked for`;
           return tryAgain(`${state}: try another node, or try later`);
         }
-        // A request that can't be met yet would keep the node from taking other snapshots.
+        // The snapshot is requested only once the entry is applied. An earlier request would keep the
+        // node from taking other snapshots.
         if (!isRequested && view.lastApplied >= index) {
           isRequested = true;
           snapshots.want(index);

@@ -7,7 +7,7 @@ import { notLoggedIn, tooOldRevision } from '../../protocol/errors.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import type { ChangeReaders } from './change-readers.ts';
 
-/** A reply ends after the revision that makes it this long. */
+/** A reply takes no further revision once it has reached this size. */
 const REPLY_BYTES_MAX = 1024 * 1024;
 /** The part of the history that is searched at once: with the shortest keys and values, this takes a
  *  millisecond. */
@@ -19,7 +19,7 @@ const OVERHEAD_BYTES = 64;
 interface Reader {
   /** The permissions of its user; null: it has to log in. */
   readonly rights: Rights | null;
-  /** Continues its deferred reply. @returns true if that is over */
+  /** Continues the client's deferred reply. @returns true if it was written, or the client is gone */
   proceed(nowMs: number): boolean;
 }
 

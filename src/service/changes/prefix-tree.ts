@@ -1,4 +1,4 @@
-/** Items with longer prefixes are found by their first bytes. This limits the memory for each item. */
+/** The tree indexes only this many bytes of each prefix, which limits the memory for each item. */
 const DEPTH_MAX = 16;
 
 interface Prefixed {

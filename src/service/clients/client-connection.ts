@@ -32,13 +32,13 @@ import { Dispatcher } from './dispatcher.ts';
 import { RejectedModes } from './rejected-modes.ts';
 import { ReplyQueue } from './reply-queue.ts';
 
-/** This many arguments count as one more command. */
+/** In the budget of a turn, this many arguments cost as much as one more command. */
 const ARGUMENTS_PER_COMMAND = 16;
 /** A connection that uses less memory than this isn't counted against the limit of all clients. */
 const CHARGED_BYTES_MIN = 4096;
-/** The input of a blocked client is still read, up to this size, so that its end is noticed. */
+/** The input of a blocked client is still read, up to this size, so that a disconnect is noticed. */
 const BLOCKED_INPUT_MAX = 64 * 1024;
-/** A shared connection always has room for a reply of this size. */
+/** A connection that a follower's clients share (`nowait`) never drops a reply of up to this size. */
 const SHORT_REPLY_BYTES = 4096;
 const noRoomForReply = unknownOutcome('too many long replies were on their way to another node');
 
@@ -65,7 +65,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   commands = 0;
   inputBytes = 0;
 
-  // The commands without a reply.
+  // The state of the commands that have no reply yet.
   readonly dispatcher: Dispatcher;
   lastIndex: Index = INDEX_ZERO;
   readonly counts = { entries: 0, reads: 0 };
@@ -74,7 +74,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private readonly replies: ReplyQueue;
   private readonly detour: Detour;
 
-  // The socket.
+  // The socket and its state.
   readonly output: ClientOutput;
   hasInputEnded = false;
   private readonly stream: Stream;
@@ -212,7 +212,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.pauseOrResume();
   }
 
-  /** The rest of the input can't be parsed. @param protocolError empty: not worth a reply */
+  /** Ends the connection after a protocol error. @param protocolError the reply; empty: none is sent */
   private leave(protocolError: string): void {
     if (protocolError === '') {
       this.shed();
@@ -289,7 +289,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.clients.closed(this);
   }
 
-  // For the dispatcher.
+  // The methods that the `Dispatcher` calls.
 
   get isClosed(): boolean {
     return this.state === 'closed';
@@ -300,10 +300,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return this.replies.length > 0;
   }
 
-  /**
-   * Called for each command that runs. From the first one on, the limits for strangers no longer
-   * apply.
-   */
+  /** Called for each command that runs. After the first one, the stricter limits for new connections
+   *  (client-limits.ts) no longer apply. */
   spoke(): void {
     if (this.hasSpoken) return;
     this.hasSpoken = true;
@@ -344,7 +342,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private write(reply: Reply): void {
     if (this.state === 'closed') return;
     const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.limits;
-    // A shared connection stays. Its follower retries the command, once it has read the other replies.
+    // A follower's shared connection is never closed for its unread output. A long reply is replaced by
+    // an error, and the follower retries the command once it has read the other replies.
     const lacksRoom = this.capabilities.nowait && this.unsentBytes > clientOutputBytesMax;
     const isDropped = lacksRoom && replyBytes(reply) > SHORT_REPLY_BYTES;
     this.replies.wrote(this.output.write(isDropped ? noRoomForReply : reply));
@@ -354,8 +353,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     else if (unread > clientPauseOutputBytes) this.account();
   }
 
-  /** Messages aren't replies, so they don't wait for those. A subscriber that is too slow for them is
-   *  disconnected. */
+  /** Writes pub/sub messages at once, without waiting for pending replies. A subscriber that reads them
+   *  too slowly is disconnected. */
   deliver(messages: Uint8Array): void {
     if (this.state !== 'open') return;
     this.output.writer.writeEncoded(messages);

@@ -22,7 +22,8 @@ interface Ending {
 export class ClientLimits {
   private readonly limits: Limits;
   private readonly clock: Clock;
-  /** The time of arrival, in order of arrival. */
+  /** The connections that have sent no command yet, oldest first, each with the time when it was
+   *  accepted. */
   private readonly strangers = new Map<ClientConnection, number>();
   private readonly endings = new Map<ClientConnection, Ending>();
   /** Bytes in memory for each connection, as last reported to `charge`. */
@@ -58,13 +59,13 @@ export class ClientLimits {
     this.lookLater();
   }
 
-  /** The connection has sent its first command. */
+  /** Called when the connection has sent its first command. */
   spoke(connection: ClientConnection): void {
     if (!this.strangers.delete(connection)) return;
     this.strangersBytes -= this.held.get(connection) ?? 0;
   }
 
-  /** This node has ended the connection. */
+  /** Called when this node has ended the connection. */
   ended(connection: ClientConnection): void {
     this.endings.set(connection, {
       seenMs: this.clock.now(),
@@ -111,7 +112,7 @@ export class ClientLimits {
     greediest!.shed();
   }
 
-  /** One coarse timer, which runs only while there are connections to watch. */
+  /** Schedules the next check. One coarse timer serves all connections, and runs only while needed. */
   private lookLater(): void {
     if (this.timer !== null) return;
     const inMs = Math.min(this.limits.clientStrangerMs, this.limits.clientLingerMs) / 2;
@@ -131,7 +132,7 @@ export class ClientLimits {
     for (const [connection, ending] of this.endings) {
       if (nowMs - ending.seenMs <= this.limits.clientLingerMs) continue;
       const { unsentBytes } = connection;
-      // The client still reads what was written before the end.
+      // The client is still reading its last replies, so it gets more time.
       if (unsentBytes < ending.unsentBytes) {
         ending.seenMs = nowMs;
         ending.unsentBytes = unsentBytes;

@@ -6,12 +6,12 @@ import type { ClientStats } from './client.ts';
 
 /** What one connection sends: replies, and the messages of its subscriptions between them. */
 export class ClientOutput {
-  /** The number of following replies that are not written; Infinity: none is, until CLIENT REPLY ON.
-   *  Messages are always written. */
+  /** The number of replies to skip; Infinity skips all until CLIENT REPLY ON. Pub/sub messages are always
+   *  written. */
   repliesToSkip = 0;
   /** The client has sent CLIENT CAPA results. */
   marksResults = false;
-  /** Handed to the network since the connection opened. */
+  /** The bytes handed to the network since the connection opened. */
   sentBytes = 0;
   readonly writer = new RespWriter();
   private readonly stream: Stream;

@@ -53,10 +53,8 @@ export const newProfile = (): ClientProfile => ({
   tracking: false,
 });
 
-/**
- * What a client has declared with CLIENT CAPA. `ClientOutput` has those that change how replies are
- * written.
- */
+/** What a client has declared with CLIENT CAPA. The capabilities that change how replies are written are
+ *  in `ClientOutput`. */
 export interface Capabilities {
   /** It understands REDIRECT, so its commands are never forwarded. */
   redirect: boolean;
@@ -184,7 +182,7 @@ export interface NodeParts {
   readonly passwords: Passwords;
   /** The secret that all members share; null: there is none. */
   readonly peerAuth: PeerAuth | null;
-  /** In the order of their arrival. */
+  /** The open connections, oldest first. */
   readonly connections: ReadonlySet<ListedClient>;
   readonly stats: ClientStats;
   /** The time when this turn began or input last arrived. */
@@ -200,7 +198,7 @@ export type Services<Part extends keyof NodeParts = never> = Pick<
   'limits' | 'view' | 'machine' | 'now' | Part
 >;
 
-/** The parts that it takes to make a request and to route it. */
+/** The parts of a node that are needed to create and route a request. */
 export type RequestParts = 'peerAuth' | 'records' | 'router';
 
 /**

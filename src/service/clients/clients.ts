@@ -45,7 +45,7 @@ export class Clients implements NodeParts {
   readonly backups: Backups;
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
-  /** In the order of their arrival. */
+  /** The open connections, oldest first. */
   readonly connections: Set<ClientConnection> = new Set();
   readonly stats: ClientStats = {
     accepted: 0,
@@ -145,9 +145,10 @@ export class Clients implements NodeParts {
     this.memory.close();
   }
 
-  // Turns.
+  // The methods that run in each turn, which is one pass of the node's event loop.
 
-  /** Begins a turn with a new budget. Input that has waited for it comes first. */
+  /** Begins a turn with a new budget of commands. Input left over from the last turn is processed
+   *  first. */
   beginTurn(): void {
     this.nowMs = this.clock.now();
     this.budget = this.limits.commandsPerTurnMax;
@@ -160,8 +161,7 @@ export class Clients implements NodeParts {
     for (const connection of waiting) connection.process();
   }
 
-  /** Whether a reply waits for something that any event may bring: then every event needs a
-   *  turn. */
+  /** Whether a deferred reply is pending. Any event may complete it, so every event must cause a turn. */
   get hasDeferred(): boolean {
     return this.deferred.length > 0;
   }
@@ -189,14 +189,14 @@ export class Clients implements NodeParts {
     }
   }
 
-  // For connections.
+  // The methods that a `ClientConnection` calls.
 
   /** The time when this turn began or input last arrived. */
   now(): number {
     return this.nowMs;
   }
 
-  /** Counts input. @returns the time */
+  /** Adds received bytes to the statistics. @returns the current time */
   received(bytes: number): number {
     this.stats.inputBytes += bytes;
     this.nowMs = this.clock.now();
@@ -268,7 +268,7 @@ export class Clients implements NodeParts {
     this.memory.charge(connection, bytes);
   }
 
-  /** This node has ended the connection after its last reply. */
+  /** Called when this node has ended the connection after its last reply. */
   ended(connection: ClientConnection): void {
     this.memory.ended(connection);
   }

@@ -31,7 +31,7 @@ export interface Deferred {
   readonly bytes?: number;
   /** Whether CLIENT UNBLOCK can end the wait. */
   readonly isBlocking?: boolean;
-  /** Whether a blocking command may still find that it needn't wait. */
+  /** Whether a blocking command's first attempt is still pending, so it may not have to block at all. */
   readonly isFirstTry?: boolean;
   /** Called when the connection is closed, to release what the command holds. */
   abandon?(): void;

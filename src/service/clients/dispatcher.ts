@@ -18,10 +18,8 @@ import type { Clients } from './clients.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 
-/**
- * What a command that is not fast takes from the budget of a turn, in addition to 1: some take a
- * hundred microseconds, where most take one.
- */
+/** The extra cost of a slow command in the budget of a turn, where every command costs 1. Some take a
+ *  hundred microseconds, and most take one. */
 const SLOW_COMMAND_COST = 15;
 
 type Args = readonly Uint8Array[];
@@ -30,7 +28,7 @@ type Args = readonly Uint8Array[];
 type Postponed =
   /** It is dispatched again when all earlier commands are answered. */
   | { readonly kind: 'held'; readonly args: Args; readonly bytes: number }
-  /** Its passwords are being hashed. Then it is held. */
+  /** Its passwords are being hashed. Afterwards, its kind becomes `held`. */
   | { readonly kind: 'hashing'; readonly bytes: 0 };
 
 /**
@@ -144,7 +142,7 @@ export class Dispatcher implements RequestEntrance {
     const { clients, connection } = this;
     // A write must not take effect before earlier reads, which are answered from a later state.
     if (connection.counts.reads > 0 && !spec.isRead) return true;
-    // A forwarded command is pending. This one would take another way, and could arrive first.
+    // A forwarded command is pending. This command would take another route, and could overtake it.
     if (this.keyless !== null) return true;
     if (spec.where === 'connection') return spec.inOrder && !hasTooMany(spec, args.length);
     if (connection.transaction.isQueueing) return false;
@@ -265,7 +263,7 @@ export class Dispatcher implements RequestEntrance {
 
   submit(request: Request, spec: ReplicatedCommand, args: Args): void {
     const { connection } = this;
-    // Each level has its own way through the node, so a read could overtake one of another level.
+    // Each read level has its own queue, so a read could overtake one of another level.
     const mayOvertake = connection.counts.reads > 0 && request.level !== this.readsLevel;
     if (mayOvertake && this.hold(this.current!)) {
       connection.commands--;
@@ -277,7 +275,7 @@ export class Dispatcher implements RequestEntrance {
     this.clients.router.submit(request, spec, args);
   }
 
-  /** The request has its reply. */
+  /** Called when a request has its reply. */
   answered(request: Request): void {
     if (this.keyless === request) this.keyless = null;
   }

@@ -16,7 +16,8 @@ import { type ErrorReply, errorCode, notRun, transactionAborted } from '../../pr
  * The queue of an accepted MULTI is in transaction.ts.
  */
 export class RejectedModes {
-  /** Whether any command may have to be rejected: read before each. */
+  /** Whether any later command may have to be rejected. The dispatcher checks this before each
+   *  command. */
   isActive = false;
   /** From a rejected MULTI to the EXEC or DISCARD that ends it: the reply to the commands between. */
   private transaction: ErrorReply | null = null;
@@ -41,7 +42,7 @@ export class RejectedModes {
     this.update();
   }
 
-  /** A SELECT succeeded. */
+  /** Called when a SELECT has succeeded. */
   databaseSelected(): void {
     this.database = false;
     this.update();
@@ -78,7 +79,7 @@ export class RejectedModes {
     if (!isExec && !isOnce && !isWord(name, 'discard')) return why;
     this.transaction = null;
     this.update();
-    // With ONCE, an earlier copy may have been applied: the client can only be told about this one.
+    // With ONCE, an earlier copy may have been applied, so the error may only speak of this copy.
     if (isOnce) return why;
     return isExec ? transactionAborted : OK;
   }

@@ -51,7 +51,7 @@ export class ReplyQueue {
     this.pendingBytes += place.bytes;
   }
 
-  /** Whether its reply is the next to be written. */
+  /** Whether this reply is the next to be written. */
   isNext(place: PendingReply): boolean {
     return this.pending.peek() === place;
   }
@@ -70,7 +70,7 @@ export class ReplyQueue {
     this.replyBytes = Math.max(bytes, this.replyBytes - this.replyBytes / REPLIES_REMEMBERED);
   }
 
-  /** The client reads its replies: it may have more commands pending. */
+  /** Raises the limit on pending commands, because the client reads its replies. */
   widen(): void {
     this.window = Math.min(2 * this.window, this.limits.clientPipelineMax);
   }

@@ -7,9 +7,10 @@ import type { ConnectedClient, ConnectionHandler } from '../clients/client.ts';
 import { ChannelPattern } from './channel-pattern.ts';
 import type { SubscriptionKind } from './subscribed.ts';
 
-// Subscriptions. The messages are delivered by service/messages/subscriptions.ts.
+// The handlers of the pub/sub commands. Messages are delivered by service/messages/subscriptions.ts.
 
-/** Redis counts channels and patterns together, and shard channels alone. */
+/** The number of subscriptions in a reply. Redis adds up channels and patterns, and counts shard channels
+ *  separately. */
 function countOf({ subscribed }: ConnectedClient, kind: SubscriptionKind): Reply {
   if (kind === 'shard') return integer(subscribed.count('shard'));
   return integer(subscribed.count('channel') + subscribed.count('pattern'));

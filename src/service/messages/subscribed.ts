@@ -1,7 +1,7 @@
 /** What SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE subscribe to. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 
-/** The memory that a subscription uses besides its name: the entries of two sets, and often a map's. */
+/** The memory that a subscription uses besides its name: two set entries, and often a map entry. */
 const OVERHEAD_BYTES = 256;
 
 /** The subscriptions of one client. Only `Subscriptions` changes them. */

@@ -43,7 +43,7 @@ interface Audience {
 export class Subscriptions {
   readonly start: DeliveryStart = new DeliveryStart();
   private readonly machine: StateMachine;
-  /** `Users.changes` when the rights of all subscribers were last checked. */
+  /** The value of `Users.changes` when the permissions of all subscribers were last checked. */
   private checkedAt = 0;
   /** The subscribers of each channel or pattern. No entry is empty. */
   private readonly audiences: Readonly<Record<SubscriptionKind, Map<string, Audience>>> = {

@@ -2,7 +2,7 @@ import { type ErrorReply, moved } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Request } from './request.ts';
 
-/** A client gets a detour at most once in this time, which is enough to try all nodes. */
+/** A client is sent to another voter at most once in this time, which is long enough to try all nodes. */
 const PAUSE_MS = 3000;
 
 /**
@@ -19,26 +19,28 @@ export class Detour {
   private reply: ErrorReply | null = null;
   private sinceMs = Number.NEGATIVE_INFINITY;
 
-  /** @param turn differs between clients, so that they ask different voters */
+  /** @param turn selects the voter. It differs between clients, so that they ask different voters */
   constructor(view: NodeView, turn: number) {
     this.view = view;
     this.turn = turn;
   }
 
-  /** @param refusal the reply otherwise
-   *  @param sentMs when the client last sent something */
+  /**
+   * Returns a redirect to another voter, or else `refusal`.
+   * @param sentMs when the client last sent something
+   */
   replyTo({ hashSlot }: Request, refusal: ErrorReply, nowMs: number, sentMs: number): ErrorReply {
     if (nowMs >= this.sinceMs + PAUSE_MS) {
       this.sinceMs = nowMs;
       this.reply = detour(hashSlot, this.view, this.turn);
     }
-    // What was sent before the first redirect gets the same one: ioredis repeats a pipeline only if
-    // all its errors are equal.
+    // Commands that were sent before the first redirect get the same redirect: ioredis retries a pipeline
+    // only if all its errors are equal.
     return sentMs <= this.sinceMs && this.reply !== null ? this.reply : refusal;
   }
 }
 
-/** Null if there is no other voter. */
+/** A MOVED to another voter, preferably a connected one; null if there is no other voter. */
 function detour(hashSlot: number, view: NodeView, turn: number): ErrorReply | null {
   const others = view.voters.filter(({ id }) => id !== view.self.id);
   const connected = others.filter(({ id }) => view.isConnectedTo(id));

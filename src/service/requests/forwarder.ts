@@ -149,8 +149,7 @@ export class Forwarder {
     return Math.max(this.doubtedAtMs, Math.min(patientUntilMs, lateMs));
   }
 
-  /** Forwards what waits, as far as the leader and its limits allow, and gives up what is too
-   *  late. */
+  /** Forwards the waiting requests, as far as the limits allow, and fails those that have timed out. */
   run(): void {
     const nowMs = this.options.clock.now();
     if (this.retryAtMs !== null && this.retryAtMs <= nowMs) this.retryAtMs = null;
@@ -174,8 +173,7 @@ export class Forwarder {
     if (this.sessions.applied(record, reply)) this.answerApplied(this.options.clock.now());
   }
 
-  /** Answers the writes that this node has applied by now, and those that can't wait for that any
-   *  longer. */
+  /** Answers the writes in `applying` that this node has applied by now, or that have timed out. */
   private answerApplied(nowMs: number): void {
     if (this.applying.length === 0) return;
     const { outcomeWaitMs } = this.options.requestTiming;
@@ -211,8 +209,8 @@ export class Forwarder {
     // The replies of the previous leader must arrive before anything goes to the next one.
     if (leader === null || this.isDeposed) return false;
     if (leader.id === self.id) {
-      // The slot keeps two copies from taking effect. A session can be refused, so a write without
-      // an earlier copy goes without it.
+      // This node has become the leader. A write that may have been applied keeps its session slot, so it
+      // takes effect once. Other writes are appended without a session, which could be refused.
       const { isDoubtful, sessionSlot, record } = request;
       if (isDoubtful && sessionSlot !== null && !hasSession(request)) {
         request.record = sessionSlot.addToRecord(record, this.view.clusterLevel);
@@ -235,7 +233,8 @@ export class Forwarder {
   /** Whether the request needs a session slot, without which a retry could take effect twice. */
   private needsSlot(request: Request): boolean {
     if (request.isRead || !request.mayUseSession || request.sessionSlot !== null) return false;
-    // The leader counts the receivers of a message only if it comes without a session.
+    // PUBLISH goes without a session, because only then does the leader reply with the number of
+    // receivers.
     const isPossible = !hasSession(request) && !isPublish(request.record);
     return isPossible && this.view.clusterLevel >= LEVEL_WITH.followerSessions;
   }
@@ -277,7 +276,8 @@ export class Forwarder {
     this.progress();
   }
 
-  /** Whether the reply doesn't tell the outcome, and another copy may. */
+  /** Whether to retry the request after this error: it had no effect, or a retry can learn its
+   *  outcome. */
   private mustRepeat(request: Request, code: string): boolean {
     if (LEADS_ELSEWHERE.has(code)) return true;
     if (code === 'UNKNOWN' && isRepeatable(request)) {
@@ -317,7 +317,7 @@ export class Forwarder {
     this.turns.soon();
   }
 
-  /** Closes the connection when its time is over. */
+  /** Closes the connection to the leader if one of its timeouts has passed. */
   private checkConnection(nowMs: number): void {
     const { link, view } = this;
     if (link === null) return;
@@ -336,7 +336,7 @@ export class Forwarder {
     }
   }
 
-  /** Nothing is in flight any more: requests that had no effect wait again, before all others. */
+  /** Called when nothing is in flight: moves the `held` requests to the front of the waiting queue. */
   private requeueHeld(): void {
     const { held, link, waiting } = this;
     assert((link?.unanswered ?? 0) === 0, () => 'a retry would overtake requests in flight');
@@ -386,7 +386,7 @@ export class Forwarder {
   private refusalOf({ hashSlot }: Request): ErrorReply {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return this.proposals.refusal();
-    // The client may reach a leader that this node can't reach.
+    // The client is redirected, because it may be able to reach a leader that this node can't.
     if (this.options.follower !== 'proxy') return moved(hashSlot, leader.host, leader.port);
     return clusterDown(`${self.name} got no answer from the leader, ${leader.name}`);
   }

@@ -26,7 +26,7 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   readonly dialedAtMs: number;
   /** The size of the unanswered commands. */
   unansweredBytes = 0;
-  /** When bytes last came that completed no reply. */
+  /** When a part of an incomplete reply last arrived. */
   private partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 

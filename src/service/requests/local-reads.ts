@@ -12,7 +12,7 @@ import type { Request } from './request.ts';
 const REPLY_BYTES_PER_TURN = 8 * 1024 * 1024;
 const WORK_PER_TURN = 10_000;
 
-/** The reads that one round confirms. */
+/** The reads that one ReadIndex round confirms together. */
 interface Batch {
   readonly round: number;
   /** The index that this node must have applied to answer them; null until the round is confirmed. */
@@ -123,10 +123,8 @@ export class LocalReads {
     request.answer(reply);
   }
 
-  /**
-   * Gives each confirmed batch its index, once. If it rose with later rounds, a busy node would
-   * never reach it.
-   */
+  /** Sets the read index of each confirmed batch, once. If later rounds raised it, a busy node would
+   *  never catch up with it. */
   private learnIndexes(): void {
     const { confirmed, index } = this.context.view.log!.raft.status.reads;
     for (let at = 0; at < this.batches.length; at++) {
@@ -136,7 +134,7 @@ export class LocalReads {
     }
   }
 
-  /** The reads that can be answered now; null: none. */
+  /** The queue of reads that can be answered now; null if there is none. */
   private ready(): Queue<Request> | null {
     if (this.stale.length > 0) return this.stale;
     for (let head = this.batches.peek(); head !== undefined; head = this.batches.peek()) {

@@ -29,9 +29,9 @@ import { isCancellation, type Request } from './request.ts';
 export class Proposals {
   /** Whether the last request was not appended because the log had no room. */
   private isLogFull = false;
-  /** Whether an entry was applied since the last `expire`, … */
+  /** Whether an entry was applied since the last call of `expire`. */
   private hasProgress = false;
-  /** … and when `expire` last found that. */
+  /** When `expire` last found that an entry had been applied. */
   private progressMs = Number.NEGATIVE_INFINITY;
   private readonly queue = new Queue<Request>();
   private readonly view: ReplicaView;
@@ -81,9 +81,9 @@ export class Proposals {
   }
 
   /**
-   * Refuses a request for which the disks of these members have no room. If it has a session, an
-   * earlier copy may have been applied, and only the log can tell. So its record becomes a question
-   * for that outcome.
+   * Refuses a request for which the disks of these members have no room. If it has a session, an earlier
+   * copy may have been applied, and only the log can tell. So its record is replaced by a query for that
+   * outcome.
    * @returns whether the request still has to be appended
    */
   private refuse(request: Request, lacking: readonly NodeId[]): boolean {
@@ -144,8 +144,8 @@ export class Proposals {
     return moved(hashSlot, leader.host, leader.port);
   }
 
-  /** A snapshot has replaced the state, so this node can't tell what was committed up to `point`.
-   *  Later requests of an earlier term have lost their place, as above. */
+  /** Called when a snapshot has replaced the state: the outcome of requests up to `point` is unknown.
+   *  Later requests of an earlier term were overwritten, as in `applied`. */
   jumped(point: LogPoint): void {
     for (let head = this.queue.peek(); head !== undefined; head = this.queue.peek()) {
       if (head.index > point.index && head.term >= point.term) return;
@@ -168,7 +168,7 @@ export class Proposals {
     if (leader === null) {
       return Math.min(lateMs, Math.max(deposedAtMs + deposedWaitMs, hopefulUntilMs));
     }
-    // The next leader may not hear this node. Then its entries never come.
+    // The wait is limited, because the next leader may be cut off from this node and never send entries.
     const newsMs = Math.max(deposedAtMs, leaderFoundAtMs, this.progressMs);
     return Math.min(lateMs, newsMs + deposedWaitMs);
   }

@@ -43,8 +43,10 @@ export const reads: RequestHandler = (connection, services, args) => {
 
 const throughLog = ['READS', 'LOG'].map(bytesOf);
 
-/** A follower forwards the read only if it has to go through the log, as all commands of AS do. Older
- *  nodes don't know READS. */
+/**
+ * The command that a follower forwards for a read. It forwards only reads that need the log, so it adds
+ * READS LOG, except for older nodes, which don't know READS, and with AS, which always uses the log.
+ */
 const forwardedRead = (
   { identity }: Client,
   { view }: Services,

@@ -29,17 +29,15 @@ export const diskLow = (members: readonly Member[]): ErrorReply => {
   );
 };
 
-/** The reply to any other command than a delete while the log can't be shortened. */
+/** The reply to every command but a delete while the disks have no room to compact the log. */
 export const deletesOnly = (): ErrorReply =>
   tryAgain(
     'the disks have no room for a snapshot, so the rest of the log is kept for deletes: free some space, or ' +
       'delete keys (reads work after READS INDEX)',
   );
 
-/**
- * The reply to a request that waited for a leader, and whose encoding the new one's log can't have
- * yet.
- */
+/** The reply to a request that waited for a leader, if its record needs a higher feature level than the
+ *  new leader has reached. */
 export const levelFell = (): ErrorReply =>
   tryAgain('the new leader has not raised the feature level of the cluster yet');
 
@@ -51,8 +49,10 @@ export function noLeader(view: NodeView): ErrorReply {
   return noLeaderError(whyNoLeader(view), NOTHING_APPLIED);
 }
 
-/** The reply to a question for the leader. redis-py 4 removes the code from an error, and goes on to
- *  the next node only if it finds CLUSTERDOWN in the rest. */
+/**
+ * The reply to a command that asks who leads, such as CLUSTER SLOTS, while no leader is known. redis-py 4
+ * strips the error code, and tries the next node only if the remaining text contains CLUSTERDOWN.
+ */
 export const nobodyToName = (view: NodeView): ErrorReply =>
   noLeaderError(whyNoLeader(view), ': ask another node, as after every CLUSTERDOWN');
 
@@ -71,8 +71,8 @@ export const catchingUp = ({ self }: NodeView): ErrorReply =>
   tryAgain(`${self.name} has started and is catching up`);
 
 /**
- * The reply to a command that the cluster can't use yet. In a new cluster, that is for less than a
- * second, and clients try again by themselves.
+ * The reply to a command that needs a higher feature level than the cluster has. In a new cluster, that
+ * lasts less than a second, and clients retry by themselves.
  * @param what the command or option, in lower case
  */
 export function needsUpgrade(what: string, level: FeatureLevel, view: NodeView): ErrorReply {

@@ -37,16 +37,17 @@ export type Routing =
 
 export const REDIRECTED: Routing = { route: 'redirect', forwardedBytes: null };
 
-/** The last command of a client was appended by another node. Greater than every index. */
+/** The value of `lastIndex` if another node appended the client's last command. It exceeds every
+ *  index. */
 export const ELSEWHERE: Index = index(Number.MAX_SAFE_INTEGER);
 
-/** These errors say only what became of the latest copy of a command, not of earlier ones. */
+/** These error codes describe only the latest copy of a retried command, not the earlier copies. */
 const OF_LATEST_COPY: ReadonlySet<string> = new Set([
   ...NOT_APPLIED_CODES,
   ...['NOSESSION', 'ONCEFULL', 'ACKNOWLEDGED', 'REPLYTOOLONG', 'NOPERM', 'NOAUTH'],
 ]);
 
-/** Turns such an error into UNKNOWN, for a command of which an earlier copy may have been applied. */
+/** Turns an error in `OF_LATEST_COPY` into UNKNOWN, because an earlier copy may have been applied. */
 const withDoubt = (reply: Reply): Reply =>
   reply.kind === 'error' && (reply.isRefusal || OF_LATEST_COPY.has(verdictCode(reply)))
     ? unknownOutcome(reasonIn(reply.text))
@@ -116,15 +117,15 @@ export class Request implements PipelinedCommand {
   isDoubtful = false;
   /** The client is gone, or may be, so the command must not be appended any more. */
   isWithdrawn = false;
-  /** Written by the connection to the leader, if the request is forwarded. */
+  /** Whether the forwarded request was sent. The connection to the leader sets it. */
   isSent = false;
   /** How a read is answered. Only `log` makes an entry. */
   level: ReadLevel = 'log';
   /** The client reads at level `stale`, even if this read has to go through the log. */
   isStale = false;
-  /** The leader's reply to such a read, while it waits for this node to catch up. */
+  /** The leader's reply to a stale read, held back until this node has caught up. */
   heldReply: Reply | null = null;
-  /** Times the command; null: nothing does. */
+  /** The trace that times the command; null if it isn't traced. */
   trace: CommandTrace | null = null;
   /** Makes the reply for the client from that of the command; null: they are the same. */
   convert: ((reply: Reply) => Reply) | null = null;
@@ -164,7 +165,8 @@ export class Request implements PipelinedCommand {
     if (this.trace === null || !this.trace.answered(this, reply)) this.finish(reply);
   }
 
-  /** What is true of the command, given the reply to its latest copy. */
+  /** The reply for the client, given the reply to the latest copy and what earlier copies may have
+   *  done. */
   private outcomeOf(reply: Reply): Reply {
     const known = this.sessionSlot?.result ?? null;
     if (known !== null && verdictCode(reply) !== '') return known;

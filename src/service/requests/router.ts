@@ -39,9 +39,9 @@ export class Router {
   private readonly forwarder: Forwarder;
   /** The node runs with `--follower proxy` (route.ts). */
   readonly isProxy: boolean;
-  /** Oldest first. */
+  /** The requests that wait for a leader or for room in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
-  /** When a request of a client that retries in order last waited in vain. */
+  /** For each client with CLIENT CAPA ordered: when one of its requests last timed out in the queue. */
   private readonly refusedAtMs = new WeakMap<Requester, number>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
   private pendingRequests = 0;
@@ -160,7 +160,7 @@ export class Router {
     this.routeWaiting();
   }
 
-  /** Tries again to route what waits. */
+  /** Tries again to route the waiting requests. */
   retry(): void {
     this.forwarder.run();
     this.routeWaiting();

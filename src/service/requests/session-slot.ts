@@ -14,10 +14,7 @@ import { NEW_ID_MS, Session } from '../../protocol/session.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { ServiceContext } from '../service-context.ts';
 
-/**
- * After other sessions have filled the cluster, writes are forwarded without a session for this
- * long.
- */
+/** After ONCEFULL caused by other sessions, writes are forwarded without a session for this long. */
 const CROWDED_MS = 1000;
 
 const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
@@ -46,12 +43,13 @@ export class SessionSlot {
     this.pending = pending.set(nameOf(session.id, this.sequence), this);
   }
 
-  /** Whether another copy would make room in the session. */
+  /** Whether a retry would acknowledge more replies than the latest copy, and so free room in the
+   *  session. */
   get acknowledgesMore(): boolean {
     return this.session.acknowledged > this.acknowledged;
   }
 
-  /** Whether the latest copy has acknowledged all that came before. Then the cluster kept no replies for
+  /** Whether the latest copy acknowledged all earlier writes, so that the cluster stores no replies for
    *  this session. */
   get isAlone(): boolean {
     return this.acknowledged === this.sequence - 1;
@@ -135,9 +133,9 @@ export class ForwardingSessions {
   }
 
   /**
-   * A slot for a write, in the session of its user.
-   * @returns null if other sessions have filled the cluster, or if this node is too far behind to
-   * begin one: the cluster would refuse its id as too old
+   * Returns a slot for a write, in the session of its user.
+   * @returns null if other sessions have used up the cluster's session memory, or if this node is too far
+   *   behind to open a session: the cluster would refuse its id as too old
    */
   slotFor(record: Uint8Array): SessionSlot | null {
     const nowMs = this.context.options.clock.now();

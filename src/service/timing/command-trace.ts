@@ -18,12 +18,12 @@ export interface FollowerTrace {
   readonly sentMs: number;
   /** When its first acknowledgement of the entry arrived. */
   answeredMs: number;
-  /** As in AppendEntriesResponse. */
+  /** How long the follower took before it acknowledged, as it reports in AppendEntriesResponse. */
   heldUs: number;
   syncUs: number;
 }
 
-/** When one command reached each point of its way through the leader, by the leader's clock. */
+/** The timestamps of one command at each stage on the leader, by the leader's clock. */
 export class CommandTrace {
   /** The name of the command, as in the table of commands. */
   readonly command: string;
@@ -47,7 +47,7 @@ export class CommandTrace {
   committedMs = NEVER;
   /** The member that completed the majority. */
   committedBy: NodeId = NOBODY;
-  /** When the state machine began the work of that turn. */
+  /** When the state machine began to apply entries, in the turn that applied this one. */
   applyingMs = NEVER;
   appliedMs = NEVER;
   /** Null until answered. */

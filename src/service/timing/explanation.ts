@@ -78,7 +78,8 @@ class Waterfall {
     return microseconds(ms - this.trace.arrivedMs);
   }
 
-  /** Steps never go back, nor beyond the reply, whatever the clocks have shown. */
+  /** Adds a step. Its end is clamped between the previous step and the reply, whatever the clocks
+   *  show. */
   private step(name: StepName, node: NodeId, untilUs: number): void {
     const fromUs = this.atUs;
     const toUs = Math.min(this.totalUs, Math.max(fromUs, untilUs));

@@ -18,11 +18,8 @@ const PAUSE_MS = 250;
  */
 const EXPLAINED_MAX = 64;
 
-/**
- * Times the way of some commands through this node: one sampled command at a time, and every
- * command after EXPLAIN. Callers check `isActive` first, so all other commands pay only for that
- * check.
- */
+/** Traces some commands on this node: one sampled command at a time, and every command after EXPLAIN.
+ *  Callers check `isActive` first, so all other commands pay only for that check. */
 export class Traces {
   /** The next command that arrives from this time on is a sample. */
   nextSampleMs = NEVER;

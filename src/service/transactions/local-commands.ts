@@ -22,7 +22,7 @@ export class LocalCommands implements Deferred {
   private readonly request: Request | null;
   private readonly replies: Reply[] = [];
   private applied = 0;
-  /** The command that takes several turns. */
+  /** The running command, if its reply takes several turns; otherwise null. */
   private current: Deferred | null = null;
 
   constructor(connection: RequestingClient, queue: readonly Queued[], request: Request | null) {

@@ -31,7 +31,8 @@ export function once(
 ): Reply | Deferred | null {
   const { view } = services;
   if (view.clusterLevel < LEVEL_WITH.sessions) {
-    // Without a leader no write succeeds, and the members that are missing may be about to start.
+    // Without a leader, the error is CLUSTERDOWN and not a request to upgrade: the feature level may be
+    // low only because some members haven't started yet.
     return view.leader === null ? noLeader(view) : needsUpgrade('once', LEVEL_WITH.sessions, view);
   }
   if (args.length === 2 && isWord(args[1]!, 'open')) {
@@ -74,7 +75,7 @@ function parseSession(
   return acknowledged < sequence ? { id, sequence, acknowledged } : badAcknowledgement;
 }
 
-/** @returns null unless it is a safe integer from 0 on. */
+/** Parses a number. @returns null unless it is a non-negative safe integer */
 function numberOf(bytes: Uint8Array): number | null {
   const text = byteString(bytes);
   if (text !== '0' && !SEQUENCE.test(text)) return null;

@@ -213,7 +213,7 @@ export function execute(
     session,
     routingOf(route, connection, words),
     (reply) => resultOf(reply, hasLocal ? null : queue, guards.length > 0),
-    // The client of a guarded transaction never hears of a redirect.
+    // A transaction with watched keys never gets MOVED: the client would retry it without them.
     guards.length > 0 ? 'redirect' : undefined,
   );
   request.hashSlot = slot ?? 0;
@@ -225,8 +225,8 @@ export function execute(
   return new LocalCommands(connection, queue, request);
 }
 
-/** The transaction can't run now, but an earlier copy of it may have. Only the log can tell. If there was
- *  none, the session's command is cancelled. */
+/** Submits a query for the outcome of a transaction that can't run now. An earlier copy may have been
+ *  applied, and only the log can tell. If none was, the session cancels the command. */
 function askForOutcome(
   connection: RequestingClient,
   services: Services<RequestParts>,

@@ -62,8 +62,8 @@ export class Transaction {
   isQueueing = false;
   /** Watched keys with their revisions, by the keys' byte strings. */
   guards: Map<string, Guard> = new Map();
-  /** WATCH commands that have not succeeded: they are unanswered, or were refused. Nothing that they
-   *  should have guarded may run. */
+  /** The number of WATCH commands that are unanswered or were refused. While there are any, the
+   *  transaction must not run, because their keys are not watched. */
   openWatches = 0;
   /**
    * How many of those WATCH commands were redirected. The client has sent them to another node,
@@ -76,7 +76,7 @@ export class Transaction {
   private queuedArguments = 0;
   /** A command was rejected while queueing. */
   isAborted = false;
-  /** `Users.changes` when MULTI came. */
+  /** The value of `Users.changes` when MULTI arrived, to detect later changes of permissions. */
   checkedAt = 0;
   /**
    * The redirect that every queued command with a key gets, because another node leads. Null if

@@ -92,15 +92,13 @@ export class WaitingCommand implements Deferred, Requester {
   command: BlockingCommand;
   /** The `$` arguments whose IDs aren't known yet. */
   private lastIds: readonly LastId[];
-  /** The attempt without a reply; null: there is none. */
+  /** The attempt in flight; null if there is none. */
   private attempt: Request | null = null;
   /** A key has changed since the attempt began. */
   private hasNews = false;
   private state: WaitState = 'untried';
-  /**
-   * Why the wait ends after the current attempt: its time is up, or the client has closed its side
-   * and may be gone. Null: it goes on.
-   */
+  /** Why the wait ends after the current attempt: it has timed out, or the client has half-closed the
+   *  connection and may be gone. Null if the wait continues. */
   private ending: 'timeout' | 'input-ended' | null = null;
   /** The reply if the time is up. */
   private nothing: Reply = NULL_ARRAY;
@@ -178,7 +176,7 @@ export class WaitingCommand implements Deferred, Requester {
       return;
     }
     const isNothing = reply.kind === 'null' || reply.kind === 'null-array';
-    // An element may be left for which no other command was woken.
+    // A key may still have an element for which no other waiting command was woken.
     const mayBeLeft =
       this.hasNews || request.isWithdrawn || (!isNothing && this.command.keys.length > 1);
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
@@ -248,7 +246,7 @@ export class WaitingCommand implements Deferred, Requester {
     this.others.ended(this);
   }
 
-  // For the connection.
+  // The methods of `Deferred`, which the client's connection calls.
 
   /** There is nothing to do: `WaitingCommands` has scheduled the command since `begin`. */
   schedule(): void {}
@@ -280,7 +278,7 @@ export class WaitingCommand implements Deferred, Requester {
     this.others.left(this);
   }
 
-  // As the requester of its attempts.
+  // The methods of `Requester`, which this command's attempts call.
 
   get lastIndex(): Index {
     return this.client.lastIndex;

@@ -93,7 +93,7 @@ export class WaitingCommands {
     }
   }
 
-  // For the commands.
+  // The methods that a `WaitingCommand` calls.
 
   began(waits: WaitingCommand): void {
     this.idle.delete(waits);
@@ -132,7 +132,7 @@ export class WaitingCommands {
     }
   }
 
-  // For the node.
+  // The methods that the node calls in its turns and on events.
 
   /** Called when this node has learned of a new leader, or lost the old one. */
   leaderMayHaveChanged(): void {
@@ -163,7 +163,8 @@ export class WaitingCommands {
       this.due = [];
       for (const waits of due) waits.expire();
     }
-    // There is no leader. An attempt gets the error that the client has to see.
+    // The wait for a leader has timed out. Each command makes an attempt, which fails with the error for
+    // its client.
     if (nowMs >= this.nextDeadlineMs) for (const waits of this.dependent) waits.try();
   }
 
@@ -179,7 +180,7 @@ export class WaitingCommands {
       const { parsed, type } = waits.command;
       if (type === ValueType.Stream) {
         if (!machine.finds(parsed)) continue;
-        // Entries go to one consumer of a group.
+        // Each stream entry goes to only one consumer of a group, so only one is woken.
         const group = parsed.kind === 'xreadgroup' ? byteString(parsed.group) : null;
         if (group !== null && groups.has(group)) continue;
         if (group !== null) groups.add(group);
