@@ -103,7 +103,7 @@ export async function testCluster(options: ClusterOptions = {}): Promise<TestClu
   return cluster;
 }
 
-/** Tests may replace the timers later. */
+/** The real timer functions are saved now, because tests may install fake timers later. */
 const { clearTimeout: clearRealTimeout, setTimeout: setRealTimeout } = timers;
 
 const HOST: Omit<ClusterHost, 'soon'> = {

@@ -22,7 +22,7 @@ export function blockBytesOf(
     });
     return Number(printed) > 0 ? Number(printed) : bsize;
   } catch {
-    // An image without `stat`.
+    // The `stat` program may be missing, as in a minimal container image.
     return bsize;
   }
 }

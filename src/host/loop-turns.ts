@@ -24,7 +24,7 @@ export class LoopTurns {
     this.channel.port1.postMessage(null);
   }
 
-  /** Calls back at once what is waiting. `next` must not be called afterwards. */
+  /** Runs the waiting callbacks at once. `next` must not be called afterwards. */
   close(): void {
     this.callBack();
     this.channel.port1.close();

@@ -94,7 +94,7 @@ export class NodeNetwork implements Network {
       }
       stream.handlers = accept(stream, remote);
     });
-    // Once it listens, the server goes on listening: only this one connection was lost.
+    // An error after the start concerns only one incoming connection. The server keeps listening.
     server.on('error', (error) => server.listening && this.onListenerError(error));
     return server;
   }
@@ -285,7 +285,7 @@ export class NodeStream implements Stream {
   }
 
   /**
-   * Wraps a DNS lookup, so that a stream that fails meanwhile can report the host name as the
+   * Wraps a DNS lookup, so that a stream that fails during the lookup can report the host name as the
    * cause.
    */
   whileResolving(lookup: SharedLookup['lookup']): SharedLookup['lookup'] {
@@ -317,13 +317,15 @@ export class NodeStream implements Stream {
     else if (this.opened) setTimeout(() => this.isHeld && this.destroy(), HELD_END_MS).unref();
   }
 
-  /** Resets the connection, so that the other side does not take the bytes so far for everything. */
+  /** Resets the connection, so that the other side doesn't mistake the bytes so far for a complete
+   *  stream. */
   destroy(): void {
     if (this.broken) return;
     this.broken = true;
     this.pending = [];
     this.pendingBytes = 0;
-    // Node never closes a socket that is reset just after its end. By then, everything was sent.
+    // Node never closes a socket that is reset just after `end`. No reset is needed then, because
+    // everything was sent.
     const hasEnded = this.ending && this.socket.writableLength === 0;
     if (this.opened && !hasEnded) this.tcp.resetAndDestroy();
     else this.socket.destroy();
@@ -363,7 +365,8 @@ export class NodeStream implements Stream {
     if (this.broken) return;
     this.stepTimer?.cancel();
     this.opened = true;
-    // For a name with several addresses, Node has made a new socket meanwhile.
+    // For a name with several addresses, Node has created a new socket while connecting, so `unref` is
+    // needed again.
     this.letEnd();
     if (this.isSecuring) {
       this.isSecuring = false;
@@ -407,7 +410,7 @@ export class NodeStream implements Stream {
   }
 }
 
-/** If a name has several addresses, all of them must have refused. */
+/** Whether the connection was refused. If a name has several addresses, all of them must have refused. */
 function isRefusal(error: NodeJS.ErrnoException): boolean {
   if (error instanceof AggregateError) return error.errors.every(isRefusal);
   return error.code === 'ECONNREFUSED';

@@ -1,7 +1,7 @@
 import { randomBytes, scrypt } from 'node:crypto';
 import type { Passwords } from '../platform/passwords.ts';
 
-/** 32 MiB and about 0.1 s: N = 2^15, r = 8, p = 1. */
+/** The cost of scrypt: N = 2^15, r = 8, p = 1. One hash takes 32 MiB and about 0.1 s. */
 const COST = 15;
 /** The highest cost that is accepted in a hash from another build or from a client. */
 const COST_MAX = 17;

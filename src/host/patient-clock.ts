@@ -6,9 +6,10 @@ import { NodeClock } from './clock.ts';
  * Shorter pauses go unnoticed, so the interval must be well below every timeout of the client.
  */
 const LOOK_MS = 50;
-/** An idle process runs its timers with less delay. */
+/** A timer that is later than this shows a pause. An idle process runs its timers with less delay. */
 const PUNCTUAL_MS = 10;
-/** After a longer time, the machine was suspended or the process stopped. That time counts. */
+/** A longer pause means that the machine was suspended or the process stopped. Such a pause does count
+ *  towards timeouts. */
 const HELD_UP_MS_MAX = 60_000;
 
 /**
@@ -17,9 +18,9 @@ const HELD_UP_MS_MAX = 60_000;
  */
 export class PatientClock implements Clock {
   private readonly real: NodeClock;
-  /** The time that didn't count so far. */
+  /** The total length of the pauses so far, which this clock leaves out. */
   private heldUpMs = 0;
-  /** When the next look is due, in real time; infinite without pending timers. */
+  /** When the next check for a pause is due, in real time; infinite without pending timers. */
   private lookAtMs = Number.POSITIVE_INFINITY;
   private pending = 0;
 
@@ -50,7 +51,7 @@ export class PatientClock implements Clock {
       isPending = false;
     };
     const arm = () => this.real.timer(atMs + this.heldUpMs, due);
-    // First, the event loop reads what has arrived meanwhile. That may cancel the timer.
+    // The event loop first reads the input that is waiting, because a reply may cancel the timer.
     const due = () =>
       setImmediate(() => {
         if (!isPending) return;
@@ -83,7 +84,7 @@ export class PatientClock implements Clock {
       this.lookAtMs = Number.POSITIVE_INFINITY;
       if (this.pending > 0) this.lookLater();
     };
-    // It doesn't keep the process running.
+    // This timer doesn't keep the process running.
     setTimeout(look, LOOK_MS).unref();
   }
 }

@@ -13,7 +13,8 @@ export class NodeHost implements HostFigures {
   private lastMemory: MemoryFigures | null = null;
   private readAtMs = 0;
 
-  /** Reading them takes a while, and an open page asks many times per second. */
+  /** The memory figures are cached: reading them is slow, and an open live page asks many times per
+   *  second. */
   memory(): MemoryFigures {
     const nowMs = performance.now();
     if (this.lastMemory === null || nowMs - this.readAtMs > MEMORY_VALID_MS) {
@@ -29,7 +30,8 @@ export class NodeHost implements HostFigures {
   }
 }
 
-/** What `--max-old-space-size` says. V8's limit also counts the young generation, where nothing stays. */
+/** The heap limit as `--max-old-space-size` sets it. V8's own limit also counts the young generation,
+ *  which holds no long-lived objects. */
 function oldSpaceBytes(): number {
   const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
   const last = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1);

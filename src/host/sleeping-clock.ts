@@ -5,8 +5,8 @@ const UPTIME_ERROR_MS = process.platform === 'linux' ? 10 : 1000;
 
 /**
  * The time since the start, including the time for which the machine was suspended. The clock of
- * `performance` stops meanwhile, but locks of this machine expire. Changing the system's date has
- * no effect on either.
+ * `performance` stops during a suspension, but the locks that this machine holds still expire. Changing
+ * the system's date has no effect on either clock.
  */
 export class SleepingClock {
   private readonly startMs = performance.now();

@@ -19,7 +19,7 @@ export const counted = (count: number, what: string, several: string = `${what}s
 export const listed = (items: readonly string[]): string =>
   items.join(', ').replace(/, ([^,]*)$/, ' and $1');
 
-/** The text of these lines, each with its end. */
+/** Joins the lines into one text, with a newline after each. */
 export function linesText(lines: readonly string[]): string {
   return lines.map((line) => `${line}\n`).join('');
 }

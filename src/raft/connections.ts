@@ -24,9 +24,8 @@ export function peerConnected(
     if (incarnation !== progress.incarnation) progress.standing = 'unheard';
     repeatCampaign(state, peer);
   } else if (incarnation === progress.incarnation) {
-    // Messages in flight may be lost with the old connection, so what follows matchIndex is sent
-    // again. A probe goes on at its nextIndex: matchIndex may still be 0, although thousands of
-    // entries agree.
+    // Messages in flight may be lost with the old connection, so what follows matchIndex is sent again. A
+    // probe continues at its nextIndex: matchIndex may still be 0, although thousands of entries agree.
     const { matchIndex, nextIndex } = progress;
     const isGuess = progress.state === 'probe';
     progress.becomeProbe(isGuess ? nextIndex : indexPlus(matchIndex, 1));

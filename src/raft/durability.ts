@@ -99,8 +99,10 @@ export class Durability {
     if (this.truncateFrom === INDEX_ZERO || from < this.truncateFrom) this.truncateFrom = from;
   }
 
-  /** A snapshot has replaced the log in memory (§7). Until that is durable, a crash leaves the old
-   *  log, whose committed entries are the only ones sure to be the same. */
+  /**
+   * A snapshot has replaced the log in memory (§7). Until that is durable, a crash leaves the old log on
+   * disk. Only its committed entries are sure to agree with the snapshot, so only they stay stable.
+   */
   wasReset(snapshot: SnapshotInfo, committed: Index): void {
     this.forget(committed);
     this.handedIndex = snapshot.index;

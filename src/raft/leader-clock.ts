@@ -117,8 +117,9 @@ export class LeaderClock {
   }
 
   /**
-   * The latest offset that the clocks of a majority of all members have reached. With `sign` -1, the
-   * negative of the earliest one that a majority has not passed. Unknown clocks count against it.
+   * The largest offset that the clocks of a majority of all members have reached. With `sign` -1, the
+   * negative of the smallest one that a majority has not passed. Unknown clocks never count towards the
+   * majority.
    */
   private reached(nowMs: number, sign: 1 | -1): number {
     const { offsets, sorted } = this;

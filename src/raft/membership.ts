@@ -76,7 +76,7 @@ export class ConfigurationHistory {
     this.changes.push({ from, payload, configuration, membership });
   }
 
-  /** The log has lost every entry from `from` on. */
+  /** Forgets the configurations from `from` on, because the log was truncated there. */
   truncate(from: Index): void {
     while (this.changes.length > 0 && this.changes.at(-1)!.from >= from) this.changes.pop();
   }

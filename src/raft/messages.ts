@@ -131,8 +131,10 @@ export interface Reinstate extends Addressed<'Reinstate'> {
   /** Identifies the receiver's process that answered. A later process may have found new
    *  corruption. */
   readonly incarnation: Incarnation;
-  /** The leader's last index when it learned that the receiver is a suspect. The receiver has
-   *  acknowledged everything up to here. */
+  /**
+   * The index up to which the suspect's log had to be repaired: the leader's last index when it learned
+   * that the receiver is a suspect. The receiver has since acknowledged all entries up to this index.
+   */
   readonly wholeIndex: Index;
 }
 
@@ -158,7 +160,7 @@ export interface InstallSnapshotResponse extends Addressed<'InstallSnapshotRespo
   readonly snapshotId: number;
   /** The sender has every byte before this one. */
   readonly offset: number;
-  /** Where the piece ended that this answers, so that a late answer is recognized. */
+  /** The end offset of the piece that this message answers, so that a late answer is recognized. */
   readonly sentOffset: number;
 }
 

@@ -77,8 +77,8 @@ export class Progress {
    * no leader can be elected.
    */
   standing: Standing = 'unheard';
-  /** The follower has said that its data isn't loaded, so it can't lead yet, and a learner gets no
-   *  vote. Its acknowledgements count all the same: they are about its log. */
+  /** The follower has said that its data isn't loaded, so it can't lead yet, and a learner isn't
+   *  promoted. Its acknowledgements still count, because they are about its log. */
   isLoading = false;
   /** A suspect is repaired once it has everything up to here: the leader's last index when it
    *  learned that the follower is a suspect. */
@@ -95,7 +95,7 @@ export class Progress {
   isCatchingUp = false;
   readonly pace = new Pace();
   /** Entries that the host is reading from disk for this follower, one request at a time. The host
-   *  answers even if the state has changed meanwhile. */
+   *  answers even if `state` has changed during the read. */
   reading: ReadEntries | null = null;
   /** The last read from disk returned nothing. The next heartbeat tries again. */
   readFailed = false;

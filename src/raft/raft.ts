@@ -60,7 +60,8 @@ export class Raft {
   readonly search: LeaderSearch;
   /** The last commitIndex that an `Effects` contained. */
   private toldCommitIndex: Index = INDEX_ZERO;
-  /** The deadline set by a late tick. A late tick at this deadline isn't excused again. */
+  /** The deadline that a late tick has extended. If the tick at this deadline is late too, it isn't
+   *  extended again. */
   private excusedUntilMs = -1;
   /** Something has happened since the last `takeEffects`. Set by `changing`. */
   private hasInput = true;
@@ -69,7 +70,7 @@ export class Raft {
     this.state = new RaftState(options);
     this.status = this.state;
     this.state.armElectionTimer(options.nowMs);
-    // An only voter needs no election timeout, because no other node could lead.
+    // A node that is the only voter needs no election timeout, because no other node could lead.
     if (this.state.quorum.hasAll(new Set([options.id]))) {
       this.state.electionDeadlineMs = options.nowMs + options.onlyVoterDelayMs;
     }
@@ -91,10 +92,9 @@ export class Raft {
   }
 
   /**
-   * Time has passed. After a late tick, the process was paused and has not read what the others
-   * sent meanwhile. So a node doesn't act on their silence yet, but waits one more heartbeat. It
-   * does this only once in a row: on a machine that is always slow, a node must still be able to
-   * campaign.
+   * Handles the timers. If the tick is late, the process was paused and has not read what the others sent
+   * during the pause. So a node doesn't act on their silence yet, but waits one more heartbeat. It does
+   * this only once in a row: on a machine that is always slow, a node must still be able to campaign.
    */
   tick(nowMs: number): void {
     const state = this.changing;
@@ -114,8 +114,8 @@ export class Raft {
     } else if (isLeader) this.search.resigned(nowMs);
   }
 
-  /** The messages that show that this node is alive while its host is too busy to read any. The node
-   *  can't tell meanwhile whether the others are silent, so the next `tick` stays due as before. */
+  /** The messages that show that this node is alive while its host is too busy to read any. A busy node
+   *  can't tell whether the others are silent, so the next `tick` stays due as before. */
   heartbeatsWhileBusy(): readonly Message[] {
     return this.state.role === 'leader' ? heartbeats(this.state) : stillFollowing(this.state);
   }
@@ -161,14 +161,15 @@ export class Raft {
   }
 
   /**
-   * Appends the first configuration of a change (configuration-change.ts). The rest follows by itself.
+   * Appends the first configuration of a change (configuration-change.ts). The core appends the later
+   * ones by itself.
    * @returns the index of the entry, or why the members can't change now.
    */
   changeMembers(next: Configuration): Index | ChangeRefusal {
     return changeMembers(this.changing, next);
   }
 
-  /** Everything handed out up to this sequence is durable. */
+  /** All write requests up to this sequence number are durable. */
   persisted(nowMs: number, sequence: WalSequence): void {
     const state = this.changing;
     const wasSuspect = state.isSuspect;
@@ -198,8 +199,10 @@ export class Raft {
     entriesRead(this.changing, request, entries);
   }
 
-  /** The host has written a snapshot of the state that it has applied. The snapshot is durable, and
-   *  so is the log up to its index. It is ignored if a later one has been installed meanwhile. */
+  /**
+   * The host has written a snapshot of the state that it has applied. The snapshot is durable, and so is
+   * the log up to its index. It is ignored if a later one was installed while it was being written.
+   */
   snapshotTaken(snapshot: SnapshotInfo): void {
     snapshotTaken(this.changing, snapshot);
   }
@@ -309,7 +312,8 @@ export class Raft {
     return startTransfer(this.changing, nowMs, to, isUnfit);
   }
 
-  /** The host's state machine has applied everything up to here, so memory no longer needs it. */
+  /** The host's state machine has applied all entries up to `index`, so they may be evicted from
+   *  memory. */
   applied(index: Index): void {
     const { state } = this;
     assert(index <= state.commitIndex, () => `S10: applied ${index} > ${state.commitIndex}`);

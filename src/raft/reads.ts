@@ -25,7 +25,8 @@ export class ReadRounds {
   hasAnswer = false;
   /** Reads wait for a round that hasn't started. */
   isWanted = false;
-  /** The last round that was confirmed, and how much of the log its reads need. */
+  /** The last round that was confirmed, and the index that must be applied before its reads are
+   *  answered. */
   confirmed = 0;
   index: Index = INDEX_ZERO;
 

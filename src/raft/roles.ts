@@ -29,7 +29,7 @@ export function becomeFollower(
   state.votes.clear();
   state.transfer = null;
   state.heartbeatDue = false;
-  // A leader has no election timer, and a candidate's was for its own election.
+  // The timer starts anew: a leader has no election timer, and a candidate's was for its own election.
   state.armElectionTimer(nowMs);
 }
 

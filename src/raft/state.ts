@@ -56,7 +56,7 @@ export interface RaftOptions {
   /** Entry 1, which the cluster's first leader appends. */
   readonly firstConfiguration: Uint8Array | null;
   readonly timing: RaftTiming;
-  /** How long an only voter waits before it leads. */
+  /** How long a node that is the only voter waits before it leads. */
   readonly onlyVoterDelayMs: number;
   readonly limits: Limits;
   /** Randomizes the election timeout. */

@@ -52,7 +52,7 @@ export class Applier {
   private last = INDEX_ZERO;
   /** The next entries to apply, left over from the last turn. */
   private ready: readonly Entry[] | null = null;
-  /** The entries after `ready`, read from disk in the meantime. */
+  /** The entries that follow `ready`. They are read from disk while `ready` is being applied. */
   private ahead: readonly Entry[] | null = null;
   private reading = false;
   /** A snapshot is being installed. */

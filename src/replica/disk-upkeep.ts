@@ -2,7 +2,8 @@ import type { Storage } from '../storage/storage.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
 import type { DiskRoom } from './space/disk-room.ts';
 
-/** After this time without a write, the log gets a mark that covers its last batch. */
+/** After this time without a write, the log gets a mark: an empty batch that proves that the last batch
+ *  was synced. */
 const MARK_AFTER_IDLE_MS = 100;
 /** How often the node tries to allocate on a full disk. */
 const RETRY_ALLOCATION_MS = 500;

@@ -38,7 +38,8 @@ export const failureOf = (refusal: Refusal): Failure => ({
   remedy: refusal.remedy,
 });
 
-/** `peer` knows the name `self` with another directory. This directory has promised nothing yet. */
+/** `peer` knows the name `self` with another directory. This directory has not voted or acknowledged
+ *  anything yet. */
 export const emptied = (self: string, peer: string): Failure => ({
   code: 'emptied',
   message:
@@ -49,8 +50,8 @@ export const emptied = (self: string, peer: string): Failure => ({
     `and --replace ${self}, and it gets the data from the other members.`,
 });
 
-/** The member `peer` of another cluster knows `self`, which has begun this one with an empty
- *  directory. */
+/** The node `self` has started a new cluster with an empty directory, but `peer` knows it as a member of
+ *  another cluster. */
 export const secondCluster = (self: string, peer: string): Failure => ({
   code: 'second',
   message:
@@ -63,7 +64,7 @@ export const secondCluster = (self: string, peer: string): Failure => ({
     'from the other members.',
 });
 
-/** The other members go on without this node. */
+/** The cluster has removed this node. */
 export const removed = (self: string): Failure => ({
   code: 'removed',
   message: `${self} was removed from the cluster`,
@@ -83,8 +84,10 @@ export const diverged = (self: string, checked: number): Failure => ({
     'and the other members.',
 });
 
-/** `peer` knows a later state of this directory: promises are missing from it. @param text the
- *  peer's message */
+/**
+ * `peer` knows a later state of this directory, so this copy lacks votes or acknowledgements.
+ * @param text the peer's message
+ */
 export const disowned = (peer: string, text: string): Failure => ({
   code: 'stale',
   message: `${peer} refuses this data directory: ${text}`,
@@ -110,7 +113,7 @@ export const diskFailed = (message: string, errorCode = 'EIO'): Failure => ({
     'nothing in the data directory.',
 });
 
-/** The checksums are right, so the disk is not the reason. */
+/** A snapshot doesn't load. Its checksums are right, so the disk is not the cause. */
 export const malformedSnapshot = (index: number, message: string): Failure => ({
   code: 'version',
   message: `the snapshot at entry ${index} can't be decoded: ${message}`,

@@ -7,9 +7,9 @@ import type { Clock } from '../platform/clock.ts';
 import type { ApplyNote, ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
 
-/** An entry is noted once it has run for this long. No heap fills up sooner. */
+/** An entry is noted on disk once it has run for this long. No entry can fill the heap sooner. */
 const LONG_MS = 20;
-/** One end of a process during an entry may be chance. */
+/** An entry is blamed after this many crashes while it was applied. A single crash may be chance. */
 const ATTEMPTS_TO_BLAME = 2;
 const NO_NOTE: ApplyNote = { index: 0, opcode: 0, attempts: 0 };
 /** These commands are as quick as those with Redis's flag `fast`, so a replay doesn't note them. */
@@ -35,7 +35,7 @@ export class FatalEntries {
   private readonly operatorLog: OperatorLog;
   /** The last entry that was in the log at the start. */
   private readonly replayedTo: Index;
-  /** Where earlier processes have ended; null once that entry is applied. */
+  /** The note about the entry at which earlier processes crashed; null once that entry is applied. */
   private earlier: ApplyNote | null;
   /** The entry being applied. */
   private entry: Entry | null = null;
@@ -74,7 +74,7 @@ export class FatalEntries {
     else if (this.noted !== null) this.unnote();
   }
 
-  /** The state machine gives a sign of life, perhaps during a read without an entry. */
+  /** Called periodically by the state machine during slow work, which may be a read without an entry. */
   busy(): void {
     const { entry } = this;
     if (entry === null || entry === this.noted) return;
@@ -95,7 +95,7 @@ export class FatalEntries {
     else this.file.close();
   }
 
-  /** The entry has thrown, which leaves no doubt. The process is about to end. */
+  /** Applying the entry has thrown, so the entry is certainly to blame. The process is about to end. */
   threw(error: unknown): void {
     const entry = this.entry!;
     const operation = operationOf(entry);

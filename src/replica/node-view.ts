@@ -60,19 +60,20 @@ export interface NodeView {
   readonly elections: ElectionCounts;
   /** Milliseconds since 1970, by the clock of the host. Only shown: nothing depends on it. */
   readonly wallMs: number;
-  /** The cluster has a leader, and this node has applied what that had committed just now. */
+  /** The cluster has a leader, and this node has applied everything that the leader had recently
+   *  committed. */
   readonly isCurrent: boolean;
   /** How old the state of this node may be, in ms; null: unknown. */
   readonly stateAgeMs: number | null;
-  /** Whether this node has applied everything that was committed at a time by its clock. */
+  /** Whether this node has applied everything that was committed by `timeMs`, a time of its own clock. */
   hasAppliedUntil(timeMs: number): boolean;
-  /** Whether this node has a connection to the member, or is it. */
+  /** Whether this node has a connection to the member, or is that member itself. */
   isConnectedTo(member: NodeId): boolean;
   /** Why this node can't connect to the member (protocol/dial-trouble.ts); null: it can, or that
    *  isn't known. */
   troubleWith(member: NodeId): string | null;
-  /** The members that keep the cluster from having this feature level. To get it, upgrade those whose
-   *  level is known, and start the others. */
+  /** The members that keep the cluster from reaching this feature level. The operator must upgrade those
+   *  whose level is known, and start the others. */
   levelBlockers(level: FeatureLevel): readonly LevelBlocker[];
   /** The number of other members that are known to have all entries up to `index` on disk, if this
    *  node leads; 0 otherwise. */

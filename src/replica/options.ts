@@ -27,7 +27,8 @@ export interface ReplicaOptions {
   /** The configuration that has added this node to a running cluster; null or absent: none has. Used only
    *  if the directory is new. */
   readonly joined?: Uint8Array | null;
-  /** Where other nodes find this one, if that isn't where the log says; null or absent: it is. */
+  /** The address at which other nodes reach this one, if it differs from that in the log; otherwise null
+   *  or absent. */
   readonly place?: Place | null;
   /** The addresses to listen on; null: the address of the member, to which other nodes connect. */
   readonly listenClients: Address | null;
@@ -54,7 +55,7 @@ export interface ReplicaOptions {
   /** Figures for INFO; absent if there is no process. */
   readonly host?: HostFigures;
   readonly log: Log;
-  /** Receives every transition of the core. Null costs nothing. */
+  /** Receives every transition of the core. Null turns tracing off, at no cost. */
   readonly trace: Trace | null;
   /** Lets the simulator observe the replica; null in production. */
   readonly probe: Probe | null;

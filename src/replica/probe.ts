@@ -6,17 +6,17 @@ import type { Message } from '../raft/messages.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Storage } from '../storage/storage.ts';
 
-/** Observes a replica, for the judges of the simulator (sim/observer.ts). It must not change what
- *  it is shown. Without a probe, this costs nothing. */
+/** Observes a replica, for the invariant checkers of the simulator (sim/observer.ts). It must not change
+ *  what it is shown. Without a probe, this costs nothing. */
 export interface Probe {
-  /** The data directory is open. @param machine will apply the entries */
+  /** The data directory is open. @param machine the state machine that will apply the entries */
   opened(storage: Storage, machine: StateMachine): void;
   /** The core has started: this node may vote from now on. */
   coreStarted(state: RaftState): void;
   /** The message leaves the replica. If it promises something, that is durable. The connection to
    *  the peer may be down. */
   sent(message: Message): void;
-  /** A message has arrived, and the core knows it. */
+  /** A message has arrived, and the core has handled it. */
   heard(message: Message): void;
   /** @param reply `SKIPPED` for a read that no client of this node awaits */
   applied(entry: Entry, reply: Reply): void;

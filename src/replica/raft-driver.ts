@@ -33,11 +33,11 @@ import { CurrentState } from './time/current-state.ts';
 import { ExpiryTicks } from './time/expiry-ticks.ts';
 import { LogTime } from './time/log-time.ts';
 
-/** Work on the order of the keys in one turn, in keys looked at: one or two milliseconds. */
+/** The most keys that one turn examines to put the keys in order. That takes one or two milliseconds. */
 const ARRANGE_WORK_PER_TURN = 20_000;
 /** While a command takes long, a node sends heartbeats this often. */
 const BUSY_HEARTBEAT_MS = 50;
-/** As µs, it fits into 32 bits. */
+/** The longest duration that is reported to the leader. In µs, it still fits into 32 bits. */
 const REPORTED_MS_MAX = 4_000_000;
 
 /**
@@ -102,14 +102,14 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     };
   }
 
-  /** Final. */
+  /** Stops the driver permanently. */
   close(): void {
     this.closed = true;
     this.snapshots.close();
     this.diskCheck.close();
   }
 
-  // Input.
+  // Inputs to the core.
 
   propose(record: Uint8Array): ReturnType<Raft['propose']> | 'outdated' {
     const { raft } = this;
@@ -166,7 +166,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (this.currentState.awaitsDisk) this.context.turns.soon();
   }
 
-  /** Syncs of other files don't count while an older one hangs, or the log waits for space (L10). */
+  /** The disk has completed a sync. That doesn't count as progress while an older sync hangs, or while
+   *  the log waits for space (L10). */
   private synced(isInOrder: boolean): void {
     if (this.closed) return;
     const { operatorLog, storage } = this.context;
@@ -210,9 +211,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     return raft.status.leaderId !== this.knownLeader || this.snapshots.isAtWork || raft.wantsTurn;
   }
 
-  // Output.
+  // Effects of the core.
 
-  /** Requests may be waiting for a leader. */
+  /** Notices a change of the leader, because requests may be waiting for one. */
   noticeLeader(): void {
     const { leaderId } = this.raft.status;
     if (leaderId === this.knownLeader) return;
@@ -256,8 +257,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.snapshots.carryOut(effects);
   }
 
-  /** Members whose build is below the level in the log are refused before this node sends anything that
-   *  depends on it. */
+  /** Notices a change of the feature level in the log. Members whose build is below that level are
+   *  refused before this node sends anything that depends on it. */
   private noticeLevel(): void {
     const { clusterLevel } = this.raft.status.log;
     if (clusterLevel === this.knownLevel) return;
@@ -276,14 +277,14 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.knownConfiguration = configuration;
     this.logTime.membersChanged();
     const { outgoing, voters } = this.raft.status.membership;
-    // A node that joins receives all former lists, which don't name it.
+    // A node that joins also receives all earlier configurations, which don't list it.
     const isMember = configuration.members.some(({ id }) => id === view.self.id);
     if (!isFirst && isMember && outgoing.length === 0) {
       operatorLog.membersChanged(configuration.members, voters);
     }
   }
 
-  /** For EXPLAIN on the leader. */
+  /** Adds this follower's timings to an acknowledgement, for EXPLAIN on the leader. */
   private reportTimes(message: AppendEntriesResponse, sinceMs: number): void {
     const heldMs = Math.min(this.clock.now() - sinceMs, REPORTED_MS_MAX);
     message.heldUs = Math.max(1, Math.round(heldMs * 1000));
@@ -315,15 +316,16 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.applier.run(awaitsDisk ? stableIndex : commitIndex);
     this.service.work(nowMs);
     this.logTime.follow(nowMs);
-    // A new state gets the order of its keys when the log has been replayed.
+    // After a state was restored, its keys are put in order once the log has been replayed.
     if (this.applier.isIdle && this.context.machine.arrange(ARRANGE_WORK_PER_TURN)) {
       this.context.turns.soon();
     }
   }
 
   /**
-   * A command takes long. The leader's first heartbeat also tells the followers that its entry is
-   * committed, so that they run it at the same time. They may need longer, so they send heartbeats too.
+   * Sends heartbeats while a slow command runs. The leader's first heartbeat also tells the followers
+   * that its entry is committed, so that they run it at the same time. They may need longer, so they send
+   * heartbeats too.
    */
   private showLife(): void {
     const nowMs = this.clock.now();
@@ -357,7 +359,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       from,
       to,
       bytesMax,
-      // No reader looks for term 0, which stands for entries that were compacted in the meantime.
+      // Term 0 stands for entries that were compacted during the read. No stored entry matches it.
       (at) => (at < raft.status.log.base.index ? TERM_ZERO : raft.status.log.termAt(at)),
       (result) => {
         if (this.closed) return;
@@ -385,7 +387,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.applier.hold();
   }
 
-  /** The state machine has the state of the snapshot. */
+  /** The state machine has finished restoring the snapshot. */
   installed(info: SnapshotInfo): void {
     this.context.operatorLog.snapshotInstalled(info);
     this.probe?.snapshotInstalled(info);

@@ -22,9 +22,9 @@ export interface ReplicaContext {
   readonly operatorLog: OperatorLog;
   readonly turns: Turns;
   readonly room: DiskRoom;
-  /** Null if the node has no process of its own, which an entry could end. */
+  /** Null if the node has no process of its own, so that no entry can crash one. */
   readonly fatalEntries: FatalEntries | null;
-  /** Stops the node at once: it can't go on. */
+  /** Stops the node at once, after a failure that it can't recover from. */
   fail(failure: Failure): void;
   /**
    * Stops the node because its data is wrong. The next start uses no snapshot of a later entry than

@@ -196,7 +196,7 @@ export class Replica {
     return acquaintance === null ? view.members : [...view.members, acquaintance];
   }
 
-  /** A member is there now, as an operator says. */
+  /** Tells this node a member's current address, which may differ from the one in the log. */
   locate(member: NodeId, place: Place): void {
     this.peers.locate(member, place);
   }
@@ -206,7 +206,7 @@ export class Replica {
     return this.joining.waitingFor;
   }
 
-  // The start.
+  // Startup.
 
   /** From now on this node may vote and acknowledge, and has a log to append to. */
   private startCore(): void {
@@ -225,8 +225,8 @@ export class Replica {
   }
 
   /**
-   * A cluster of one may have grown, and its first node may have lost its directory. Then the other
-   * members dial it: a new cluster of its own would answer clients without their data.
+   * Begins the admission. A new node that is listed alone first waits to be dialed: it may have lost its
+   * directory after its cluster grew, and must not start a second, empty cluster.
    */
   private beginJoining(): void {
     const isAlone = this.view.members.length === 1 && !this.storage.state.established;
@@ -244,7 +244,7 @@ export class Replica {
       waiting: (names) => this.operatorLog.joining(names),
       identityChanged: () => this.peers.identityChanged(),
       established: () => {
-        // In this order, so that the core hears of every connection.
+        // The core starts first, so that it is notified of every connection that opens.
         this.startCore();
         this.peers.identityChanged();
       },
@@ -297,7 +297,7 @@ export class Replica {
     });
   }
 
-  // The loop.
+  // The main loop.
 
   private onMessage(message: Message): void {
     if (this.driver !== null) {
@@ -308,7 +308,8 @@ export class Replica {
     this.heardSomething();
   }
 
-  /** To be asked before this node appends or answers anything. If it has lost its directory, it stops. */
+  /** Must be checked before this node appends or answers anything. Stops the node if it has lost its
+   *  directory. */
   private ownsDirectory(): boolean {
     const lost = this.options.claim?.check() ?? null;
     if (lost !== null) this.fail(lost);
@@ -316,9 +317,9 @@ export class Replica {
   }
 
   /**
-   * Most input, such as a heartbeat, gives a turn nothing to do. But while a client waits, any
-   * input may be what it waits for: WAIT counts acknowledgements, and a command may wait for room
-   * in the log.
+   * Asks for a turn after input, if one is needed. Most input, such as a heartbeat, gives a turn nothing
+   * to do. But while a client waits, any input may be what it waits for: WAIT counts acknowledgements,
+   * and a command may wait for room in the log.
    */
   private heardSomething(): void {
     const isIdle =
@@ -341,10 +342,10 @@ export class Replica {
     if (driver !== null) {
       driver.noticeLeader();
       driver.carryOut();
-      // The disk may have failed, and then nothing may follow (D5).
+      // The disk may just have failed, and then this node must do nothing more (D5).
       if (this.closed) return;
       driver.work(nowMs);
-      // What was committed, written and applied has left room in the log.
+      // Entries that were committed, written and applied have made room in the log for waiting commands.
       service.wakeWaiters();
       driver.carryOut();
     }
@@ -362,16 +363,17 @@ export class Replica {
     );
   }
 
-  // The end.
+  // Shutdown.
 
-  /** The cluster goes on without this node. Its clients still get their replies. */
+  /** Stops this node after the cluster has removed it. Its clients still get their pending replies. */
   private leave(): void {
     if (this.closed || this.drain !== null) return;
     this.stop(() => this.options.onFatal(removed(this.view.self.name)));
   }
 
   private continueStopping(nowMs: number, drain: Drain): void {
-    // An earlier attempt may have failed, if a disk is slow. During an attempt, this does nothing.
+    // An earlier leadership transfer may have failed, if a disk is slow. During a transfer, this call
+    // does nothing.
     this.driver?.raft.transferLeadership(nowMs, null);
     if (!drain.isOver(nowMs, this.view, this.service)) return;
     this.close();
@@ -390,13 +392,14 @@ export class Replica {
   }
 
   /**
-   * This directory is an old copy. But if another process has taken it over, the other member has
-   * only noticed that newer start, and the directory must not be marked.
+   * Stops this node because a peer says that its directory is an old copy, and marks the directory. But
+   * if another process has taken the directory over, the peer has only noticed that newer start, and the
+   * directory must not be marked.
    *
-   * The mark is durable before the process ends, so that the next start is refused at once.
-   * Otherwise a supervisor that starts the old copy again and again would use up the history of
-   * starts by which the other members recognize it. Meanwhile this node is closed, and a failing
-   * disk changes nothing.
+   * The mark is durable before the process ends, so that the next start is refused at once. Otherwise a
+   * supervisor that starts the old copy again and again would use up the history of starts by which the
+   * other members recognize it. While the mark is being written, this node is already closed, and a disk
+   * error doesn't change the reported failure.
    */
   private onDisowned(from: NodeId, text: string): void {
     if (this.closed) return;
@@ -408,7 +411,8 @@ export class Replica {
     this.endAfter({ disowned: true }, disowned(this.nameOf(from), text));
   }
 
-  /** The wrong state is kept, so that it can be compared with the right one. */
+  /** Stops this node because its state is wrong. The state is saved, so that it can be compared with the
+   *  right one. */
   private distrustState(proven: Index, failure: Failure): void {
     const { context, driver, storage } = this;
     if (this.closed || driver === null) return;
@@ -420,7 +424,10 @@ export class Replica {
     });
   }
 
-  /** Closes this node, and makes the change durable before the process ends. @param last happens then */
+  /**
+   * Closes this node, and makes the change durable before the process ends.
+   * @param last a final step, which runs once the change is durable
+   */
   private endAfter(
     change: IdentityChange,
     failure: Failure,
@@ -435,7 +442,8 @@ export class Replica {
     this.storage.saveIdentity(change, () => last(end));
   }
 
-  /** After a failure, no promise may leave this node before a successful restart (D5). */
+  /** Stops this node at once. After a failure, it may send no vote or acknowledgement until it has
+   *  restarted successfully (D5). */
   private fail(reason: Failure): void {
     if (this.closed) return;
     this.close();

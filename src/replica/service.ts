@@ -25,13 +25,13 @@ export interface ReplicaLog {
    */
   propose(record: Uint8Array): ReturnType<Raft['propose']> | 'outdated';
   now(): number;
-  /** The time for a read without an entry, in ms since 1970. */
+  /** The current time for a read that has no log entry, in ms since 1970. */
   timeMs(nowMs: number): number;
 }
 
 /**
- * What serves the clients of a replica (service/client-service.ts). The replica tells it what happens to
- * the log, and gives it a part of each turn (replica.ts).
+ * The component that serves the clients of a replica (service/client-service.ts). The replica tells it
+ * what happens to the log, and gives it a part of each turn (replica.ts).
  */
 export interface Service {
   /** The address that clients connect to. */
@@ -49,11 +49,11 @@ export interface Service {
 
   /** Runs commands that have waited for a turn. */
   beginTurn(): void;
-  /** Answers what has waited for too long. */
+  /** Answers the requests that have timed out. */
   expire(nowMs: number): void;
-  /** Committed entries have been applied. */
+  /** Called after the turn has applied committed entries. */
   work(nowMs: number): void;
-  /** The log may have room again. */
+  /** Retries the commands that wait for room in the log. */
   wakeWaiters(): void;
   /** Sends the replies. */
   endTurn(): void;
@@ -63,13 +63,13 @@ export interface Service {
   /** A client waits for something that any event may bring, so every event needs a turn. */
   readonly wantsTurn: boolean;
 
-  // What happens to the log.
+  // Events of the log.
 
   leaderMayHaveChanged(): void;
   heard(message: Message, nowMs: number): void;
   /** The leader of `term`, perhaps this node, has committed everything up to `index`. */
   committed(term: Term, index: Index): void;
-  /** The followers and the disk get this next. */
+  /** Called just before these effects go to the followers and the disk. */
   sending(effects: Effects): void;
   /** More of the log is on the disk of this node. */
   stored(nowMs: number): void;
@@ -82,7 +82,7 @@ export interface Service {
   /** The state was replaced by that of a snapshot. */
   installed(info: SnapshotInfo): void;
 
-  // The end.
+  // Shutdown.
 
   /** The number of requests that are not answered yet. */
   readonly unanswered: number;

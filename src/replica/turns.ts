@@ -1,8 +1,8 @@
 import type { Clock, Timer } from '../platform/clock.ts';
 
 /**
- * Schedules the turns of a replica. Everything that gives a turn something to do calls `soon`; the
- * replica itself sets the deadline of the next turn with `at`.
+ * Schedules the turns of a replica: the iterations of its main loop (replica.ts). Everything that gives a
+ * turn something to do calls `soon`; the replica itself sets the deadline of the next turn with `at`.
  */
 export class Turns {
   private readonly clock: Clock;
@@ -13,7 +13,7 @@ export class Turns {
   private timerAtMs = Number.POSITIVE_INFINITY;
   private closed = false;
 
-  /** @param run one turn */
+  /** @param run runs one turn */
   constructor(clock: Clock, run: () => void) {
     this.clock = clock;
     this.run = run;
@@ -39,7 +39,7 @@ export class Turns {
     this.timer = this.clock.timer(deadlineMs, this.fire);
   }
 
-  /** No turn follows. */
+  /** Stops scheduling: no turn runs after this call. */
   close(): void {
     this.closed = true;
     this.timer?.cancel();

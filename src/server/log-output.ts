@@ -9,7 +9,7 @@ export function logRecord({ level, event, message, fields }: LogLine, node: stri
   return { time: new Date().toISOString(), level, node, event, message, ...fields };
 }
 
-/** Drops lines below a level. Lines that repeat the same news are printed less and less often. */
+/** Drops lines below a level. Repeated lines are printed less and less often. */
 export function filtered(lowest: LogLevel, print: Log): Log {
   return new LogThrottle((line) => {
     if (LOG_LEVELS.indexOf(line.level) >= LOG_LEVELS.indexOf(lowest)) print(line);

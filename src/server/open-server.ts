@@ -40,8 +40,8 @@ const ON_WINDOWS: Failure = {
 };
 
 /**
- * The options of a node that the caller must give, and those that it may give. This file supplies
- * the rest.
+ * The options of a node that the caller must give, and those that it may give. This file supplies all
+ * other `ReplicaOptions`.
  */
 type Given = Pick<
   NodeOptions,
@@ -152,7 +152,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     }).then(directory.release);
   const unheard = await listen(replica, replica.view.self);
   if (unheard !== null) {
-    // `stop` never ends if the replica has failed meanwhile.
+    // `stop` never resolves if the replica fails while it is stopping.
     await Promise.race([stop(), failure]);
     throw new StartError(unheard);
   }

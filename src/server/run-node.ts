@@ -11,15 +11,16 @@ import { serveSettings } from './settings/serve-settings.ts';
 // The life of a node, from its settings to its stop. `dkvs serve` and `startNode` share it.
 
 /**
- * Interval of log lines about missing members at a first start, and their number before it prints
- * `ready`.
+ * At a first start, the node logs the missing members at this interval. After FIRST_START_LOOKS
+ * intervals, it prints `ready` anyway.
  */
 const FIRST_START_LOOK_MS = 1000;
 const FIRST_START_LOOKS = 10;
 
 /** The command or the program that runs a node. */
 export interface NodeOwner<Server> {
-  /** The reasons of a request to stop cleanly, and of one to stop at once. */
+  /** `first` resolves on a request to stop cleanly, `second` on one to stop at once, each with the
+   *  reason. */
   readonly stops: { readonly first: Promise<string>; readonly second: Promise<string> };
   /** The node listens. */
   started(server: Server): void;

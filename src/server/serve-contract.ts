@@ -34,7 +34,7 @@ export interface ServeSettings extends PeerSecrets {
    * given.
    */
   readonly administrator: Administrator | null;
-  /** Other machines can reach this node, and --insecure doesn't allow a lack of protection. */
+  /** Other machines can reach this node, and --insecure wasn't given, so the node must be secured. */
   readonly isExposed: boolean;
   /** Null: no connection uses TLS. */
   readonly tls: ServerTlsFiles | null;
@@ -49,7 +49,7 @@ export interface ServeSettings extends PeerSecrets {
 
 export interface ServeTiming {
   readonly heartbeatMs: number;
-  /** The minimum; the actual value is random, up to twice this (§5.2). */
+  /** The minimum election timeout. The actual value is random, up to twice this (§5.2). */
   readonly electionTimeoutMs: number;
 }
 

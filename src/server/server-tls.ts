@@ -19,12 +19,12 @@ export interface ServerTls {
   readonly credentials: Credentials;
   /** For a client in this process that dials some hosts at another address than their certificate's. */
   policyWith(names: ReadonlyMap<string, string>): TlsPolicy;
-  /** Stops following changes of the files. */
+  /** Stops watching the certificate files for changes. */
   stop(): void;
 }
 
 /**
- * Reads the certificates, and follows their files.
+ * Reads the certificates, and reloads them when their files change.
  * @param host where the others reach this node
  * @throws CliError if they can't be used
  */

@@ -25,7 +25,7 @@ const isSamePlace = (a: Endpoint, b: Endpoint): boolean =>
   a.host === b.host && a.port === b.port && a.peerPort === b.peerPort;
 
 export interface StartedServer extends RunningServer {
-  /** With this node's certificate, and the login of its administrator. */
+  /** A client transport with this node's certificate, and the login of its administrator. */
   readonly transport: Transport;
   clusterId(): string;
 }

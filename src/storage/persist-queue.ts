@@ -25,7 +25,7 @@ export class PersistQueue {
   /** The highest commit index in the requests taken so far. */
   commitIndex: Index = INDEX_ZERO;
   private readonly requests = new Queue<Persist>();
-  /** The parts of the oldest request that were taken. */
+  /** Which parts of the oldest request were already taken from the queue. */
   private resetTaken = false;
   private cutTaken = false;
   private entriesTaken = 0;
@@ -82,7 +82,7 @@ export class PersistQueue {
     this.resetTaken = false;
   }
 
-  /** The reset is durable. @returns the request, if that completes it */
+  /** Records that the reset is durable. @returns the request's sequence, if the reset completes it */
   settleReset(): WalSequence {
     const { reset, entries, sequence } = this.requests.peek()!;
     if (reset!.index > this.commitIndex) this.commitIndex = reset!.index;

@@ -50,12 +50,12 @@ export interface StorageStats {
   readonly syncMs: number;
 }
 
-/** What is known when the log could take another segment. */
+/** The facts from which a `SegmentRule` decides whether the log may take another segment. */
 export interface SegmentRequest {
   readonly freeBytes: number;
-  /** What the segment still needs. */
+  /** The disk space that the segment still needs, in bytes. */
   readonly missingBytes: number;
-  /** The log can't grow without it. */
+  /** Whether the log can't grow until it gets this segment. */
   readonly isWaiting: boolean;
 }
 
@@ -67,7 +67,7 @@ interface Round {
   /** Null if the hard state doesn't change. */
   readonly state: DurableState | null;
   readonly batch: boolean;
-  /** The last request that this completes. */
+  /** The last request that this round completes. */
   readonly completes: WalSequence;
   readonly saved: readonly (() => void)[];
 }
@@ -122,7 +122,7 @@ export class Storage {
    * log.
    */
   private waitsForReserve = false;
-  /** The next segment had to wait, perhaps long before the log needs it. */
+  /** The allocation of the next segment was postponed, perhaps long before the log needs it. */
   private isSpareDeferred = false;
   private closing: (() => void) | null = null;
 
@@ -131,7 +131,10 @@ export class Storage {
     return isEmptyDirectory(disk);
   }
 
-  /** Whether no node has promised anything with this directory. Changes nothing. @throws DiskError */
+  /**
+   * Whether no node has voted or acknowledged entries with this directory. Changes nothing.
+   * @throws DiskError
+   */
   static isUnused(disk: Disk): boolean {
     return isUnusedDirectory(disk);
   }
@@ -202,7 +205,7 @@ export class Storage {
     return { ...this.counts, syncs, segments: this.segments.count };
   }
 
-  /** As in `stats`, which is slower. */
+  /** The same value as in `stats`, but cheaper to read. */
   get lastSyncMs(): number {
     return this.counts.lastSyncMs;
   }
@@ -229,7 +232,7 @@ export class Storage {
     return (this.space === 'full' || this.waitsForReserve) && this.needsNextSegment();
   }
 
-  /** What is left on the disk; Infinity: unknown. */
+  /** The free space on the disk; Infinity: unknown. */
   get freeBytes(): number {
     return this.disk.freeBytes();
   }
@@ -341,7 +344,8 @@ export class Storage {
     return this.segments.bytesBefore(upTo);
   }
 
-  /** The length of the segments that it would still need, with the one that is allocated in advance. */
+  /** The length of the segments that the log would still need after a snapshot at `upTo`, including the
+   *  one that is allocated in advance. */
   bytesAfter(upTo: Index): number {
     return this.segments.bytes + this.spare.bytes - this.bytesBefore(upTo);
   }

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { settlable } from '../../base/settlable.ts';
 import type { FromNode, NodeLogLine, NodeSettings, ReadyNode, ToNode } from './messages.ts';
 
-/** Enough for what Node.js prints when it crashes. */
+/** How much of the child's standard error is kept: enough for what Node.js prints when it crashes. */
 const CRASH_TEXT_MAX = 8192;
 /** The flags of Node.js that the node shares with the program: the size of the heap, TLS and DNS. */
 const SHARED_FLAGS: readonly RegExp[] = [
@@ -76,7 +76,10 @@ export class NodeProcess {
     return this.ended;
   }
 
-  /** One call at a time. @returns why the node has not left; null: it has, and has ended */
+  /**
+   * Asks the node to leave its cluster. Calls must not overlap.
+   * @returns why the node has not left; null if it has left and ended
+   */
   async leave(timeoutMs: number): Promise<string | null> {
     this.stays = settlable<string>();
     this.send({ kind: 'leave', timeoutMs });

@@ -14,7 +14,8 @@ import type { NodeSettings } from './messages.ts';
 
 const SPECS = [...serveOptions, ...commonOptions];
 const NAMES = SPECS.map(({ name }) => name);
-/** The others are keys of the option `settings`. */
+/** The settings that are top-level options of `startNode`. All others are keys of its option
+ *  `settings`. */
 const OWN_OPTIONS = ['address', 'cluster', 'data', 'join', 'name', 'replace'];
 /** A command of `dkvs`, up to the end of its quotation or line; or a flag outside of one. */
 const COMMAND_OR_FLAG = /(?<=^|[\s"`])dkvs [a-z][^"`\n]*|(?<=^|[\s(])--([a-z][a-z-]*)(?:=(\w+))?/g;
@@ -35,7 +36,7 @@ export function settingsOf(given: NodeSettings): { settings: Settings; replaces:
   return { settings, replaces: hasJoin ? null : (given['replace'] ?? null) };
 }
 
-/** Names options where a message of the node names flags. */
+/** Replaces the flags in a message of the node with the names of the `startNode` options. */
 export function inOptionWords(text: string): string {
   return text.replace(COMMAND_OR_FLAG, (whole, name = '', value?: string) => {
     if (!NAMES.includes(name)) return whole;
@@ -45,7 +46,7 @@ export function inOptionWords(text: string): string {
   });
 }
 
-/** What has happened, and what to change in the options. @param serve null: they are invalid */
+/** Explains a failure, and what to change in the options. @param serve null if the options are invalid */
 export function failureText(error: Error, serve: ServeSettings | null): string {
   if (isBug(error)) return error.stack ?? error.message;
   return inOptionWords([error.message, ...adviceOn(error, serve)].join('\n  '));

@@ -86,7 +86,8 @@ export class DirectoryLock {
     }
   }
 
-  /** Lets other processes in at once. Without it, they find out that this process has ended. */
+  /** Releases the lock, so that other processes can take it at once. Otherwise they must first find out
+   *  that this process has ended. */
   release(): void {
     if (this.state === 'released') return;
     const wasHeld = this.state === 'held';

@@ -4,10 +4,11 @@ import { type Beacon, type Probe, probeBeacon } from './beacon.ts';
 import { listLocks, lockPath, readOwner } from './lock-files.ts';
 import { hasOpen, isRunning, type ProcessIdentity } from './process-identity.ts';
 
-/** How long a lock is watched if its owner can't be seen. Longer than the owner relies on a renewal. */
+/** How long a lock is watched if its owner can't be probed. This is longer than the time for which an
+ *  owner trusts its last renewal. */
 const WATCH_MS = 15_000;
 const WATCH_INTERVAL_MS = 250;
-/** Within this time after it has created its lock, a released build has opened the directory. */
+/** An older, released build opens the directory within this time after it has created its lock. */
 const OPENING_MS = 100;
 
 export interface LockHeld {
@@ -79,7 +80,8 @@ async function probeAny(
   return first ?? 'gone';
 }
 
-/** For a lock without a beacon: a released build created it, or it was copied with its directory. */
+/** Finds the holder of a lock without a beacon: an older, released build created the lock, or it was
+ *  copied with its directory. */
 async function findHolderByProcess(
   directory: string,
   owner: ProcessIdentity,
@@ -150,7 +152,7 @@ export function wasRenewed({ path, renewal }: WatchedLock): boolean {
 function lookAt(path: string): WatchedLock {
   try {
     const { uid, gid } = fs.lstatSync(path);
-    // Changes nothing, but a client of NFS has to ask the server and gets the true time of the renewal.
+    // This call changes nothing, but makes an NFS client ask the server for the true time of the renewal.
     fs.lchownSync(path, uid, gid);
   } catch {
     // The lock is gone, or belongs to another user.

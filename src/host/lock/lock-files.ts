@@ -54,7 +54,7 @@ export function readOwner(directory: string, number: number): ProcessIdentity | 
   }
 }
 
-/** Makes a client of NFS list the directory anew, instead of from its cache: it has to, when it
+/** Makes an NFS client list the directory anew, instead of from its cache. It must drop the cache when it
  *  changes a directory that others have changed too. */
 export function refreshListing(directory: string): void {
   if (isLocalFileSystem(directory)) return;
@@ -63,7 +63,7 @@ export function refreshListing(directory: string): void {
   fs.rmSync(file, { force: true });
 }
 
-/** Removes what earlier owners have left, and processes that tried to become one. */
+/** Removes the files left by earlier owners, and by processes that failed to take the lock. */
 export function removeLocksBelow(directory: string, number: number): void {
   const { numbers, beacons } = listLocks(directory);
   const old = [

@@ -7,7 +7,7 @@ import { decodeText } from './text-input.ts';
 /** The values of a setting, as a user would type them. */
 export type Texts = readonly string[];
 
-/** @param names of all settings */
+/** @param names the names of all settings */
 export function readConfig(file: string, names: readonly string[]): ReadonlyMap<string, Texts> {
   let bytes: Uint8Array;
   try {

@@ -8,9 +8,9 @@ import type { Settings } from './settings.ts';
 
 /**
  * The bytes that a file or an environment variable has for a password (client/nodes/login.ts); null:
- * there are none. As for other settings, a flag comes before the environment, and that before the
- * --config file.
- * @param option names the file
+ * there are none. As for other settings, a flag overrides the environment, which overrides the --config
+ * file.
+ * @param option the setting that names the password file
  */
 export function passwordOf(
   settings: Settings,

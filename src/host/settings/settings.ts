@@ -19,7 +19,7 @@ export class Settings {
   private readonly values: ReadonlyMap<string, Value>;
   private readonly specs: readonly OptionSpec[];
 
-  /** @param specs for `flagsWithout` */
+  /** @param specs the definitions of the settings, which only `flagsWithout` needs */
   constructor(values: ReadonlyMap<string, Value>, specs: readonly OptionSpec[] = []) {
     this.values = values;
     this.specs = specs;

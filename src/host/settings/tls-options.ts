@@ -29,7 +29,7 @@ export interface TlsFiles {
   readonly files: PemFiles;
 }
 
-/** Null: without TLS. @throws CliError */
+/** The TLS files that the settings name; null if TLS is off. @throws CliError */
 export function tlsFilesOf(settings: Settings): TlsFiles | null {
   const file = (name: string) => {
     const path = settings.has(name) ? settings.text(name) : '';
@@ -43,7 +43,7 @@ export function tlsFilesOf(settings: Settings): TlsFiles | null {
   return mode === 'off' ? null : { mode, files };
 }
 
-/** For `connect`. @throws CliError */
+/** The TLS options for `connect`. @throws CliError */
 export async function clientTls(settings: Settings): Promise<ClientTls | false> {
   const tls = tlsFilesOf(settings);
   if (tls === null) return false;

@@ -31,8 +31,8 @@ export class TlsAcceptor {
   constructor(options: TlsPolicyOptions) {
     const { credentials, needsClientCertificate = false } = options;
     this.options = options;
-    // It never listens: `admit` passes connections on. `secured` checks the certificates of clients, so
-    // that a refused client gets a reason.
+    // This server never listens: `admit` passes connections to it. `secured` checks the certificates of
+    // clients, so that a refused client gets a reason.
     this.server = createServer({
       requestCert: needsClientCertificate,
       rejectUnauthorized: false,
@@ -72,7 +72,8 @@ export class TlsAcceptor {
         socket.allowHalfOpen = false;
         this.server.emit('connection', socket);
       } else if (first.length === 0 || this.options.mode === 'optional') {
-        // Later in this turn, Node resumes the socket, because it has no such listener any more.
+        // `ready` is deferred, because Node resumes the socket later in this tick, after its `readable`
+        // listener was removed.
         process.nextTick(ready, socket);
       } else {
         this.notice(socket, 'it does not use TLS');
@@ -87,7 +88,7 @@ export class TlsAcceptor {
     this.pending.delete(key);
     socket.allowHalfOpen = true;
     if (ready === undefined) {
-      // The connection has ended meanwhile.
+      // The connection has ended during the handshake.
       socket.destroy();
     } else if (this.options.needsClientCertificate === true && !socket.authorized) {
       const isMissing = socket.getPeerX509Certificate() === undefined;
@@ -123,7 +124,7 @@ const isText = (bytes: Uint8Array): boolean => {
   return bytes.subarray(0, 12).every((byte) => byte >= 0x20 || (byte >= 9 && byte <= 13));
 };
 
-/** @param reason for the client; null: it would not understand one */
+/** @param reason the text to send to the client; null if the client would not understand one */
 function refuse(socket: Socket, reason: string | null): void {
   socket.on('error', () => {});
   if (reason === null) {

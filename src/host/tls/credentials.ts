@@ -38,8 +38,8 @@ export class Credentials {
 
   /**
    * Gives the certificates to a server now, and whenever they have changed.
-   * @param needsClientCertificate no client resumes a session then, but each shows its certificate again:
-   *   Node calls a client without one authorized if it resumes a session of TLS 1.3.
+   * @param needsClientCertificate turns session resumption off, so that each client shows its certificate
+   *   again: Node treats a client without one as authorized if it resumes a session of TLS 1.3.
    */
   serve(server: Server, needsClientCertificate: boolean): void {
     const more = needsClientCertificate ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
@@ -62,7 +62,7 @@ export function certificatesIn(pem: string | Uint8Array): readonly X509Certifica
   );
 }
 
-/** Node itself ignores an authority that it can't read. */
+/** Validates the certificates, because Node silently ignores an authority that it can't read. */
 function checked({ ca, cert, key }: TlsIdentity): SecureContextOptions {
   if (ca !== undefined && certificatesIn(ca).length === 0) {
     throw new Error('the file of the authority has no certificate in PEM form');

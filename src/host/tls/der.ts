@@ -6,14 +6,15 @@ export function tagged(tag: number, ...contents: readonly Uint8Array[]): Buffer 
   return Buffer.concat([Buffer.from([tag, ...lengthOf(content.length)]), content]);
 }
 
-/** Up to 127 in one byte; else the number of bytes with the top bit set, and the bytes. */
+/** Encodes a length: up to 127 in one byte; else the number of bytes with the top bit set, and then the
+ *  bytes. */
 function lengthOf(length: number): readonly number[] {
   if (length < 0x80) return [length];
   const bytes = bytesOf(length);
   return [0x80 + bytes.length, ...bytes];
 }
 
-/** The shortest form, the highest byte first. */
+/** The number in as few bytes as possible, big-endian. */
 function bytesOf(value: number): readonly number[] {
   return value < 0x100 ? [value] : [...bytesOf(Math.floor(value / 0x100)), value % 0x100];
 }
@@ -38,7 +39,7 @@ export const bitString = (content: Uint8Array, unusedBits = 0): Buffer => {
   return tagged(0x03, Buffer.from([unusedBits]), content);
 };
 
-/** A whole number that isn't negative. @param magnitude the highest byte first */
+/** Encodes a non-negative integer. @param magnitude its bytes, big-endian */
 export function integer(magnitude: Uint8Array): Buffer {
   const start = magnitude.findIndex((byte) => byte !== 0);
   const digits = start < 0 ? Buffer.from([0]) : magnitude.subarray(start);
@@ -60,7 +61,7 @@ function base128(arc: number): readonly number[] {
   return higher === 0 ? [last] : [...base128(higher).map((byte) => byte | 0x80), last];
 }
 
-/** The two digits of a year until 2049, and four later (RFC 5280, §4.1.2.5). */
+/** Encodes a time. The year has two digits until 2049, and four after that (RFC 5280, §4.1.2.5). */
 export function time(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replace(/\.\d+|\D/g, '');
   return digits < '2050'

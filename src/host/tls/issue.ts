@@ -134,7 +134,7 @@ function hostName(host: string): Uint8Array {
 
 function addressBytes(address: string): Uint8Array {
   if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number));
-  // A URL has the shortest form, in hexadecimal groups only.
+  // The URL parser normalizes an IPv6 address to its shortest form, with hexadecimal groups only.
   const groups = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
   const [head = [], tail = []] = groups.map((half) => half.split(':').filter((g) => g !== ''));
   const zeros = Array<string>(8 - head.length - tail.length).fill('0');

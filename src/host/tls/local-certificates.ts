@@ -42,7 +42,7 @@ export function createSecrets(directory: string): void {
 /** Writes a random secret, readable only by its owner, unless the file exists. */
 export function createSecret(file: string): void {
   try {
-    // Without characters that a shell or a URL would change.
+    // The secret has no characters that a shell or a URL would change.
     const text = `${randomBytes(32).toString('base64url')}\n`;
     writeFileSync(file, text, { mode: 0o600, flag: 'wx' });
   } catch (error) {

@@ -35,7 +35,7 @@ export class TlsPolicy {
       socket,
       host,
       secureContext: credentials.secureContext,
-      // Names of hosts only: the standard allows no addresses here.
+      // SNI is sent only for host names: the standard doesn't allow IP addresses in it.
       ...(isIP(host) === 0 ? { servername: host } : {}),
     });
     let isOpen = false;

@@ -58,8 +58,9 @@ export class CertificateReloader {
   }
 
   /**
-   * @param isAsked otherwise, changed files are used only after two looks in a row have found the same,
-   *   because the certificate and its key are replaced one after the other.
+   * Reads the files, and loads them if they have changed.
+   * @param isAsked whether a reload was requested. If not, changed files are used only after two reads in
+   *   a row have found the same, because the certificate and its key are replaced one after the other.
    */
   async look(isAsked: boolean): Promise<void> {
     this.warnOfExpiry();

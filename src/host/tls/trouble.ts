@@ -11,7 +11,7 @@ const TROUBLES: ReadonlyMap<string, TlsTrouble> = new Map([
   ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', 'unknown-authority'],
   ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'unknown-authority'],
   ['CERT_SIGNATURE_FAILURE', 'unknown-authority'],
-  // The other side has answered with something else, or hung up.
+  // The other side has answered with something other than TLS, or hung up.
   ['ECONNRESET', 'not-tls'],
   ['EPIPE', 'not-tls'],
   ['EPROTO', 'not-tls'],

@@ -41,7 +41,7 @@ function letsOthersGoFirst(state: RaftState, nowMs: number): boolean {
   return true;
 }
 
-/** The leader's process has ended. The node no longer has to be loyal to it (§6), and starts its
+/** The leader's process has ended. The node no longer refuses its vote to others (§6), and starts its
  *  campaign before the election timeout. */
 export function loseLeader(state: RaftState, nowMs: number): void {
   const lost = state.leaderId;
@@ -149,10 +149,10 @@ function preVoteResponse(
 }
 
 /**
- * Two nodes that grant each other pre-votes would then split the vote. So the one with the better
- * log goes first, or the one with the higher id if the logs are equal. This applies only for a
- * moment, because that node may be unable to win. With a distant rival, the moment lasts until its
- * answer arrives.
+ * Whether this node campaigns before its rival. Two nodes that grant each other pre-votes would split the
+ * vote. So the one with the better log goes first, or the one with the higher id if the logs are equal.
+ * This applies only briefly, because that node may be unable to win. With a distant rival, it applies
+ * until the rival's answer arrives.
  */
 function goesFirst(state: RaftState, nowMs: number, rival: PreVote): boolean {
   // The caller has checked that the rival's log is at least as up-to-date as ours.

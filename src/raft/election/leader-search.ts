@@ -38,7 +38,7 @@ export class LeaderSearch {
   private unansweredSinceMs = Number.POSITIVE_INFINITY;
   /** The peers that have answered the latest request. */
   private readonly answered = new Set<NodeId>();
-  /** The search isn't given up before this time. */
+  /** Clients keep waiting for a leader at least until this time. */
   private patientUntilMs: number;
   private preVoteSinceMs: number;
   private wasLeader = false;

@@ -86,8 +86,8 @@ export function handleTimeoutNow(state: RaftState, nowMs: number, request: Timeo
   if (state.isSuspect) return;
   // The node already campaigns, or its disk is broken and it can't lead (L10).
   if (state.role !== 'follower' || state.isStorageStalled(nowMs)) return;
-  // A leader with an older build doesn't know that this node could not serve clients yet. It goes
-  // on leading.
+  // A leader with an older build doesn't know that this node is still loading its data. This node ignores
+  // the request, so that leader stays in office.
   if (state.followLoading(nowMs)) return;
   // Another node leads this term, so this message is invalid.
   if (state.leaderOfTerm !== NOBODY && state.leaderOfTerm !== request.from) return;

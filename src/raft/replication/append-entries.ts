@@ -108,8 +108,8 @@ export function acknowledge(
   else state.outbox.promiseAcknowledgement(response);
 }
 
-/** What a follower sends while it can't read heartbeats, so that the leader keeps its quorum. It
- *  acknowledges no entry, so it promises only its term (S3). */
+/** The message that a follower sends while it is too busy to read heartbeats, so that the leader keeps
+ *  its quorum. It acknowledges no entry, so only its term must be durable (S3). */
 export function stillFollowing(state: RaftState): readonly Message[] {
   const { currentTerm, durability, leaderId } = state;
   if (leaderId === NOBODY || !durability.isTermDurable(currentTerm)) return [];
@@ -130,7 +130,7 @@ export function refuse(state: RaftState, to: NodeId, prevLogIndex: Index, prevLo
     hintIndex,
     state.log.termAt(hintIndex),
   );
-  // A refusal promises only its term.
+  // A refusal promises nothing but its term, so only the term must be durable before it is sent.
   if (state.durability.isTermDurable(state.currentTerm)) state.outbox.send(response);
   else state.outbox.promise(response);
 }

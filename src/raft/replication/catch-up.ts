@@ -55,7 +55,7 @@ export class Pace {
     } else if (this.credit < burst) {
       this.credit = Math.min(burst, this.credit + (nowMs - this.atMs) * perMs);
     }
-    // One turn may add more to the log than a burst.
+    // The credit may exceed a burst, because one turn may add more than that to the log.
     const given = GROWTH_FACTOR * (grownCost - this.grownCost);
     this.credit = Math.min(this.credit + given, Math.max(burst, limits.inflightBytesMax));
     this.atMs = nowMs;
@@ -93,7 +93,7 @@ function isNeeded(state: RaftState, nowMs: number, { peer }: Progress): boolean 
   return state.quorum.sets.some((set) => set.voters.includes(peer) && !set.isMajority(ready));
 }
 
-/** Enough followers seem to be up to date, but nothing is committed: one of their disks may
+/** Whether nothing is committed although enough followers seem up to date. One of their disks may
  *  hang. */
 function isCommitStalled(state: RaftState, nowMs: number): boolean {
   const { commitIndex, log, timing } = state;

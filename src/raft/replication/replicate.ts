@@ -142,7 +142,7 @@ export function entriesRead(
   const useful =
     progress.state === 'replicate' &&
     progress.nextIndex === request.from &&
-    // The log may have been compacted meanwhile, so the term of the previous entry may be unknown.
+    // The log may have been compacted during the read, so the term of the previous entry may be unknown.
     request.from > state.log.base.index &&
     progress.hasRoom(state.limits.inflightBytesMax);
   if (!useful) return;

@@ -48,7 +48,7 @@ export function chunkTaken(state: RaftState, chunk: ReceivedChunk, offset: numbe
     offset,
     sentOffset: chunk.offset + chunk.bytes.length,
   };
-  // The response promises only its term.
+  // The response promises nothing but its term, so only the term must be durable before it is sent.
   if (state.durability.isTermDurable(state.currentTerm)) state.outbox.send(response);
   else state.outbox.promise(response);
 }
@@ -66,12 +66,12 @@ export function snapshotReceived(
 ): 'installed' | 'dropped' {
   const isDropped = isHeld(state, snapshot);
   if (isDropped) {
-    // A leader commits only by counting (§5.4.2).
+    // A leader commits entries only by counting replicas (§5.4.2), never because of a snapshot.
     if (state.role !== 'leader') commitHeld(state, snapshot);
   } else {
     // S4, S6: a leader has all committed entries, and never changes its log.
     assert(state.role !== 'leader', () => `S6: a leader lacks ${snapshot.index}, a snapshot's`);
-    // A candidate asked for votes with the log that is replaced now.
+    // A candidate must step down: it asked for votes with the log that is now being replaced.
     becomeFollower(state, nowMs, state.currentTerm, 'installs a snapshot');
     resetTo(state, snapshot, configuration);
     state.loading.begin(snapshot.index, nowMs);
@@ -114,7 +114,7 @@ function resetTo(state: RaftState, snapshot: SnapshotInfo, configuration: Uint8A
 
 /** The host has taken a snapshot of its own state, and it is durable. */
 export function snapshotTaken(state: RaftState, snapshot: SnapshotInfo): void {
-  // A later snapshot was installed meanwhile.
+  // A later snapshot was installed while this one was being written.
   if (state.snapshot !== null && snapshot.index < state.snapshot.index) return;
   const { log, durability, appliedIndex } = state;
   assert(
@@ -131,7 +131,7 @@ export function snapshotTaken(state: RaftState, snapshot: SnapshotInfo): void {
 /** The host's log starts after `base` now, durably. */
 export function compacted(state: RaftState, base: LogPoint): void {
   const { log, snapshot } = state;
-  // A snapshot has replaced the log meanwhile.
+  // A received snapshot has replaced the log while the host was compacting it.
   if (base.index <= log.base.index) return;
   assert(
     snapshot !== null && base.index <= snapshot.index && log.termAt(base.index) === base.term,

@@ -53,7 +53,7 @@ export function appendEntriesResponse(
 /** The answer to a campaign: a suspect has no vote. */
 export function answerAsSuspect(state: RaftState, to: NodeId): void {
   const response = appendEntriesResponse(state, to, false, INDEX_ZERO, INDEX_ZERO, TERM_ZERO);
-  // The response promises only its term.
+  // The response promises nothing but its term, so only the term must be durable before it is sent.
   if (state.durability.isTermDurable(state.currentTerm)) state.outbox.send(response);
   else state.outbox.promise(response);
 }

@@ -6,14 +6,15 @@ import { CpuThrottle } from '../snapshots/cpu-throttle.ts';
 
 /** The walk normally uses at most 1 % of a CPU. */
 const PAUSE_FACTOR = 99;
-/** It uses up to 5 % if it would otherwise take longer than the time below. */
+/** The walk uses up to 5 % of a CPU if it would otherwise take longer than the next constant allows. */
 const LATE_PAUSE_FACTOR = 19;
 const WALK_MS = 50_000;
 
 /**
- * Finds values that have changed in memory, for example by a flipped bit. It repeatedly hashes all
- * values again (kv/memory/reread.ts), in short slices with long pauses, and compares each hash with the
- * one stored at the write. With intact memory it finds no difference, whatever is applied meanwhile.
+ * Finds values that have changed in memory, for example by a flipped bit. It repeatedly hashes all values
+ * again (kv/memory/reread.ts), in short slices with long pauses, and compares each hash with the one
+ * stored at the write. With intact memory it finds no difference, even if entries are applied during the
+ * walk.
  */
 export class MemoryWalk {
   private readonly machine: StateMachine;

@@ -100,7 +100,7 @@ export class StateChecks implements CheckFigures {
     this.walk.begin();
   }
 
-  /** The machine has the state of a leader's snapshot. */
+  /** The state machine has restored a snapshot from the leader. */
   installed(at: Index): void {
     this.index = INDEX_ZERO;
     this.agreedIndex = INDEX_ZERO;
@@ -139,7 +139,7 @@ export class StateChecks implements CheckFigures {
       this.isConfirmed = true;
       this.isWitness = true;
     } else if (differing.length > 0 && !this.isConfirmed && !hashes.has(name)) {
-      // An earlier process may have received the state.
+      // An earlier process of this node may have received this state as a snapshot from a wrong node.
       this.isWitness = false;
     }
     const isDamaged = this.walk.difference !== 0 && !differing.includes(name);

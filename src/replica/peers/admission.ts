@@ -35,7 +35,7 @@ export class Admission {
   private readonly asksAll: boolean;
   private current: AdmissionStep;
 
-  /** @param admitted an earlier start has been admitted. */
+  /** @param admitted whether the directory was already admitted at an earlier start */
   constructor(others: readonly Member[], admitted: boolean, asksAll = false) {
     this.asksAll = asksAll;
     this.others = others;

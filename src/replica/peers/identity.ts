@@ -37,8 +37,8 @@ export interface SelfIdentity {
   /** The cluster's feature level in this node's log. Members that announce less are refused. Peers
    *  aren't told. */
   readonly clusterLevel: FeatureLevel;
-  /** The cluster has a leader, and this node has applied what it had committed just now. So this node
-   *  knows the members. */
+  /** The cluster has a leader, and this node has applied everything that the leader had recently
+   *  committed. So this node knows the current members. */
   readonly isCurrent: boolean;
   /** This node has begun its cluster alone, not from a backup, and never had another member. Peers
    *  aren't told. */
@@ -162,9 +162,9 @@ function judgeNames(self: SelfIdentity, peer: Member | null, said: Introduction)
 }
 
 /**
- * Returns the sender as a member, if it was added by entries that this node lacks; otherwise null. A
- * node that was down for long, or has lost the end of its log, must listen to members that its log
- * doesn't name: they may be the only ones left that can send it the rest (§6).
+ * Returns the sender as a member, if it was added by entries that this node lacks; otherwise null. A node
+ * that was down for long, or has lost the end of its log, must listen to members that its log doesn't
+ * name: they may be the only ones left that can send it the missing entries (§6).
  */
 export function newcomer(self: SelfIdentity, said: Introduction): Member | null {
   const { clusterId, fromName, fromNode, place } = said;
@@ -231,12 +231,12 @@ export function isMember(
 }
 
 /**
- * Whether this node has lost its data directory, and begins another cluster beside its own, or has begun
- * it: the sender belongs to a cluster that takes this node for one of its members.
+ * Whether the sender belongs to another cluster that counts this node as a member. Then this node has
+ * lost its data directory, and is starting or has started a second cluster by mistake.
  *
- * A node that hasn't begun has nothing to lose, so it believes any member. Later, it serves clients. Then
- * it stops only for a cluster with a leader, and only if it can't have had a cluster of its own with more
- * members: no stranger and no forgotten member may stop a healthy node.
+ * A node that isn't established yet has nothing to lose, so it believes any member. An established node
+ * serves clients. It stops only for a cluster with a leader, and only if its own cluster never had
+ * another member: no stranger and no forgotten member may stop a healthy node.
  */
 export function isClaimed(self: SelfIdentity, said: Introduction): boolean {
   const isAddressed = said.toNode === self.nodeId && said.toName === self.name;

@@ -115,7 +115,7 @@ export class PeerAcceptor implements StreamHandlers {
     this.silentTicks++;
     const ticksMax = this.state === 'greeting' ? SILENT_TICKS_MAX : ACCEPTED_SILENT_TICKS_MAX;
     if (this.isClosing) {
-      // The dialer had time to read why it was refused.
+      // A refused dialer has had enough time by now to read the reason.
       if (this.silentTicks > ticksMax) this.giveUp();
     } else if (this.silentTicks > ticksMax) {
       this.fail(this.said === null ? 'it did not introduce itself' : 'it does not respond');
@@ -276,7 +276,7 @@ export class PeerAcceptor implements StreamHandlers {
     }
   }
 
-  /** Answers are few and small. If they pile up, the dialer does not read them. */
+  /** This side's answers are few and small. If they pile up, the dialer isn't reading them. */
   private write(bytes: Uint8Array): void {
     if (this.stream.bufferedBytes > HANDSHAKE_FRAME_BYTES_MAX) this.giveUp();
     else this.stream.write(bytes);

@@ -30,16 +30,19 @@ export interface PeerEvents {
   /** The peer knows this node with another data directory, or with a later state of this one. This copy
    *  lacks votes and acknowledgements that the node has given, so it must not take part. May repeat. */
   onDisowned(peer: NodeId, text: string): void;
-  /** This node begins a cluster of its own, or has begun it, but this member of another cluster knows it
-   *  (`isClaimed`).
-   *  @param place where that member is; null: unknown */
+  /**
+   * This node is starting or has started a cluster of its own, but the node `name` says that it is a
+   * member of another cluster (`isClaimed`).
+   * @param place the address of that node; null: unknown
+   */
   onKnownElsewhere(name: string, place: Place | null): void;
   /** The cluster has removed this node. May repeat. */
   onRemoved(peer: NodeId): void;
   /** The peer refused this node, or this node refused the peer. The code is a RefusalCode, or a code of
    *  a newer version. Reported once while the code stays the same. */
   onRefused(peer: NodeId, code: string, text: string): void;
-  /** For the log: a connection was closed, or a dialer refused. NOBODY: a dialer without a known name. */
+  /** A line for the operator's log: a connection was closed, or a dialer refused. `peer` is NOBODY for a
+   *  dialer without a known name. */
   onNotice(peer: NodeId, text: string): void;
 }
 

@@ -26,7 +26,8 @@ const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 500;
 /** Every running member that can reach a node dials it within this time after its start. */
 export const DIALED_WITHIN_MS = BACKOFF_MAX_MS + 200;
-/** A link that is lost sooner than this flaps. Each flap in a row doubles the time to the next dial. */
+/** A link that is lost within this time counts as flapping. Each flap in a row doubles the time to the
+ *  next dial. */
 const SOLID_MS = 100;
 
 const peerAddress = ({ host, peerPort }: Member): Address => ({ host, port: peerPort });
@@ -55,7 +56,7 @@ export class PeerLink {
   /** The stream of the latest dial. Callbacks of earlier streams are ignored. */
   private stream: Stream | null = null;
   private reader: FrameReader;
-  /** The proof for this stream; null: peers are not authenticated. */
+  /** The authentication proof for this stream; null: peers are not authenticated. */
   private proof: PeerProof | null = null;
   /** Whether this node authenticates with the old secret, because the peer accepted that one last. */
   private provesOldSecret = false;
@@ -79,10 +80,10 @@ export class PeerLink {
    * ended.
    */
   private lost: Incarnation = NO_INCARNATION;
-  /** The first dial after the loss gave no clear answer, and was repeated. */
+  /** The first dial after the loss didn't show whether the peer's process has ended, and was retried. */
   private hasInsisted = false;
   private lastRefusal = '';
-  /** Why the last dial has failed; null: it hasn't. */
+  /** Why the last dial failed; null if it didn't fail. */
   private lastTrouble: DialTrouble | null = null;
 
   constructor(context: PeerContext, peer: Member) {
@@ -180,7 +181,8 @@ export class PeerLink {
     this.dropStream();
   }
 
-  /** This node can't prove its identity yet, and the peer accepts nothing else first. */
+  /** Whether the peer's challenge is still to come. This node needs it to prove its identity, and the
+   *  peer accepts nothing before that proof. */
   private get awaitsChallenge(): boolean {
     return this.proof?.isReady === false;
   }
@@ -225,7 +227,7 @@ export class PeerLink {
     reader.feed(chunk);
     for (let frame = reader.next(); frame !== null; frame = reader.next()) {
       this.onFrame(frame);
-      // The frame may have closed the stream: the rest of it is not read.
+      // Handling the frame may have closed the stream. Then its remaining frames are not read.
       if (this.stream !== stream) return;
     }
   }
@@ -247,7 +249,7 @@ export class PeerLink {
         this.distrusted(frame.code, this.selfName, this.peer.name);
         return;
       case 'Deny':
-        // This frame is not authenticated. It is safe to believe: it only changes the log.
+        // This frame is not authenticated. That is safe: it only causes a log line and a redial.
         this.distrusted(frame.code, this.peer.name, this.selfName);
         return;
       case 'Defect':
@@ -335,7 +337,8 @@ export class PeerLink {
     }
     const gone = this.lost;
     // The kernel closes the sockets of a dying process one after another. A dial in between is accepted,
-    // and reset when the listening socket is closed. The next dial is refused, which is a clear answer.
+    // and reset when the listening socket is closed. The next dial is refused, which proves that the
+    // process has ended.
     if (reason !== 'refused' && gone !== NO_INCARNATION && !this.hasInsisted) {
       this.hasInsisted = true;
       this.dial();
@@ -371,8 +374,8 @@ export class PeerLink {
     );
   }
 
-  /** A proof is wrong or missing. While the secret changes, the other one may be right: then this node
-   *  tries it at once. */
+  /** Authentication has failed. While the secret is being rotated, the other of the two secrets may be
+   *  right, so this node tries it at once. */
   private distrusted(code: DenyCode, checking: string, checked: string): void {
     const hasOther = (this.context.auth?.oldSecret ?? null) !== null;
     const triesOther = hasOther && code === 'SECRET_WRONG' && this.current !== 'open';

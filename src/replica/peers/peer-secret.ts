@@ -2,7 +2,7 @@ import type { DenyCode } from '../../protocol/peer/frames.ts';
 
 const REMEDY = 'start every node with the same --peer-secret-file';
 
-/** Why two nodes don't connect, and what to do about it. */
+/** Explains to the operator why two nodes failed to authenticate, and what to do about it. */
 const sentences: Record<DenyCode, (checking: string, checked: string) => string> = {
   SECRET_MISSING: (checking, checked) =>
     `${checking} asks its peers for proof of a secret, and ${checked} gives none: ${REMEDY}`,

@@ -123,7 +123,8 @@ export class Peers {
     for (const link of this.links.values()) link.flush();
   }
 
-  /** Keeps the peers from closing their connections while this process reads nothing. */
+  /** Sends keep-alives, so that the peers don't close their connections while this process is too busy to
+   *  read. */
   showLife(): void {
     this.flush();
     for (const acceptor of this.greeted.values()) acceptor.showLife();
@@ -174,7 +175,7 @@ export class Peers {
   private evictStranger(): void {
     const byHost = new Map<string, PeerAcceptor[]>();
     let most: PeerAcceptor[] = [];
-    // The set is in the order of arrival.
+    // The set is in the order of arrival, so the first match is the oldest connection.
     for (const acceptor of this.accepted) {
       if (!acceptor.isStranger) continue;
       const its = byHost.get(acceptor.from) ?? [];
@@ -188,8 +189,10 @@ export class Peers {
     oldest.giveUp();
   }
 
-  /** The dialer of this connection has introduced itself as `peer`, whose older connection is obsolete.
-   *  @param place where it says that it is; null: unknown */
+  /**
+   * The dialer of this connection has introduced itself as `peer`, whose older connection is obsolete.
+   * @param place the address that the peer has announced; null: unknown
+   */
   greetedBy(acceptor: PeerAcceptor, peer: Member, place: Place | null): void {
     if (!this.context.members.includes(peer)) this.newcomers.set(peer.id, peer);
     this.connect(peer);

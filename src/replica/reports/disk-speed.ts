@@ -6,7 +6,7 @@ import type { SyncWatch } from './sync-watch.ts';
 /** What the log and STATUS say about the syncs of this node. */
 export function diskSpeedOf(syncs: SyncWatch, status: RaftStatus, nowMs: number): DiskSpeed {
   const { timing } = status;
-  // The long sync of a snapshot doesn't count as long as the log is written.
+  // A snapshot's long sync doesn't count as hanging while writes to the log still complete.
   const hangsMs = status.isStorageStalled(nowMs) ? syncs.runningMs(nowMs) : 0;
   const syncMs = Math.max(syncs.usualMs, hangsMs > timing.storageStallMs ? hangsMs : 0);
   if (syncMs > timing.storageStallMs) return { condition: 'stalled', syncMs };

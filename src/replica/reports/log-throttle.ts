@@ -60,7 +60,7 @@ class Subject {
   private stateSinceMs = 0;
   private windowEndsMs = Number.NEGATIVE_INFINITY;
   private changesInWindow = 0;
-  /** Prints a delayed change. */
+  /** The timer that prints a delayed change. */
   private turn: Timer | null = null;
 
   constructor(print: Log, clock: Clock) {

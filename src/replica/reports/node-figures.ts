@@ -161,7 +161,7 @@ export class NodeFigures {
     return this.view.log?.checks ?? { agreedIndex: INDEX_ZERO, differing: [] };
   }
 
-  /** When this node last finished to verify its files, in ms since 1970; null: not since its start. */
+  /** When this node last finished verifying its files, in ms since 1970; null: not since its start. */
   get diskCheckedAtMs(): number | null {
     return this.view.log?.diskCheck.finishedAtMs ?? null;
   }

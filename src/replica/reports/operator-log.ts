@@ -18,7 +18,7 @@ import type { DiskSpeed } from './node-figures.ts';
 
 /** The time after which the log warns that there is no leader, or no connection to a peer. */
 const MISSING_MS = 5000;
-/** Changes that follow each other sooner are logged as one. */
+/** Membership changes that follow each other within this time are logged as one. */
 const SETTLED_MS = 500;
 /** The number of different notices about unknown hosts that are logged separately. */
 const STRANGERS_MAX = 32;
@@ -43,13 +43,13 @@ export class OperatorLog {
   /** The index of the last snapshot taken since the start; 0: none. */
   private lastSnapshotIndex = 0;
 
-  /** @param members the current ones */
+  /** @param members returns the current members */
   constructor(log: Log, members: () => readonly Member[]) {
     this.log = log;
     this.members = members;
   }
 
-  /** @param voters in a running change, those after it */
+  /** @param voters during a membership change, the voters after it */
   membersChanged(members: readonly Member[], voters: readonly NodeId[]): void {
     const namesOf = (isVoter: boolean) =>
       members
@@ -59,7 +59,7 @@ export class OperatorLog {
     const [fields, others] = [{ voters: namesOf(true) }, namesOf(false)];
     const more = others === '' ? '' : `, and without a vote ${others}`;
     const message = `The members are ${fields.voters}${more}`;
-    // A node that was away receives all changes since, one right after the other.
+    // A node that was down receives all the changes that it has missed in quick succession.
     const news = { about: 'members', state: message, afterMs: SETTLED_MS };
     this.log({ level: 'info', event: 'members', message, fields: { ...fields, others }, news });
   }
@@ -104,7 +104,7 @@ export class OperatorLog {
     this.log({ level: 'error', event: 'snapshot-damaged', message, fields });
   }
 
-  /** Found while the node runs. */
+  /** Reports a corrupt snapshot that was found while the node runs. */
   snapshotCorrupt(index: Index, defect: string): void {
     const message =
       `The snapshot at index ${index} is corrupt: ${defect}. No data is lost: this node takes another one. ` +
@@ -112,7 +112,7 @@ export class OperatorLog {
     this.log({ level: 'error', event: 'snapshot-damaged', message, fields: { index } });
   }
 
-  /** Found while the node runs. */
+  /** Reports corruption in the log that was found while the node runs. */
   logCorrupt({ corruption: { file, offset, what }, upTo }: FoundCorruption): void {
     const message =
       `The log is corrupt: ${file} at byte ${offset}: ${what}. No data is lost: this node replaces that ` +
@@ -165,7 +165,7 @@ export class OperatorLog {
     this.log({ level: 'warn', event: 'suspect', message, fields: { lastIndex } });
   }
 
-  /** Logs changes only. */
+  /** Reports the condition of the disk, but only when it has changed. */
   diskSpeed({ condition, syncMs }: DiskSpeed): void {
     if (condition === this.diskCondition) return;
     this.diskCondition = condition;
@@ -232,7 +232,7 @@ export class OperatorLog {
     this.log({ level: 'warn', event: 'snapshot-postponed', message, fields: { error }, news });
   }
 
-  /** The node has dropped it before it got its name. */
+  /** Reports a new snapshot that would not load. The node has dropped it before it got its final name. */
   snapshotUnloadable(index: Index, defect: string): void {
     const message =
       `A snapshot at index ${index} would not load: ${defect}. No data is lost: this node keeps its log, which ` +
@@ -246,7 +246,7 @@ export class OperatorLog {
     this.fatalEntry(index, command, `has failed with ${error}, and this node stops`);
   }
 
-  /** Found at a start. */
+  /** Reports, at a start, that earlier processes crashed while they applied this entry. */
   endedAtEntry(index: number, command: string, times: number): void {
     const what =
       `was being applied when this node ended, ${times} times in a row. The node tries again. Unless it was ` +
@@ -312,7 +312,8 @@ export class OperatorLog {
     this.connection(name, 'info', 'connected', `Connected to ${name}`);
   }
 
-  /** Says it after some time, unless the peer was connected before: then it has probably stopped. */
+  /** Logs after a delay that the peer is unreachable, unless it was connected before: then it has
+   *  probably stopped. */
   peerUnreached(peer: NodeId, at: Address, trouble: DialTrouble): void {
     this.troubles.set(peer, `${formatAddress(at)}: ${DIAL_TROUBLES[trouble]}`);
     if (!this.connections.has(peer)) this.missingSinceStart(peer);

@@ -42,7 +42,7 @@ export class ReplicaView implements NodeView {
   readonly figures: NodeFigures;
   /** The cluster's feature level that this start found on the disk. */
   private readonly recoveredLevel: LevelHistory;
-  /** While there is no configuration in the log. */
+  /** This node and the members, as used while the log has no configuration. */
   private readonly firstSelf: Member;
   private readonly firstMembers: readonly Member[];
   private readonly givenPlace: Place | null;

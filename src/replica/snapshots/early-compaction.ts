@@ -7,7 +7,7 @@ import type { ReplicaContext } from '../replica-context.ts';
 export interface CompactionHost {
   /** Whether removing everything that the newest snapshot covers would free anything. */
   wouldFree(newest: SnapshotInfo): boolean;
-  /** Removes it. */
+  /** Removes the older snapshots, and the part of the log that the newest snapshot covers. */
   keepOnly(newest: SnapshotInfo): void;
   /** Cancels requests for a snapshot, because a new one would have wrong data too. */
   wantNone(): void;
@@ -59,7 +59,7 @@ export class EarlyCompaction {
     const { readNext } = this;
     this.verifying = null;
     this.readNext = null;
-    // The file is closed when it has been read to its end.
+    // The read continues, because the file is only closed once it has been read to its end.
     readNext?.();
   }
 
@@ -83,7 +83,8 @@ export class EarlyCompaction {
       (error: DiskError | null) => {
         if (!isStill()) return;
         this.verifying = null;
-        // If it is corrupt, the storage has noted that, and the older one counts as the newest.
+        // If the snapshot is corrupt, the storage has noted that, and the older one now counts as the
+        // newest.
         if (error === null && contents.defect !== null) {
           // The memory of this node is wrong, and the checks of its state will find that.
           storage.snapshots.distrust(newest);

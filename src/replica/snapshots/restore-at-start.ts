@@ -38,7 +38,7 @@ export class StartingState implements SnapshotSink {
     return malformed === null || malformed instanceof UnknownState ? null : malformed.message;
   }
 
-  /** @param snapshot the last one that was begun, if it is intact; null: there is none */
+  /** @param snapshot the snapshot that was read last, if it is intact; null: there is none */
   restore(snapshot: SnapshotInfo | null, machine: StateMachine): Failure | null {
     if (snapshot === null) return null;
     const { malformed, state } = this;

@@ -24,7 +24,7 @@ export class SnapshotInstaller {
   private readonly hashKey: HashKey;
   private readonly context: ReplicaContext;
   private readonly driver: RaftDriver;
-  /** The log was reset to it, or is about to be; null: nothing is being installed. */
+  /** The snapshot to install. The log was reset to it, or is about to be. Null: there is none. */
   private wanted: SnapshotInfo | null = null;
   private restorer: StateRestorer | null = null;
   private read = false;
@@ -68,7 +68,7 @@ export class SnapshotInstaller {
       if (this.storage.snapshots.newest?.id === wanted.id) this.startReading(wanted);
       return;
     }
-    // A leader has clients that wait for its state.
+    // A leader doesn't pause between slices, because its clients are waiting for the state.
     if (nowMs < this.pauses.untilMs && this.driver.raft.status.role !== 'leader') return;
     this.readNext = null;
     if (this.read) this.build(wanted, this.restorer);
@@ -81,7 +81,7 @@ export class SnapshotInstaller {
     this.restorer = null;
     this.readNext = null;
     this.read = false;
-    // The file is closed when it has been read to its end.
+    // The read continues, because the file is only closed once it has been read to its end.
     readNext?.();
   }
 
@@ -131,7 +131,8 @@ export class SnapshotInstaller {
     });
   }
 
-  /** The checksums were right, so malformed content means an incompatible version. */
+  /** Runs `work`, and stops the node if the snapshot's content is malformed. The checksums were right, so
+   *  the cause is an incompatible version. */
   private guarded(info: SnapshotInfo, work: () => void): void {
     try {
       work();

@@ -53,7 +53,8 @@ export class SnapshotSchedule implements CompactionHost {
   }
 
   get nextDeadlineMs(): number {
-    // No snapshot is taken during an installation: a deadline for one would cause turns without end.
+    // No snapshot is taken during an installation, so its deadline is ignored: it would cause a busy
+    // loop.
     const { installer, earlyCompaction, taker } = this;
     if (installer.isInstalling) return installer.nextDeadlineMs;
     return earlyCompaction.isAtWork ? Number.POSITIVE_INFINITY : taker.nextDeadlineMs;
@@ -75,7 +76,8 @@ export class SnapshotSchedule implements CompactionHost {
     this.want(Math.max(machine.lastApplied, indexPlus(newest, 1)) as Index);
   }
 
-  /** The log is corrupt before this entry. The state has all of it, so a snapshot can take its place. */
+  /** The log is corrupt before this entry. The corrupt part is already applied, so a snapshot can replace
+   *  it. */
   replaceLogUpTo(index: Index): void {
     this.earlyCompaction.needlessUpTo = index;
     this.want(index);
@@ -96,7 +98,7 @@ export class SnapshotSchedule implements CompactionHost {
     this.installer.run(nowMs);
     if (this.installer.isInstalling) return;
     this.earlyCompaction.run();
-    // What an early compaction frees may be what the next snapshot needs.
+    // An early compaction normally finishes first: the next snapshot may need the space that it frees.
     if (!this.earlyCompaction.isAtWork || this.taker.isTaking) this.taker.run(nowMs);
   }
 
@@ -164,8 +166,9 @@ export class SnapshotSchedule implements CompactionHost {
   }
 
   /**
-   * A snapshot is about to get its final name, and older ones to be removed. A tight disk keeps nothing
-   * for a follower: the log would wait for that space, and all commands with it.
+   * Pins the snapshots that are being sent, before a new snapshot gets its final name and older ones are
+   * removed. When disk space is tight, nothing is pinned: the log would wait for that space, and all
+   * commands with it.
    */
   pinWhatIsSent(): void {
     const { options, room, storage } = this.context;

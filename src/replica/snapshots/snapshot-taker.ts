@@ -103,7 +103,7 @@ export class SnapshotTaker {
     this.context.turns.soon();
   }
 
-  /** Takes back all requests. */
+  /** Cancels all requests that were made with `want`. */
   wantNone(): void {
     this.wantedIndex = 0;
   }
@@ -198,7 +198,7 @@ export class SnapshotTaker {
     const writer = storage.snapshots.begin(meta);
     const state = machine.beginSnapshot();
     const { work } = machine;
-    // Two keys that look alike by chance don't do so in the next snapshot.
+    // Each snapshot is verified with another hash key, so a chance collision of two keys doesn't recur.
     const { low, high } = this.context.hashKey;
     const verifier = new StateVerifier({ low: low ^ id, high });
     const taking: Taking = {
@@ -220,7 +220,8 @@ export class SnapshotTaker {
     this.context.room.writing = writer;
   }
 
-  /** Gives up the current snapshot until then. The log goes on while it has room. */
+  /** Abandons the current snapshot, and starts no other before `untilMs`. Entries are still appended to
+   *  the log as long as the disk has room. */
   private postpone(untilMs: number): void {
     this.abandon();
     this.context.room.snapshotFailed = true;
@@ -264,7 +265,10 @@ export class SnapshotTaker {
     });
   }
 
-  /** @param work what the state of the last snapshot had cost */
+  /**
+   * Sets the thresholds at which the next snapshot is due, with random jitter.
+   * @param work the value of `StateMachine.work` at the last snapshot
+   */
   private drawDue(work: number): void {
     const { snapshotLogBytesMin, snapshotLogFactor, snapshotWorkMin } = this.limits;
     const lastBytes = this.storage.snapshots.newest?.bytes ?? 0;

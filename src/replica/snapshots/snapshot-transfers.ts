@@ -26,7 +26,7 @@ export class SnapshotTransfers {
   /** The snapshot that is being received. */
   private receiver: SnapshotReceiver | null = null;
   private contents = new StateVerifier();
-  /** The snapshots that were sent to their end, and to whom. */
+  /** The snapshot that was last sent completely to each follower. */
   private readonly sent = new Map<NodeId, number>();
 
   constructor(context: ReplicaContext, raft: Raft, snapshots: SnapshotSchedule) {
@@ -46,7 +46,7 @@ export class SnapshotTransfers {
       this.readChunk(request);
       return;
     }
-    // The follower had all of it, and begins again: it may have found the data to be wrong.
+    // The follower had the whole snapshot, but asks for it again: it may have found the data to be wrong.
     this.sent.delete(follower);
     const verifier = new StateVerifier(this.context.hashKey);
     const onBlock = (payload: Uint8Array) => verifier.add(payload);
@@ -63,7 +63,7 @@ export class SnapshotTransfers {
       const bytes = result instanceof Uint8Array ? result : null;
       const end = offset + (bytes?.length ?? 0);
       if (end === snapshot.bytes) this.sent.set(follower, snapshot.id);
-      // It is gone or can't be read, so the follower needs another one that is as recent.
+      // The snapshot is gone or can't be read, so the follower needs another one that is as recent.
       if (bytes === null) this.snapshots.want(snapshot.index);
       this.raft.snapshotRead(request, bytes);
       this.turns.soon();
@@ -104,7 +104,7 @@ export class SnapshotTransfers {
   private received(snapshot: Snapshot): void {
     const { configuration } = snapshot;
     const outcome = this.raft.snapshotReceived(this.clock.now(), snapshot, configuration);
-    // If it is installed, the reset of the log gives the file its final name.
+    // If the snapshot is installed, the reset of the log gives the file its final name.
     if (outcome === 'installed') this.receiver = null;
     else this.drop();
     this.turns.soon();

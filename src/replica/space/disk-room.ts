@@ -13,12 +13,12 @@ const MEASURE_MS = 500;
 const SAMPLES = 3;
 /**
  * The disk must hold this multiple of a snapshot: two, because the old one stays until the new one is
- * verified, and a quarter for the log that grows meanwhile.
+ * verified, and a quarter for the log that grows while the new one is written.
  */
 const SNAPSHOTS = 2.25;
 /** A snapshot may be longer than estimated by this factor. */
 const OVERSHOOT = 1.1;
-/** The segment that the log fills, and the next one. */
+/** The disk must hold this many segments: the one that the log is filling, and the next one. */
 const SEGMENTS = 2;
 /** A snapshot may be as short as this fraction of its estimate. */
 const ESTIMATE_SHARE = 0.75;
@@ -33,7 +33,7 @@ const DELETES_SHARE = 0.5;
  * a disk without room for more data.
  */
 export const ROOM_FOR_DELETES = 1;
-/** Operators are warned when the data can grow only by this part. */
+/** Operators are warned when the data can grow only by this fraction of its size. */
 export const LOW_SHARE = 0.25;
 
 /**
@@ -73,7 +73,7 @@ export class DiskRoom {
   diskBytes = Number.POSITIVE_INFINITY;
   /** The next segment waits for a snapshot, or for the removal of old files. */
   private isFreeingSpace = false;
-  /** Since when commands have waited for that; Infinity: they don't. */
+  /** Since when commands have waited for space to be freed; Infinity if they aren't waiting. */
   private waitingSinceMs = Number.POSITIVE_INFINITY;
   private samples: readonly number[] = [];
   private nextSampleMs = 0;
@@ -183,10 +183,10 @@ export class DiskRoom {
   }
 
   /**
-   * Whether a leader should let commands wait, because its log is about to be full, and gets
-   * shorter soon. If it went on, its log would be stuck, as if its disk was broken, and so would
-   * those of the others.
-   * @param bytes of the command, and of those that aren't committed
+   * Whether a leader should let commands wait, because its log is about to be full, but will be compacted
+   * soon. If it kept appending, its log would be stuck, as if its disk was broken, and so would those of
+   * the others.
+   * @param bytes the size of the command, plus that of the uncommitted ones
    */
   mustWait(bytes: number, nowMs: number): boolean {
     const marginBytes = MARGIN_SHARE * this.segmentBytes;
@@ -199,8 +199,9 @@ export class DiskRoom {
   }
 
   /**
-   * Whether the data can't grow much more. @param isAlready it was so, and a little more room isn't
-   * enough
+   * Whether the data can't grow much more.
+   * @param isAlready whether space was low before. Then the threshold is higher, so the result doesn't
+   *   flap.
    */
   isLow(isAlready: boolean): boolean {
     const share = isAlready ? 1.2 * LOW_SHARE : LOW_SHARE;
@@ -230,7 +231,7 @@ export class DiskRoom {
 
   /**
    * Whether another snapshot fits besides one at this entry and the log after it.
-   * @param moreBytes that the log takes meanwhile
+   * @param moreBytes additional space that the log takes until then
    */
   leavesRoom(index: Index, moreBytes = 0): boolean {
     const keptBytes = this.machine.snapshotBytes + this.storage.bytesAfter(index) + moreBytes;
@@ -284,7 +285,7 @@ export class DiskRoom {
     // A snapshot can begin as soon as this node has applied the first entry of the current segment.
     const hasMore = this.wouldFree || this.storage.bytesBefore(this.storage.lastIndex) > 0;
     const willFree = hasMore && this.maySnapshot(freeBytes);
-    // Space that is there already is worth waiting for only if more will come.
+    // If the space is already free, waiting only helps if the removal of old files frees even more.
     const wantedBytes = willFree ? missingBytes : Math.max(missingBytes, freeBytes + 1);
     if (writing !== null || willFree || this.isFreeing(wantedBytes)) {
       // The space must be there before the current segment is full.

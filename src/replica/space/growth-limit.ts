@@ -13,7 +13,7 @@ import { type DiskRoom, ROOM_FOR_DELETES } from './disk-room.ts';
 import { mayShrink } from './may-shrink.ts';
 
 const NONE: readonly NodeId[] = [];
-/** The room on the disks is computed again after this time. */
+/** The available disk space of the members is computed again after this time. */
 const MEASURE_MS = 10;
 
 type Machine = Pick<StateMachine, 'lastApplied' | 'dataBytes'>;
@@ -46,10 +46,10 @@ export class GrowthLimit {
   private measuredAt: Index = INDEX_ZERO;
   /** When to measure again, even if nothing was applied. */
   private measureMs = Number.NEGATIVE_INFINITY;
-  /** How large the data may become, and until when that holds. */
+  /** The largest size that the data may reach, and until when this cached value is valid. */
   private ceilingBytes = 0;
   private ceilingUntilMs = Number.NEGATIVE_INFINITY;
-  /** Whether only deletes may enter the log, and until when that holds. */
+  /** Whether only deletes may enter the log, and until when this cached value is valid. */
   private isSparing = false;
   private sparingUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -83,8 +83,8 @@ export class GrowthLimit {
 
   /**
    * Whether the record must stay out of the log, because the room that is left there is needed for
-   * deletes. The first member that runs out of room decides, if the majority will follow: one that fills
-   * its disk can't take the snapshot after the deletes.
+   * deletes. That is so as soon as one member has room only for deletes, if the data is too large for a
+   * majority of the disks. A member that filled its disk couldn't take the snapshot after the deletes.
    */
   sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
     if (this.raft.status.role !== 'leader') return false;
@@ -142,18 +142,18 @@ export class GrowthLimit {
       this.spareBytes -= bytes;
       return true;
     }
-    // Without a majority, nothing can be committed, but no disk is to blame.
+    // Without a reachable majority, nothing can be committed, but disk space isn't the cause.
     return this.shortMembers(bytes, nowMs).length === 0;
   }
 
-  /** By how much the data may grow so that a majority can store it. */
+  /** By how many bytes the data may grow while a majority can still store it. */
   private growthOfMajority(nowMs: number): number {
     const { quorum } = this.raft.status;
     const diskOf = ({ peer }: Progress) => this.diskOf(peer, nowMs);
     return this.room.growthOn(quorum.reached(this.room.usableBytes, diskOf));
   }
 
-  /** The voters that say that they lack the space. */
+  /** The voters that report too little disk space for this many more bytes. */
   private shortMembers(bytes: number, nowMs: number): readonly NodeId[] {
     const { id, membership } = this.raft.status;
     const voters = new Set([...membership.voters, ...membership.outgoing]);

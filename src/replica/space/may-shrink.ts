@@ -2,7 +2,7 @@ import { type Command, definitionOf } from '../../kv/commands/definitions.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import { commandIn } from '../../kv/commands/transaction.ts';
 
-/** They aren't reads, but change no key, unless they can add data too. */
+/** Commands that aren't reads, but delete nothing. (A script that can write counts as adding data.) */
 const NO_DELETES: readonly Command['kind'][] = ['publish', 'outcome', 'eval', 'evalsha'];
 
 /**

@@ -44,8 +44,9 @@ export function recoveredRaft(
       members: first.members,
     }),
     timing: options.raftTiming,
-    // The directory may be an old copy, from before the cluster grew. Then the other members, whom this
-    // node doesn't know, stop it. At the first start, the admission has waited for them.
+    // The directory may be an old copy, from before the cluster grew. The delay lets the other members,
+    // whom this node doesn't know, dial it and stop it. At the first start, the admission has already
+    // waited for them.
     onlyVoterDelayMs: state.incarnation === 1 ? 0 : DIALED_WITHIN_MS,
     limits: options.limits,
     random: options.random.fork(),

@@ -9,7 +9,8 @@ const MESSAGE_MS = 100;
  * be new, or have a new password.
  */
 export class CurrentState {
-  /** Committed entries aren't applied until this node has stored them. So its state gets older. */
+  /** Whether committed entries wait until this node has stored them. Its state gets stale while they
+   *  do. */
   awaitsDisk = false;
   private readonly raft: Raft;
   /** The term and commit index in the leader's last message. */
@@ -67,7 +68,7 @@ export class CurrentState {
     if (raft.status.role === 'leader') return;
     const { appliedIndex, log } = raft.status;
     if (heardMs === 0 || appliedIndex < commitIndex || commitIndex < log.base.index) return;
-    // This node may have led since then.
+    // The term is checked because this node may have led since it heard that message.
     if (log.termAt(commitIndex) === term) this.freshMs = Math.max(heardMs, this.freshMs ?? heardMs);
   }
 
@@ -81,7 +82,8 @@ export class CurrentState {
     }
     const { commitIndex, heardMs, term } = this;
     if (term !== currentTerm || heardMs < sinceMs || appliedIndex < commitIndex) return false;
-    // Otherwise the leader is new, and doesn't know yet what is committed.
+    // If the entry at `commitIndex` has an older term, the leader is new, and doesn't know yet what is
+    // committed.
     return commitIndex >= log.base.index && log.termAt(commitIndex) === term;
   }
 }

@@ -4,7 +4,7 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { LogTime } from './log-time.ts';
 
-/** The shortest time between two ticks. Keys that expire meanwhile are removed together. */
+/** The shortest time between two ticks. Keys that expire between them are removed together. */
 const PAUSE_MS = 40;
 
 /**
@@ -37,7 +37,8 @@ export class ExpiryTicks {
   append(nowMs: number): void {
     const { machine, driver } = this;
     const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, LEVEL_WITH.logTime));
-    // An entry removes a limited number of keys. If the last one has left some, there is no pause.
+    // An entry removes a limited number of expired keys. If the last entry has left some, the next tick
+    // is due at once.
     const hasMore = machine.earliestDeadlineMs <= machine.clockMs;
     const isAppended = typeof outcome === 'number';
     this.pausedUntilMs = isAppended && hasMore ? nowMs : nowMs + PAUSE_MS;

@@ -45,7 +45,7 @@ export class LogTime {
     return this.clock.read(nowMs);
   }
 
-  /** The time now, also on a follower. */
+  /** The current time of the cluster. Unlike `read`, it also works on a follower. */
   current(nowMs: number): number {
     return this.clock.read(nowMs);
   }
@@ -56,7 +56,7 @@ export class LogTime {
     return this.clock.whenMs(timeMs);
   }
 
-  /** To be called with each heartbeat of this leader. */
+  /** Adjusts this leader's time towards the members' clocks. Must be called with each heartbeat. */
   correct(nowMs: number): void {
     if (this.raft.status.currentTerm !== this.ledTerm) this.lead(nowMs);
     this.hearOwnClock(nowMs);
@@ -85,7 +85,8 @@ export class LogTime {
     this.clock.heard(view.self.id, options.clock.wallMs(), nowMs);
   }
 
-  /** Entries that are not applied yet are in memory, or were in the log at the start. */
+  /** The latest time in the log. Entries that are not applied yet are in memory, or were in the log at
+   *  the start. */
   private latestInLog(): number {
     const { raft } = this;
     const { machine, storage } = this.context;

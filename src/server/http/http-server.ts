@@ -57,7 +57,7 @@ const options: ServerOptions = {
   connectionsCheckingInterval: 1000,
   keepAliveTimeout: httpLimits.idleMs,
   noDelay: true,
-  // Health checks may leave it out. `Routes` refuses every other request without it.
+  // Health checks may omit the Host header. `Routes` refuses every other request without it.
   requireHostHeader: false,
 };
 
@@ -65,8 +65,8 @@ function makeServer(tls: HttpTls | null): Server | SecureServer {
   const server = tls === null ? createServer(options) : makeSecureServer(tls);
   server.maxConnections = httpLimits.connectionsMax;
   server.maxHeadersCount = httpLimits.headersMax;
-  // A connection that can't be accepted is lost, and the server goes on. `NodeListener` handles errors of
-  // the start.
+  // A connection that can't be accepted is lost, but the server keeps listening. `NodeListener` handles
+  // errors of the start.
   server.on('error', () => {});
   return server;
 }

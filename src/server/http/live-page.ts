@@ -10,7 +10,7 @@ export class LivePage {
   private readonly response: ServerResponse;
   private readonly timer: NodeJS.Timeout;
   private isFull = false;
-  /** What to send once the page has read the rest; null: nothing. */
+  /** The newest state, to be sent once the page has read the buffered data; null if none is waiting. */
   private waiting: string | null = null;
 
   constructor(response: ServerResponse) {
@@ -27,7 +27,7 @@ export class LivePage {
     response.once('close', () => clearInterval(this.timer));
   }
 
-  /** @param data without line ends */
+  /** @param data must not contain line ends */
   send(data: string): void {
     if (this.isFull) this.waiting = data;
     else this.isFull = !this.response.write(`data: ${data}\n\n`);

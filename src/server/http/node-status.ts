@@ -44,8 +44,8 @@ export const unknownNode = {
   differs: null,
 } satisfies Partial<LiveNode>;
 
-/** The size of a process changes all the time. The page gets it in steps, so that an idle cluster is
- *  silent. */
+/** The page gets the memory size in steps of this size. The exact size changes all the time, and would
+ *  cause updates even on an idle cluster. */
 const MEMORY_STEP_BYTES = 1024 * 1024;
 
 /** What the page shows of a node that answers, without its name and address. */

@@ -18,7 +18,8 @@ export function checkHost(request: IncomingMessage, names: readonly string[]): v
 }
 
 /**
- * Node has checked the certificate. Without `--tls-client-auth`, no client is asked for one.
+ * Requires a valid client certificate, which Node has already verified. Without `--tls-client-auth`, no
+ * client is asked for one.
  * @throws HttpError
  */
 export function checkCertificate({ socket }: IncomingMessage): void {
@@ -27,7 +28,8 @@ export function checkCertificate({ socket }: IncomingMessage): void {
 }
 
 /**
- * Only the page of this server, opened by the printed link, may act.
+ * Allows an action only from this server's own page, opened by the link with the token that `dkvs`
+ * printed.
  * @throws HttpError
  */
 export function checkAction(request: IncomingMessage, scheme: string, token: string): void {
@@ -43,7 +45,7 @@ export function checkAction(request: IncomingMessage, scheme: string, token: str
   }
 }
 
-/** Whether the page was opened by the printed link. */
+/** Whether the request has the token from the link that `dkvs` printed. */
 export function hasToken(request: IncomingMessage, token: string): boolean {
   const given = request.headers[TOKEN_HEADER];
   return typeof given === 'string' && isSame(given, token);

@@ -24,7 +24,8 @@ type Handler = (request: IncomingMessage, response: Reply) => Promise<void> | vo
 
 interface Route {
   readonly method: 'GET' | 'POST';
-  /** Any client may ask, under any host name: the reply has nothing to protect. */
+  /** Marks a health check. Any client may request it, under any host name, because the reply isn't
+   *  sensitive. */
   readonly isHealth?: boolean;
   readonly handle: Handler;
 }
@@ -51,7 +52,7 @@ export class Routes {
   private pages = 0;
   private readonly routes: ReadonlyMap<string, Route>;
 
-  /** @param needsCertificate whether visitors need one, except for health checks */
+  /** @param needsCertificate whether visitors need a client certificate, except for health checks */
   constructor(site: Site, scheme: 'http' | 'https', needsCertificate: boolean) {
     this.site = site;
     this.scheme = scheme;
@@ -91,7 +92,7 @@ export class Routes {
       if (route === null) throw new HttpError(404, 'There is nothing at this address.');
       const allowed = route.method === 'GET' ? 'GET, HEAD, OPTIONS' : 'POST, OPTIONS';
       if (isQuestion) {
-        // HAProxy's `option httpchk` asks this of `/`, unless it has another path.
+        // HAProxy's `option httpchk` sends OPTIONS for `/`, unless it is configured with another path.
         response.writeHead(204, { Allow: allowed }).end();
         return;
       }

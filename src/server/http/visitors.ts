@@ -88,8 +88,8 @@ export class Visitors {
 
   /**
    * A proxy in front of this server may have a login of its own, and pass it on. If the nodes don't know
-   * it, the visitor sees what everybody may see.
-   * @throws HttpError if that is nothing
+   * it, the visitor gets anonymous access.
+   * @throws HttpError if the nodes allow no anonymous access
    */
   private async logIn(login: Login): Promise<Client> {
     const client = this.clientWith(login);
@@ -118,7 +118,7 @@ export class Visitors {
   }
 }
 
-/** Null: no node has refused the login, and none has answered. */
+/** The error with which a node has refused the login; null if no node has answered. */
 const refusalAmong = ({ errors }: AggregateError): HttpError | null =>
   errors.map(accessErrorOf).find((error) => error !== null) ?? null;
 
@@ -126,7 +126,7 @@ function closeIfUnused({ client, isForgotten, users }: Entry): void {
   if (isForgotten && users === 0) void close(client);
 }
 
-/** A client that was refused is closed already. */
+/** Closes the client. One whose login was refused is closed already. */
 const close = (client: Promise<Client>): Promise<void> => {
   return client.then(
     (opened) => opened.close(),

@@ -15,8 +15,8 @@ const ASK_EVERY_MS = 2000;
 const ASK_MS = 1000;
 
 /**
- * Waits until a new member and the leader have reached each other: before that, it gets no data and
- * no vote. Meanwhile it logs what is in the way, as far as one of the two knows it.
+ * Waits until a new member and the leader have reached each other: before that, the member gets no data
+ * and no vote. While it waits, it logs why they can't connect, as far as one of the two knows.
  */
 export async function awaitLeader(
   server: Pick<RunningServer, 'leaderContact' | 'members'>,

@@ -40,7 +40,7 @@ async function findMember(
     const place = { host, port: Number(port), peerPort: Number(peerPort) };
     server.locate(nodeId(Number.parseInt(id, 16)), place);
   } catch {
-    // It is down, or not there any more.
+    // The node at this address is down, or has moved.
   } finally {
     client.close();
   }

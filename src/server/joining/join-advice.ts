@@ -11,10 +11,10 @@ import { joinCommand, type NewNode } from './join-command.ts';
 const LOOK_MS = 1000;
 
 /**
- * A cluster that was begun with one node has grown. With its first command and an empty data
- * directory, that node would begin another cluster, if it returns before the others
- * (docs/internals/admission.md). So its operator gets the command that can't do this, at each start
- * and as soon as another member joins.
+ * Warns when a cluster that was started with one node has grown. With its original command and an empty
+ * data directory, that node would start another cluster, if it came back before the others
+ * (docs/internals/admission.md). So the log suggests a command with `--join`, which can't do that, at
+ * each start and as soon as another member joins.
  */
 export async function adviseJoin(
   server: Pick<RunningServer, 'members'>,
@@ -56,7 +56,7 @@ const REJOINS: Partial<Record<FailureCode, { readonly isMember: boolean }>> = {
   state: { isMember: true },
 };
 
-/** How the node can get a new place in its cluster after this failure; null: that can't help. */
+/** How the node can rejoin its cluster as a new member after this failure; null if that can't help. */
 export function rejoinAfter(error: Error, serve: ServeSettings): Omit<NewNode, 'others'> | null {
   if (!(error instanceof StartError)) return null;
   const { code } = error.failure;
@@ -74,8 +74,8 @@ export function rejoinAfter(error: Error, serve: ServeSettings): Omit<NewNode, '
   };
 }
 
-/** What to print about a failure. It includes the command that gives the node a new place in its
- *  cluster, if that can help. */
+/** The text to print about a failure. It includes the command with which the node rejoins its cluster, if
+ *  that can help. */
 export function explained(error: Error, serve: ServeSettings, settings: Settings): string {
   const node = rejoinAfter(error, serve);
   if (node === null) return error.message;

@@ -51,7 +51,7 @@ export async function joinCluster(
   for (const node of nodes) void reportTls(client, node, settings, log);
   try {
     const address = `${formatAddress(self)}@${self.peerPort}`;
-    // Two members can't have the same name, so the lost one leaves first.
+    // Two members can't have the same name, so the lost member is removed first.
     const isSameName = replaces === self.name;
     if (isSameName && (await isMember(client, settings, log))) {
       await ask('MEMBER', 'REMOVE', self.name).catch((error) => {
@@ -72,8 +72,8 @@ export async function joinCluster(
   }
 }
 
-/** Says at once if the node only accepts connections with TLS, or with a certificate. Node's network logs
- *  what is wrong with a certificate. */
+/** Logs at once if the contacted node only accepts connections with TLS, or with a certificate. The
+ *  network layer logs what is wrong with a certificate. */
 async function reportTls(
   client: AdministratorClient,
   node: string,
@@ -144,7 +144,7 @@ export function isPassing(error: unknown): boolean {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
 }
 
-/** @param user with whom the node has logged in; null: without a login */
+/** @param user the user as whom the node has logged in; null: without a login */
 function refusalOf(error: unknown, name: string, user: string | null): unknown {
   if (!(error instanceof ReplyError)) return error;
   if (['NOAUTH', 'WRONGPASS'].includes(error.replyCode)) {

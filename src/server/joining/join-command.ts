@@ -44,7 +44,7 @@ export function unknownFlags(
   { hasTls, hasUsers }: KnownSecurity,
 ): readonly string[] {
   const names = [
-    // Beyond loopback, a node needs the secret of the others.
+    // A node at an address other than loopback needs the cluster's peer secret.
     ...(isLoopback(host) ? [] : ['peer-secret-file']),
     ...(hasTls ? ['tls-ca', 'tls-cert', 'tls-key'] : []),
     ...(hasUsers ? ['admin-password-file'] : []),

@@ -31,7 +31,8 @@ const PAUSE_MS = 500;
 type Owner = NodeOwner<StartedServer>;
 
 /**
- * `runNode` for a node with such a list. The owner may see two servers, one after the other.
+ * Like `runNode`, for a node with an editable list of members. The owner may see two servers, one after
+ * the other.
  * @param replaces the lost member whose place a new directory takes; null: none
  */
 export async function runListedNode(
@@ -96,8 +97,8 @@ async function runFirstStart(
   }
 }
 
-/** The listed nodes that are members of a cluster with a leader. Stays pending if the first start
- *  succeeds meanwhile. */
+/** The listed nodes that are members of a cluster with a leader. Stays pending if this node's own first
+ *  start succeeds before any is found. */
 async function findCluster(
   server: StartedServer,
   { log, members, self }: ServeSettings,

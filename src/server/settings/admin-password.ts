@@ -19,7 +19,8 @@ export const adminUserOption: OptionSpec = option(
   ADMINISTRATOR,
 );
 
-/** The password itself, for containers. It has no flag, because the list of processes shows those. */
+/** The variable with the password itself, for containers. There is no such flag, because flags are
+ *  visible in the process list. */
 const VARIABLE = 'DKVS_ADMIN_PASSWORD';
 
 export type Administrator = SecretLogin<Uint8Array>;

@@ -9,7 +9,7 @@ import type { LogLine } from '../../platform/log.ts';
 import { joinCommand } from '../joining/join-command.ts';
 import { type Endpoint, type MemberAddress, othersThan } from './member-addresses.ts';
 
-// What a node needs if other machines can reach it.
+// The security that a node must have if other machines can reach it.
 
 /**
  * Without a secret, a node accepts terms, entries and votes from anyone who can connect. So beyond

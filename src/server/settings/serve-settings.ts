@@ -163,7 +163,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
   };
 }
 
-/** Null: off. @throws CliError */
+/** The address of the HTTP server; null if it is off. @throws CliError */
 function httpAddressOf(settings: Settings): Address | null {
   if (settings.isOff('http')) return null;
   const text = settings.text('http');

@@ -40,8 +40,10 @@ export interface BatchHeader {
 export const BATCH_HEADER_BYTES = 64;
 const MAGIC = 0x42564b44; // "DKVB", little-endian
 const VERSION = 1;
-/** The first release doesn't know FeatureLevel entries. It takes an unknown version for the work of a
- *  newer build, and an unknown entry for corruption. */
+/**
+ * The format version of a batch with a FeatureLevel entry. The first release doesn't know such entries:
+ * it would report one as corruption, but reports an unknown version as written by a newer build.
+ */
 const VERSION_WITH_LEVEL = 2;
 
 /** The length of a batch with this body in the segment. */

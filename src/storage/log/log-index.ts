@@ -89,7 +89,7 @@ export class LogIndex {
     this.firstSegment = segmentId;
     this.rows = this.rows.filter((row) => row.segmentId >= segmentId);
     for (const id of this.segmentEnds.keys()) if (id < segmentId) this.segmentEnds.delete(id);
-    // The next batch needs a row in case none is left.
+    // The next batch always gets a row, because all rows may have been removed.
     this.bytesSinceRow = Number.POSITIVE_INFINITY;
   }
 

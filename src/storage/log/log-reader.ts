@@ -64,7 +64,8 @@ export class LogReader {
 
   read(request: ReadRequest): void {
     const row = this.index.find(request.from);
-    // The entry has been removed. The caller learns of it only after the files are gone.
+    // The entry was compacted away. The caller can ask for it, because it learns of a compaction only
+    // after the files are gone.
     if (row === null) request.done([]);
     else new Reading(this, request, this.nearest(row, request.from)).readChunk(0);
   }
@@ -73,7 +74,7 @@ export class LogReader {
   private nearest(row: IndexRow, from: Index): IndexRow {
     const { ended, index } = this;
     if (ended === null || ended.firstIndex > from || index.isGone(ended.segmentId)) return row;
-    // After a truncation, the row is the later one.
+    // After a truncation, `row` lies later in the log than `ended`, and must be used.
     return comparePositions(ended, row) > 0 ? ended : row;
   }
 
@@ -114,7 +115,7 @@ class Reading implements RecordVisitor {
   /** Reads the next bytes from `position` on, at least `bytesMin` if the log has them. */
   readChunk(bytesMin: number): void {
     if (this.reader.index.isGone(this.position.segmentId)) {
-      // The segment has been removed meanwhile, because a snapshot covers it.
+      // The segment was removed during this request, because a snapshot covers it.
       this.finish(null);
       return;
     }

@@ -37,7 +37,7 @@ export function firstNonZero(bytes: Uint8Array, from: number, to: number): numbe
 }
 
 export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
-  // A log file ends with megabytes of zeros.
+  // Long ranges get a fast path, because a log file ends with megabytes of zeros.
   const isLong = to - from > SECTOR_BYTES;
   return isLong ? native.isZero(bytes, from, to) : firstNonZero(bytes, from, to) === to;
 }

@@ -31,7 +31,7 @@ export class SpareSegment {
   private file: DiskFile | null = null;
   private writtenBytes = 0;
   private isFirst = true;
-  /** The length of the file that an earlier run has left. */
+  /** The length of the spare file that an earlier process has left behind. */
   private readonly leftBytes: number;
   private stopped: (() => void) | null = null;
 
@@ -134,7 +134,8 @@ export class SpareSegment {
     this.writtenBytes = offset;
     const length = Math.min(PIECE_BYTES, this.segmentBytes - offset);
     if (length === 0) {
-      // The name is not synced yet: the segment is renamed before it is used, and that name is.
+      // The file's name needs no sync: the segment is renamed before it is used, and the new name is
+      // synced.
       this.state = 'ready';
       this.lacksRoom = false;
       this.settled(null);

@@ -70,7 +70,7 @@ function endOfBatches(segment: SegmentBytes, offset: number): SegmentEnd {
     return { kind: 'corrupt', offset, what };
   }
   // Every batch begins with a byte that isn't zero, so a zero here means that no batch follows. If the
-  // file ends here, more batches may have been lost with the rest of it.
+  // file ends here, it may have been cut short, and later batches lost.
   if (isLast && offset === bytes.length && bytes.length < header.segmentBytes) {
     return { kind: 'corrupt', offset, what: cutShort(segment) };
   }

@@ -15,7 +15,7 @@ import { isRefusal, type Refusal, refusal } from './refusal.ts';
 export interface CorruptSnapshot {
   readonly file: string;
   readonly what: string;
-  /** The disk has kept what was written, but that doesn't load. */
+  /** The checksums are right, so the disk has kept what was written, but the contents don't load. */
   readonly hasRightChecksums?: true;
 }
 
@@ -46,7 +46,7 @@ export function compareWithLog(log: LogOutline, { good }: FoundSnapshots): Snaps
   return newest.index > log.base.index ? 'unfinished' : 'gap';
 }
 
-/** What is wrong with a snapshot whose checksums are right. */
+/** The defect that is reported for a distrusted snapshot, whose checksums are right. */
 const DISTRUSTED = 'a majority of the members had other data';
 
 /** Gets the contents of the newest intact snapshot while it is verified, so that it is read only

@@ -23,7 +23,8 @@ import { isRefusal, type Refusal } from './refusal.ts';
 export type InspectItem =
   | { readonly kind: 'slot'; readonly file: string; readonly slot: SlotRead }
   | { readonly kind: 'snapshot'; readonly file: string; readonly snapshot: Snapshot }
-  /** A start renames it, and uses the previous snapshot and the log, or the data of other members. */
+  /** A corrupt snapshot. A start renames it, and uses the previous snapshot and the log, or the data of
+   *  other members. */
   | { readonly kind: 'bad-snapshot'; readonly file: string; readonly what: string }
   | { readonly kind: 'segment'; readonly file: string; readonly header: SegmentHeader }
   | { readonly kind: 'batch'; readonly file: string; readonly header: BatchHeader }

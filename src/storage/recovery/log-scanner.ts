@@ -104,7 +104,7 @@ export class LogScanner {
     const bytes = loaded ?? this.read(name);
     if (bytes === null) {
       const what = 'this segment of the log is missing';
-      // Disks lose sectors, not files: the operator has probably moved it, and can put it back.
+      // Disks lose sectors, not files: the operator has probably moved the segment, and can put it back.
       return this.manifest.suspect
         ? this.corruption(name, 0, what)
         : refusal('missing', name, 0, what);

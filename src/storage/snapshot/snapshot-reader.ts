@@ -17,9 +17,9 @@ import {
 } from './snapshot-file.ts';
 import { type OnBlock, SnapshotVerifier } from './snapshot-verifier.ts';
 
-/** For the start, when nothing else waits: large reads need few system calls. */
+/** The read size at startup, when blocking delays nothing else. Large reads need few system calls. */
 const READ_SYNC_BYTES = 1024 * 1024;
-/** For a running node, which must not be blocked for long. Any piece fits in it. */
+/** The read size on a running node, which must not be blocked for long. Any piece fits in it. */
 const READ_BYTES = 2 * SNAPSHOT_PIECE_BYTES_MAX;
 
 /** An intact snapshot, and the layout of its file. */

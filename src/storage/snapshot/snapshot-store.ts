@@ -54,7 +54,7 @@ export class SnapshotStore {
   private readonly remover: FileRemover;
   /** Oldest first. */
   private kept: Kept[];
-  /** Complete and durable, until they replace the log. */
+  /** Received snapshots that are complete and durable, but have not replaced the log yet. */
   private readonly received: ReadSnapshotFile[] = [];
   private writer: SnapshotWriter | null = null;
   private receiver: SnapshotReceiver | null = null;
@@ -85,7 +85,7 @@ export class SnapshotStore {
     return this.goodFromEnd(1);
   }
 
-  /** The length of all of them, with those being written or received. */
+  /** The total size of all snapshots, including those being written or received. */
   get bytes(): number {
     const whole = [...this.kept, ...this.received].reduce(
       (sum, each) => sum + each.snapshot.bytes,
@@ -184,18 +184,18 @@ export class SnapshotStore {
     });
   }
 
-  /** The checksums are right, but the state isn't. */
+  /** Marks a snapshot as corrupt whose checksums are right, but whose state is wrong. */
   distrust(info: SnapshotInfo): void {
     const kept = this.find(info);
     if (kept !== null) kept.isCorrupt = true;
   }
 
-  /** Whether any of them is corrupt. It goes when there are two intact ones. */
+  /** Whether any snapshot is corrupt. A corrupt one is removed once there are two intact ones. */
   get hasDamaged(): boolean {
     return this.kept.some(({ isCorrupt }) => isCorrupt);
   }
 
-  /** Whether it is still here, and corrupt. */
+  /** Whether this snapshot still exists, and is corrupt. */
   isDamaged(info: SnapshotInfo): boolean {
     return this.find(info)?.isCorrupt === true;
   }
@@ -287,7 +287,7 @@ export class SnapshotStore {
   }
 
   private add(file: { readonly snapshot: Snapshot; readonly shape: SnapshotShape }): void {
-    // It has replaced a corrupt snapshot of the same index, and so of the same name.
+    // The new snapshot may have replaced a corrupt one of the same index, and so of the same file name.
     this.kept = this.kept.filter(({ snapshot }) => snapshot.index !== file.snapshot.index);
     this.kept.push({ ...file, isCorrupt: false, pins: 0 });
     this.discardOld();

@@ -6,8 +6,8 @@ import { NEW_STATE_NAME, SLOT_NAMES } from './hard-state.ts';
 import { readSlots } from './hard-state-files.ts';
 
 /**
- * Whether no node has promised anything with this directory: it is empty, or its first start never got
- * as far as a vote. Changes nothing.
+ * Whether no node has voted or acknowledged entries with this directory: it is empty, or its first start
+ * never got that far. Changes nothing.
  * @throws DiskError
  */
 export const isUnusedDirectory = (disk: Disk): boolean => {
@@ -40,7 +40,7 @@ export function clearUnusedDirectory(disk: Disk): void {
   disk.syncDirectorySync();
   disk.removeIfThere(second);
   disk.syncDirectorySync();
-  // `createDirectory` replaces what is left.
+  // After this rename the directory counts as empty, and `createDirectory` replaces the remaining files.
   disk.rename(first, NEW_STATE_NAME);
   disk.syncDirectorySync();
 }

@@ -132,7 +132,7 @@ export class StateFiles {
       ...image.state,
       incarnation: incarnation(starts + 1),
       startHistory: history,
-      // Recovery has put these snapshots aside.
+      // Recovery has already moved the distrusted snapshots aside.
       distrustedFrom: INDEX_ZERO,
     };
     this.saveSync({ mark, state });
@@ -149,7 +149,7 @@ export class StateFiles {
     this.image = image;
   }
 
-  /** Call it again only after `done`. */
+  /** Saves the changes durably. It must not be called again before `done`. */
   save(changes: ImageChanges, done: DiskDone): void {
     this.saves++;
     const image = this.nextImage(changes);

@@ -28,14 +28,14 @@ import { DIRECTORY_ID_BYTES, type LogPosition, SEGMENT_HEADER_BYTES } from '../l
 /** What a data directory gets when it is created. */
 export interface NewDirectory {
   readonly nodeId: NodeId;
-  /** As in the configuration; a byte string. */
+  /** The node's name, as in the configuration; a byte string. */
   readonly name: string;
   /** 16 random bytes that identify the directory permanently. */
   readonly directoryId: Uint8Array;
   /** The members with which this node was first started, encoded. At most MEMBERS_IMAGE_BYTES_MAX. */
   readonly membersImage: Uint8Array;
-  /** Only for a member that was added to a running cluster. Its id is new, so no other directory can
-   *  have made promises under it. */
+  /** The cluster's id, only for a member that was added to a running cluster. That member's id is new, so
+   *  no other directory can have voted or acknowledged entries under it. */
   readonly joinedCluster?: Uint8Array;
 }
 
@@ -167,7 +167,7 @@ export function stateAfter(
   return state;
 }
 
-/** Encodes a slot: a CRC-32 of the rest, then the fields, then zeros. */
+/** Encodes a slot: a CRC-32 of everything after it, then the fields, then zeros. */
 export function encodeSlot(image: StateImage): Uint8Array {
   const { state } = image;
   assert(state.membersImage.length <= MEMBERS_IMAGE_BYTES_MAX, () => 'members image too long');
