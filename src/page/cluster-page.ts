@@ -89,7 +89,7 @@ async function showSlowest(): Promise<void> {
   setTimeout(showSlowest, isConnected ? ASK_SLOWEST_MS : FIGURES_MS);
 }
 
-// The charts move on even if nothing changes.
+// The charts keep scrolling even if the cluster doesn't change.
 setInterval(() => {
   if (latest === null || !isConnected) return;
   const nowMs = performance.now();

@@ -1,2 +1,2 @@
-// The first paint needs no other module, so they are loaded after it.
+// The first paint needs no other module, so the other modules are loaded after it.
 requestAnimationFrame(() => setTimeout(() => import('./cluster-page.ts')));

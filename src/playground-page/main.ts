@@ -156,7 +156,7 @@ byId('copy').addEventListener('click', async () => {
 });
 addEventListener('keydown', (event) => {
   const isBusy = event.ctrlKey || event.metaKey || event.altKey;
-  // A focused button keeps only the space bar for itself. Input fields keep all keys.
+  // Input fields handle all keys themselves, and a focused button handles the space bar.
   const users = event.key === ' ' ? 'input, select, button, summary' : 'input, select';
   const isElsewhere = (event.target as Element).closest(users) !== null;
   const key = keys[event.key];

@@ -2,7 +2,7 @@ import { Session } from '../playground/session.ts';
 import type { Request } from '../playground/worker-messages.ts';
 import type { Frame } from './cluster-worker.ts';
 
-/** About sixty times per second. */
+/** The interval between frames, which gives about sixty per second. */
 const FRAME_MS = 16;
 
 // The cluster runs in this worker thread, because it would make the page stutter.

@@ -156,7 +156,7 @@ export class Player {
     this.latestMs = Math.max(this.latestMs, this.atMs);
   }
 
-  /** Skips the start of the cluster, up to the scene's first caption. */
+  /** Skips the cluster's start-up, up to the scene's first caption. */
   private open(): void {
     if (typeof this.begins !== 'string') return;
     while (this.stage.captions.length === 0 && !this.stage.isOver && this.atMs < OPENING_MAX_MS) {

@@ -29,7 +29,7 @@ export class StabilityJudge extends Observer {
     }
     this.led.delete(node.id);
     const { timing, transfer, membership } = node.raftState!;
-    // Another campaign may have begun before this one was won.
+    // A new leader may still be deposed by a campaign that began before it won.
     const isNew = led === undefined || nowMs - led.sinceMs < timing.electionTimeoutMaxMs;
     if (isNew || event.term <= led.term) return;
     const { term } = led;

@@ -18,9 +18,9 @@ import type { Scheduler } from '../sim/platform/scheduler.ts';
 export type Delivery =
   | 'delivered'
   | 'dropped'
-  /** It arrives after the next message of its sender. */
+  /** The message arrives after the next one from its sender. */
   | 'overtaken'
-  /** It arrives this much later, in ms. */
+  /** The message arrives this much later, in ms. */
   | number;
 
 /** Is told of every message between nodes, and decides whether it is delivered, dropped or delayed. */

@@ -31,7 +31,7 @@ export class Builds {
     else if (hasFeatures) this.featureLevel = FEATURE_LEVEL;
   }
 
-  /** A machine joins. Its build is at least as new as the cluster demands. */
+  /** Draws the build of a machine that joins. It has at least the feature level `oldest`. */
   draw(oldest: FeatureLevel): void {
     const newest = Math.max(oldest, FEATURE_LEVEL);
     this.featureLevel = oldest + this.random.below(newest - oldest + 1);

@@ -85,7 +85,7 @@ function flagsAsData(words: readonly Word[], syntax: string): ReadonlySet<Word> 
       );
     }
   }
-  // If the command is still incomplete, they are flags.
+  // If the command lacks an argument even with these words as data, they are flags after all.
   return isArgumentDue(syntax, given) ? new Set() : data;
 }
 

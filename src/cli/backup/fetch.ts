@@ -16,12 +16,14 @@ import { CorruptSnapshot, SnapshotStream, type WholeSnapshot } from './snapshot-
 
 /** Time limit for a node to write its snapshot, as long as it answers status requests meanwhile. */
 const BEGIN_MS = 600_000;
-/** The interval of status requests during that wait, and how many in a row may go unanswered. */
+/** The interval of status requests while a node writes its snapshot, and how many in a row may go
+ *  unanswered. */
 const LOOK_MS = 500;
 const SILENT_LOOKS_MAX = 3;
 /** Time limit for one piece of the snapshot. */
 const READ_MS = 10_000;
-/** A node deletes a snapshot that wasn't read for a minute (service/backups/backups.ts). */
+/** How often a waiting backup reads from the snapshot, because a node deletes one that wasn't read for a
+ *  minute (service/backups/backups.ts). */
 const KEEP_MS = 20_000;
 const ROUNDS_MAX = 3;
 const PAUSE_MS = 500;
@@ -30,7 +32,7 @@ const PAUSE_MS = 500;
 export interface BackupSink {
   /** Takes verified bytes of the snapshot file, in order. They are valid during the call only. */
   write(verified: Uint8Array): void;
-  /** Resolves when the sink can take more. Without it, the sink always can. */
+  /** Resolves when the sink can take more bytes. A sink without this method is always ready. */
   flushed?(): Promise<void>;
   /**
    * Takes a key and its value from the reader's fields. Called before the bytes that contain them.

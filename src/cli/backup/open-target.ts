@@ -144,7 +144,7 @@ function isOwnPipe(descriptor: number): boolean {
       return (Number.parseInt(flags?.[1] ?? '1', 8) & 3) === constants.O_RDONLY;
     });
   } catch {
-    // Not Linux.
+    // Only Linux has these files in /proc.
     return false;
   }
 }

@@ -132,8 +132,11 @@ export async function outlineOf(path: string): Promise<SnapshotOutline> {
   }
 }
 
-/** Counts the keys with a TTL. Reads the whole file, unless the first release could have written it.
- *  @returns null if the file is corrupt. */
+/**
+ * Counts the keys with a TTL. It reads the whole file, unless the file is in the format of the first
+ * release, which has no TTLs.
+ * @returns null if the file is corrupt.
+ */
 export async function countExpiring(path: string, featureLevel: number): Promise<number | null> {
   if (featureLevel === FIRST_FEATURE_LEVEL) return 0;
   let count = 0;

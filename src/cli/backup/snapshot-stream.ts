@@ -36,8 +36,8 @@ export class SnapshotStream {
   private readonly verifier = new SnapshotVerifier();
   private readonly items = new StateItemReader();
   private readonly listener: SnapshotListener;
-  /** Checks that a node could load the state. Null for a reader of the items, such as an export,
-   *  which may still rescue them. */
+  /** Checks that a node could load the state. Null if the caller reads the items, as an export does,
+   *  because it may still rescue them from a state that no node can load. */
   private readonly contents: StateVerifier | null;
   private stateBytes = 0;
 

@@ -33,7 +33,7 @@ export class StreamTarget implements Target {
 
   write(bytes: Uint8Array): void {
     this.isBegun = true;
-    // Not `slice`, which doesn't copy a Buffer.
+    // This copies the bytes. `slice` would not, if they are a Buffer.
     this.out.write(new Uint8Array(bytes));
   }
 

@@ -86,7 +86,7 @@ const clusterCommand: CliCommand = {
   options: [...clusterOptions, ...loginOptions],
   async run({ settings, positionals }, io) {
     if (positionals.length > 0) throw takesNoArgument(positionals);
-    // The environment may have the user of another cluster.
+    // Only flags count, because a user named in the environment may belong to another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
     return await runCluster({
       members: clusterMembers(settings),
@@ -257,7 +257,7 @@ class LocalCluster {
 
   private async greet(): Promise<void> {
     this.isStarted = true;
-    // nc can't follow a redirect, so its line needs the leader.
+    // nc can't follow a redirect, so the example command for it needs the leader's address.
     const leader = await this.firstLeader();
     if (this.isStopping) return;
     const { members, addresses } = this.supervisor;

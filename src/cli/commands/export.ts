@@ -24,7 +24,7 @@ import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
 
 const OUTPUT_CHARS = 64 * 1024;
-/** A line has about this much of a large collection. */
+/** A large collection is split into lines of about this many bytes. */
 const LINE_BYTES = 64 * 1024;
 /** A line has at most this many commands about the groups of a stream. */
 const STREAM_COMMANDS_MAX = 500;
@@ -134,7 +134,7 @@ class LineSink implements BackupSink {
     this.target = target;
   }
 
-  /** The lines are made from the items. */
+  /** An export ignores the snapshot's raw bytes, because it makes its lines from the decoded items. */
   write(): void {}
 
   item(item: StateItemReader): void {

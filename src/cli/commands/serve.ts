@@ -54,7 +54,7 @@ export function serveCommand(startServer: StartServer): CliCommand {
       const print = logger(io, name, settings.word('log-level', LOG_LEVELS));
       const serve = prepareNode(settings, print, io.env);
       onLostLogLines((count, reason) => serve.log(linesLost(count, reason)));
-      // Must come before the start, so that no signal is lost.
+      // The signal handlers are installed before the node starts, so that no signal is lost.
       const stops = new StopRequests(io, settings.flag('supervised'));
       try {
         const isClean = await runNode(serve, startServer, {
@@ -108,7 +108,7 @@ class StopRequests {
     if (!isSupervised) return;
     io.onStdinEnd(() => {
       first.resolve('the supervisor has ended');
-      // No second signal will come, so the time limit replaces it.
+      // No second signal will come, so a timeout acts as the second request to stop.
       setTimeout(() => second.resolve('the supervisor has ended'), ORPHAN_MS).unref();
     });
   }

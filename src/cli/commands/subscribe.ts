@@ -80,7 +80,7 @@ function printMessages(
   return new Promise((resolve, reject) => {
     let isWriting = false;
     const listeners = [...different.values()].map((name, i) => {
-      // All names share one connection.
+      // All subscriptions share one connection, so only the first one reports its state.
       const say = (text: string) => i === 0 && io.stderr.write(text);
       const listener: Listener = {
         name,

@@ -1,4 +1,4 @@
-/** When writes were acknowledged, by `performance.now()`. */
+/** Records the times at which writes were acknowledged, from `performance.now()`. */
 export class Acknowledgements {
   readonly atMs: number[] = [];
   /** The longest latency of an acknowledged write, in ms. */

@@ -133,7 +133,7 @@ export class DemoCluster extends Supervisor {
       try {
         return readLog(this.dataDirectory(name)).cuts.some((from) => from === index) || null;
       } catch {
-        // The node was writing to it.
+        // The line is incomplete, because the node was still writing it.
         return null;
       }
     });

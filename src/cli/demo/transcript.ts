@@ -7,7 +7,7 @@ interface Measure {
   readonly ms: number;
 }
 
-/** Aligns a line with the text after a time. */
+/** Indents a line so that it aligns with the text of lines that begin with a time. */
 const INDENT = ' '.repeat(10);
 
 /** Prints what the demo does, measures and checks. */
@@ -28,7 +28,7 @@ export class Transcript {
     this.isFast = isFast;
   }
 
-  /** A line without a time. */
+  /** Prints a line without a time. */
   say(line: string): void {
     if (!this.isOver) this.io.stdout.write(`${line}\n`);
   }

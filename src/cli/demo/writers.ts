@@ -53,7 +53,7 @@ export class Writers {
 
   start(): void {
     this.running = Promise.all(this.clients.map((client, writer) => this.write(client, writer)));
-    // `stop` reports a failure.
+    // A failure is ignored here, because `stop` reports it.
     this.running.catch(() => {});
   }
 

@@ -9,8 +9,8 @@ import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
 export interface MeasuredExplanation extends ExplainedReply {
   /** The latency that the client measured for the command. */
   readonly clientUs: number;
-  /** The latency of a PING just before: the round trip to the leader. Null if the leader has changed
-   *  meanwhile. */
+  /** The latency of a PING just before the command: the round trip to the leader. Null if the leader has
+   *  changed between the PING and the command. */
   readonly pingUs: number | null;
 }
 
@@ -32,7 +32,7 @@ export async function measure(
       try {
         return await timed(() => client.commandTo(leader, request), pingUs);
       } catch (error) {
-        // It doesn't lead any more, so nothing was applied.
+        // After an UnavailableError the node no longer leads and has applied nothing, so a retry is safe.
         if (!(error instanceof UnavailableError)) throw error;
       }
     }

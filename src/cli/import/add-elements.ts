@@ -42,7 +42,8 @@ end
 if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
 return redis.status_reply('OK')`;
 
-/** Gives a complete collection its name. A retry notices that this is already done. */
+/** Renames a complete collection from its temporary key to its real one. A retry notices that this is
+ *  already done. */
 export const FINISH = `
 local unfinished, key, keeps, expiresAt = KEYS[1], KEYS[2], ARGV[1] == '1', ARGV[2]
 if redis.call('EXISTS', unfinished) == 0 then return redis.status_reply('OK') end

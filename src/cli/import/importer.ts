@@ -15,7 +15,8 @@ const WINDOW_LINES = 256;
 const WINDOW_BYTES = 4 * 1024 * 1024;
 /** How often a command is sent if its outcome is unknown or no node was available. */
 const ATTEMPTS_MAX = 10;
-/** A large collection grows under a name that ends like this, until it is complete. */
+/** A large collection is built under a temporary key with this suffix, and renamed when it is
+ *  complete. */
 const UNFINISHED = bytesOf(':unfinished-import');
 
 export interface ImportCounts {
@@ -36,7 +37,7 @@ type Collection = Exclude<Content, { readonly type: 'string' }>;
 /** A collection of which some elements have been found. */
 interface OpenCollection {
   readonly key: Uint8Array;
-  /** `kept` and `expired`: its other elements are ignored. */
+  /** In the states `kept` and `expired`, the collection's remaining elements are ignored. */
   readonly state: 'growing' | 'kept' | 'expired';
   /** The elements that were sent. */
   count: number;
@@ -121,12 +122,12 @@ export class Importer implements KeySink {
     for (const { key } of [...this.open.values()]) await this.drop(key);
   }
 
-  /** The other elements of this collection can't be stored, so it stays as it was. */
+  /** Abandons a collection whose remaining elements can't be stored. The key keeps its old value. */
   async drop(key: Uint8Array): Promise<void> {
     const name = byteString(key);
     await this.inFlight.get(name);
     if (this.open.get(name)?.state === 'growing') {
-      // If this fails, the next import of the key replaces the rest.
+      // If this fails, the temporary key stays until the next import of this key overwrites it.
       await this.client.command(['DEL', unfinished(key)]).catch(() => {});
     }
     this.open.delete(name);
@@ -218,7 +219,7 @@ function setCommand({ key, expiresAtMs }: ExportedKey, value: Uint8Array, keeps:
 
 interface AddOptions {
   readonly keepsExisting: boolean;
-  /** The elements that the collection has. With none, the key is replaced. */
+  /** How many elements were added before. With 0, the command replaces the key. */
   readonly before: number;
   readonly expiresAtMs: number | null;
 }

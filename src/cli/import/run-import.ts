@@ -22,7 +22,7 @@ export interface KeySink {
 
 export interface RunOptions {
   readonly limits: SizeLimits;
-  /** Names what can't be imported and goes on, instead of stopping there. */
+  /** Whether to report what can't be imported and continue, instead of stopping there. */
   readonly skips: boolean;
 }
 

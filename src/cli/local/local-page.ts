@@ -56,7 +56,8 @@ export interface LocalPage {
 /** Why clients can't write; null if the cluster can serve, as far as `reports` say. */
 export function whyNotReady(reports: readonly MemberReport[]): string | null {
   if (leaderAmong(reports) !== null) return null;
-  // Once the cluster has users, a node only says that it answers. A majority that does has a leader soon.
+  // Once the cluster has users, nodes refuse to report their status without a login. If a majority
+  // answers at all, it will soon have a leader.
   const answering = reports.filter(({ trouble }) => isAccessError(trouble ?? '')).length;
   return answering >= majorityOf(reports.length) ? null : whyNoLeader(reports);
 }

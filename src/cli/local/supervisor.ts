@@ -46,7 +46,7 @@ interface NodeProcess {
   isCutOff: boolean;
 }
 
-/** A node that runs this long without being ready hangs. A busy machine may need far longer than
+/** A node that isn't ready after this long is taken to hang. A busy machine may need far longer than
  *  usual. */
 const START_MS = 120_000;
 const STOP_MS = 5000;
@@ -217,7 +217,7 @@ export class Supervisor {
       detached: true,
       stdio: ['pipe', 'pipe', 'pipe'],
     });
-    // `onExit` reports a node that has ended.
+    // A write fails if the node has ended. That is ignored here, because `onExit` reports it.
     child.stdin.on('error', () => {});
     const lastLines: string[] = [];
     eachLine(child.stderr, (line) => {

@@ -20,7 +20,8 @@ export const LOST = 125;
  */
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 750;
-/** How often the lease is checked. After a suspension, the command runs for this long at most. */
+/** How often the lease is checked. If it has expired while this process was suspended, the command runs
+ *  for at most this long afterwards. */
 const CHECK_MS = 100;
 const HOLDER_CHARS_MAX = 80;
 
@@ -147,7 +148,8 @@ function whileHeld(
     const timer = setInterval(check, CHECK_MS);
     child.ended
       .then((exitCode) => {
-        // A command can end before the first check after a suspension.
+        // The command may have ended after this process was suspended, before a check could notice a lost
+        // lock.
         check();
         resolve(isLost ? null : exitCode);
       }, reject)

@@ -18,8 +18,10 @@ export const loginOptions: readonly OptionSpec[] = [
 /** The password itself. It has no flag, because other users could read it in the list of processes. */
 const VARIABLE = 'DKVS_PASSWORD';
 
-/** The user and the password; null: there is none. Asks for the password if a terminal is there.
- *  @throws CliError */
+/**
+ * The user and the password; null if there is no login. On a terminal, it prompts for a missing password.
+ * @throws CliError
+ */
 export async function loginOf(settings: Settings, io: Io): Promise<Login | null> {
   const user = settings.has('user') ? settings.text('user') : '';
   const password = passwordOf(settings, 'password-file', io.env, VARIABLE);

@@ -2,8 +2,8 @@ import { parseAddress } from '../../client/address.ts';
 import { formatEndpoint, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
 import type { MemberReport } from './node-status.ts';
 
-/** What to change in the command of a member that still starts as if it were alone; empty: there is
- *  none. */
+/** Tells the operator how to change the command line of each member that still starts as a one-node
+ *  cluster. Empty if there is no such member. */
 export function joinHints(reports: readonly MemberReport[]): readonly string[] {
   return reports.flatMap(({ facts, status }) => {
     const place = parseAddress(status.address);

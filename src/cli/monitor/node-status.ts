@@ -7,7 +7,7 @@ import { reachableText } from '../../protocol/no-leader.ts';
 import { membersIn, type NamedMember } from '../../server/http/node-status.ts';
 import { isAccessError } from '../client-errors.ts';
 
-/** Every node gets at least this time to answer, in ms, if the command has it. */
+/** Every node gets at least this time to answer, in ms, unless the command's timeout is shorter. */
 export const ASK_MS = 500;
 
 /** A member as `dkvs status` shows it. Unknown values are null. */
@@ -51,7 +51,7 @@ export interface MemberFacts {
   readonly revision: number | null;
   readonly clients: number | null;
   readonly memoryBytes: number | null;
-  /** By how much its disk lets the data grow. Older builds don't say it. */
+  /** By how many bytes the data can grow before the disk is too full. Older builds don't report it. */
   readonly growthBytes?: number | null;
   /** How long the leader had to wait for its votes, if that was long. */
   readonly slowVotesMs?: number | null;
@@ -137,8 +137,9 @@ export async function askAll(
 }
 
 /**
- * A node that is down can't be told from a distant one. So if others answer soon, it gets only half of
- * the time. Otherwise it is asked once more: the connection to it goes on opening meanwhile.
+ * Asks all nodes in parallel, at first with half of the timeout. A node that is down can't be told from a
+ * distant one. So if the other nodes answer quickly, a silent node counts as down. Otherwise it is asked
+ * again with the remaining time, and its connection attempt continues between the two requests.
  */
 async function askEach(
   client: Client,
@@ -246,7 +247,7 @@ function isKnown(asked: ReadonlyMap<string, MemberReport>, address: string): boo
   return asked.has(address) || [...asked.values()].some(({ status }) => status.address === address);
 }
 
-/** The members by the answer of the node with the latest data; null: no node has answered. */
+/** The members according to the node with the latest data; null if no node has answered. */
 function latestMembers(
   asked: ReadonlyMap<string, MemberReport & { readonly members?: readonly NamedMember[] }>,
 ): ReadonlyMap<string, NamedMember> | null {

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 
-/** Calls back for each line of a text, and for the rest after the last line end. */
+/** Calls back for each line of a stream, including a last line that has no line end. */
 export function eachLine(stream: Readable, take: (line: string) => void): void {
   let rest = '';
   stream.setEncoding('utf8');

@@ -80,7 +80,7 @@ export class LastingOutput {
       if (isMoved) this.fd = fd;
       if (unused > 2) fs.closeSync(unused);
     } catch {
-      // Continue with the old file.
+      // If the new file can't be opened, the output continues in the old one.
     }
   }
 

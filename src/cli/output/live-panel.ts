@@ -40,7 +40,7 @@ export class LivePanel {
   }
 
   private redraw(lines: readonly string[]): void {
-    // Several writes would flicker.
+    // The panel is drawn in one write, because several would flicker.
     const { columns } = this.io.stdout;
     const text = lines.map((line) => `${cut(line, columns)}\n`).join('');
     this.io.stdout.write(this.eraser() + text);

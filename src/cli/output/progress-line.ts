@@ -2,7 +2,8 @@ import type { Io } from './io.ts';
 
 interface Intervals {
   readonly terminalMs?: number;
-  /** The interval of lines if standard error isn't a terminal. Without it, nothing is printed there. */
+  /** How often to print a line if standard error isn't a terminal. By default, nothing is printed
+   *  then. */
   readonly plainMs?: number;
 }
 

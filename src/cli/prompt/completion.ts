@@ -52,7 +52,7 @@ export function hintFor(text: string): string {
   const word = lastWordOf(text);
   if (word === null) return '';
   const words = word.before.map((bytes) => byteString(bytes));
-  // The word that is being typed fills its place already.
+  // The word that is being typed already counts as an argument.
   if (word.typed !== '') words.push(byteString(word.bytes));
   const spec = specOf(words);
   if (spec === null) return '';

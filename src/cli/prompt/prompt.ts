@@ -97,7 +97,8 @@ export class Prompt {
   private listen(left: () => void): void {
     const { readline } = this;
     readline.on('history', (entries: string[]) => {
-      // Readline has added the line by itself. The history decides once the command is complete.
+      // Readline has added the line to its own list. `History` decides whether to keep it, once the
+      // command is complete.
       this.readlineHistory = entries;
       this.showHistory();
     });
@@ -112,7 +113,7 @@ export class Prompt {
     this.ready();
   }
 
-  // Input.
+  // The methods below handle input.
 
   private takeLine(line: string): void {
     if (this.isCancelled) {
@@ -215,7 +216,7 @@ export class Prompt {
     this.write(`${withSourceLines(String(error instanceof Error ? error.stack : error))}\n`);
   }
 
-  // Output.
+  // The methods below write output.
 
   /** Shows the prompt and accepts a line. */
   private ready(): void {
@@ -286,7 +287,7 @@ export class Prompt {
     shown?.splice(0, shown.length, ...this.history.entries);
   }
 
-  // Completion.
+  // The methods below complete words.
 
   private async complete(text: string, done: Completed): Promise<void> {
     this.isCompleting = true;
@@ -298,7 +299,7 @@ export class Prompt {
     this.isCompleting = false;
     // A word that began on an earlier line can't be completed.
     done(null, typed.length > text.length ? [[], text] : [[...candidates], typed]);
-    // Readline inserts the completion first.
+    // This is deferred, so that readline inserts the completion first.
     setImmediate(() => {
       this.refreshPrompt();
       this.showHint();

@@ -79,7 +79,7 @@ export class Session {
     return { kind: 'simple', text: 'OK' };
   }
 
-  /** READS: the level of this prompt, and the age of the node's state. */
+  /** Puts this prompt's read level into the reply to READS, in place of the connection's level. */
   private withLevel(reply: RespValue): RespValue {
     if (this.reads === undefined || reply.kind !== 'array') return reply;
     const level: RespValue = { kind: 'bulk', bytes: utf8Encode(this.reads) };
@@ -93,7 +93,8 @@ export class Session {
     const security = { ...this.security, login: new SecretLogin(user, second ?? first) };
     const client = this.connected(this.nodes, security);
     try {
-      // The client has logged in before. The command is for the exact reply, such as an error.
+      // The client logs in when it connects. AUTH is still sent, to show its exact reply, such as an
+      // error.
       const reply = await client.command(request, options);
       this.security = security;
       this.replaceClient(client);

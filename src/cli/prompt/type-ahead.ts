@@ -75,7 +75,7 @@ export class TypeAhead extends Readable {
 
   override resume(): this {
     this.isStopped = false;
-    // Readline first inserts the completion.
+    // This is deferred, so that readline inserts the completion first.
     setImmediate(() => this.feed());
     return this;
   }

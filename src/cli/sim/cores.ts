@@ -13,7 +13,7 @@ export const coreMode: SimMode<CoreRunResult> = {
   run: runCores,
   tally: () => new CoreReport(),
   commandOf: ({ seed }) => `dkvs sim --core --seed ${seed}`,
-  // A run has only two thousand steps, so a smaller one would help little.
+  // Failed runs aren't shrunk: they have only two thousand steps, so that would help little.
   smaller: () => [],
 };
 

@@ -7,7 +7,7 @@ import { judgeDirectory } from '../../replica/peers/identity.ts';
 import { memberDirectoriesBelow, openToRead } from '../wal/directory.ts';
 import { type MemberData, readMemberData } from './member-data.ts';
 
-/** The usable data of stopped members, and what is wrong with the rest. */
+/** The usable data of stopped members, and the problems of the directories that are incomplete. */
 export interface StoppedMembers {
   /** The members whose data is usable. At least one has a configuration. */
   readonly members: readonly MemberData[];

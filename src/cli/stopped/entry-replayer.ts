@@ -27,7 +27,8 @@ export class EntryReplayer {
    */
   private readonly skippedPlaces = new Set<string>();
   private entry: Entry | null = null;
-  /** The free heap at the first sign of life of the entry; null: it has given none; 0: it was named. */
+  /** The free heap when the current entry first called `whileBusy`. Null before that call, and 0 once the
+   *  warning about the entry was printed. */
   private freeHeapBytes: number | null = null;
 
   constructor(machine: StateMachine, skipped: readonly Index[], warn: (line: string) => void) {

@@ -11,7 +11,8 @@ import { EntryReplayer } from './entry-replayer.ts';
 import { loadSnapshot } from './load-snapshot.ts';
 import { type MemberData, termAt } from './member-data.ts';
 
-/** What may be left out so that the rest is saved: these entries, and keys that no snapshot can load. */
+/** What a recovery may leave out to save the other data: these entries, and keys that no snapshot can
+ *  load. */
 export interface Rescue {
   readonly skipped: readonly Index[];
 }

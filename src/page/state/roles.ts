@@ -11,7 +11,7 @@ export function leaderOf({ nodes }: LiveCluster): LiveNode | null {
   return leader;
 }
 
-/** Whether the node belongs to this leader, in the same term. */
+/** Whether the node follows this leader, in the same term. */
 export const follows = (node: LiveNode, leader: LiveNode | null): boolean =>
   leader !== null &&
   node !== leader &&

@@ -15,7 +15,7 @@ export class NodeDetails {
     this.element.hidden = true;
   }
 
-  /** @returns whether they are shown now */
+  /** Shows or hides the details. @returns whether they are shown now */
   toggle(): boolean {
     this.element.hidden = !this.element.hidden;
     return !this.element.hidden;

@@ -11,7 +11,7 @@ const history: string[] = [];
 let place = 0;
 let shownHint = '';
 
-/** Makes the command line work. @param run returns the reply */
+/** Attaches the event handlers of the page's command line. @param run returns the reply */
 export function openPrompt(run: (line: string) => Promise<string>): void {
   const submit = (line: string) => {
     if (line !== '') show(line, run(line));

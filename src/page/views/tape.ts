@@ -4,7 +4,7 @@ import { Canvas } from './canvas.ts';
 const CELL = 10;
 const GAP = 2;
 const PITCH = CELL + GAP;
-/** The newest entries appear here, at the right end. */
+/** The margin at the right end of the tape, where the newest entries appear. */
 const MARGIN = 4;
 
 const SLOW_MOTION_MS = { appended: 60, onDisk: 130, committed: 200, applied: 270 };

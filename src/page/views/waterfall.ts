@@ -40,7 +40,7 @@ export function waterfall(explanation: Explanation): HTMLElement {
   );
 }
 
-/** One bar: the steps that the client waited for. */
+/** Draws the steps that the client waited for as the parts of a single bar. */
 export function timeBar({ steps, totalUs }: Explanation): HTMLElement {
   const bar = element('span', 'time-bar');
   for (const step of steps) {

@@ -77,7 +77,7 @@ export class Board {
     return lanes;
   }
 
-  /** A leader's line is broad, and that of a node that is down is missing. */
+  /** Draws the line of each node. A leader's line is thick, and a node that is down has none. */
   private drawLives(context: Context, lanes: Lanes, xOf: Scale): void {
     const { atMs, states } = this.playback!.view;
     for (const [node, { left, right, y }] of lanes) {

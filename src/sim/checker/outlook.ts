@@ -19,7 +19,7 @@ export class Outlook<S, I, O> {
   private readonly needs: number[][];
   /** By operation: the facts that it may establish. */
   private readonly establishes: number[][];
-  /** By operation: the facts about its keys, the only ones that it can make false. */
+  /** By operation: the facts about its keys, which are the only facts that it can make false. */
   private readonly near: number[][];
 
   /** @param operations the required ones, which have an output, and the optional ones. */

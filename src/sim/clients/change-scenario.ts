@@ -25,7 +25,7 @@ export function* followChanges(operator: Operator): ClientScenario {
     const [, begin] = /^TOOOLD .* FROM (\d+)$/.exec(reply.kind === 'error' ? reply.text : '') ?? [];
     const [next, items] = reply.kind === 'array' ? reply.items : [];
     if (begin !== undefined) {
-      // TOOOLD for NOW only means that the node has installed a snapshot meanwhile.
+      // TOOOLD for NOW only means that the node has installed a snapshot while it handled the request.
       if (from !== 'NOW') observer.changesLost({ from: Number(from), begin: Number(begin) });
       from = begin;
     } else if (next?.kind === 'integer' && items?.kind === 'array') {

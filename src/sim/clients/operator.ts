@@ -68,7 +68,8 @@ export class Operator {
   private readonly connections: Map<string, RedisConnection> = new Map();
   /** The node that was the leader when it last replied. */
   leader = 0;
-  /** Counts the connections opened so far, second ones aside. A new connection has no watched keys. */
+  /** Counts the connections opened so far, except those for `isElsewhere`. A new connection has no
+   *  watched keys. */
   connected = 0;
   private written = 0;
   private isStopped = false;

@@ -38,7 +38,7 @@ type Way = 'connection' | 'readonly' | 'command' | 'default';
 interface Link {
   /** A number that no other connection of any reader has. */
   readonly number: number;
-  /** Where the node was when the connection began. */
+  /** The node's host at the time when the connection was opened. */
   readonly host: string;
   readonly connection: RedisConnection;
   readonly way: Way;

@@ -31,7 +31,7 @@ export function checkConvergence(cluster: CoreCluster): void {
   fail(cluster, 'L2', `entry ${last} is not committed and applied on all nodes`);
 }
 
-/** The members by the log of the leader, or all nodes while there is none. */
+/** The members according to the leader's log, or all nodes while there is no leader. */
 function membersOf(cluster: CoreCluster): readonly CoreNode[] {
   const [leader] = cluster.leaders();
   if (leader === undefined) return cluster.nodes;

@@ -19,7 +19,7 @@ import type { Loss, Witness } from './witness.ts';
 
 export interface CoreClusterOptions {
   readonly nodes?: number;
-  /** How many of them are members at first; absent: all. */
+  /** How many of the nodes are members at first. By default, all of them are. */
   readonly members?: number;
   readonly seed?: number;
   readonly limits?: Partial<Limits>;
@@ -119,10 +119,8 @@ export class CoreCluster {
     for (const witness of this.witnesses) witness.crashed?.(node, requests, kept);
   }
 
-  /**
-   * The result of a start that finds a corrupt log: the node is durably a suspect, and the log ends
-   * with its first `keep` entries after the base.
-   */
+  /** Simulates a start that finds a corrupt log: the node durably becomes a suspect, and its log keeps
+   *  only the first `keep` entries after the base. */
   rot(id: number, keep: number): void {
     const node = this.node(id);
     assert(node.raft === null, () => `node ${id} is running, but only a start finds corruption`);
@@ -153,7 +151,7 @@ export class CoreCluster {
     }
   }
 
-  /** One turn of a node: its inputs, their effects, then the invariants. */
+  /** Runs one turn of a node: passes it inputs, carries out their effects, and checks the invariants. */
   act(id: number, turn: (raft: Raft) => void): void {
     const node = this.node(id);
     const { state } = node.up;
@@ -188,7 +186,7 @@ export class CoreCluster {
     node.snapshotReads.push(...effects.snapshotReads);
     node.chunks.push(...effects.chunks);
     if (effects.install !== null) {
-      // The snapshot being written is of the state that is now replaced.
+      // A snapshot that is still being written holds the state that was just replaced, so it is dropped.
       node.unpublished = null;
       node.install = effects.install;
     }
@@ -343,7 +341,7 @@ export class CoreCluster {
     return result;
   }
 
-  /** Cuts both directions between two nodes. */
+  /** Cuts the link between two nodes in both directions. */
   cut(a: number, b: number): void {
     this.cutLinks.add(`${a}>${b}`).add(`${b}>${a}`);
   }

@@ -131,7 +131,7 @@ export class CoreCoverage implements Partial<Witness> {
     this.offered(message.snapshot, log, { lastIndex: log.lastIndex, commitIndex });
   }
 
-  /** How a node treats an offered or completely received snapshot. */
+  /** Counts how a node treats a snapshot that it is offered or has completely received. */
   private offered({ index, term }: SnapshotInfo, log: RaftLog, before: LogEnd): void {
     if (index <= before.commitIndex) this.count('snapshot dropped as obsolete');
     else if (log.matches(index, term) && before.lastIndex > index) {

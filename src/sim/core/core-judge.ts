@@ -19,12 +19,10 @@ interface Committed {
   readonly term: Term;
   /** The term of the leader that committed it. */
   readonly inTerm: Term;
-  /** The sets of voters that had to agree; each by majority. */
+  /** The sets of voters that had to agree. The commit needed a majority of each set. */
   readonly voters: readonly (readonly NodeId[])[];
-  /**
-   * A hash of all entries up to it, which is the state of a machine that has applied them. NaN if
-   * the judge missed an append.
-   */
+  /** A hash of all entries up to this one, which is the state of a machine that has applied them. NaN if
+   *  the judge missed an append. */
   readonly hash: number;
 }
 
@@ -59,7 +57,7 @@ export class CoreJudge implements Judged {
     this.cluster = cluster;
   }
 
-  /** D2: the node still knows what it has promised. */
+  /** D2: after a restart, the node still knows the term and the vote that it has announced. */
   started({ id, name, image }: CoreNode): void {
     const sent = this.sentTerm.get(id) ?? 0;
     const { currentTerm, votedFor } = image.hardState;
@@ -92,12 +90,12 @@ export class CoreJudge implements Judged {
     );
   }
 
-  /** S7, S9: its state is the state after a prefix of the ledger. */
+  /** S7, S9: the node's state is the state after a prefix of the ledger. */
   applied({ name, machine }: CoreNode): void {
     this.judgeState(name, machine.index, machine.hash);
   }
 
-  /** S21: the same holds for the state in a snapshot. */
+  /** S21: the state in a snapshot is the state after a prefix of the ledger. */
   snapshotTaken({ name }: CoreNode, snapshot: SnapshotInfo): void {
     const { index, term } = snapshot;
     const isThere = this.ledger[index - 1]?.term === term;
@@ -124,7 +122,7 @@ export class CoreJudge implements Judged {
     );
   }
 
-  /** S19 for every pair that includes this node, and S15 if it leads. */
+  /** Checks S19 for every pair of nodes that includes this one, and S15 if this node is a leader. */
   stepped(node: CoreNode): void {
     const { state } = node.up;
     if (state.role === 'leader') for (const known of state.peers) this.judgeMatch(state, known);
@@ -158,9 +156,10 @@ export class CoreJudge implements Judged {
   }
 
   /**
-   * S15, while both are in the same term. In a later term the follower may have truncated the
-   * matching entries. If a follower has lost entries to corruption, its leader need not know before
-   * it has heard from the follower's new process.
+   * S15: up to matchIndex, the follower's durable log equals the leader's. This holds only while both are
+   * in the same term, because in a later term the follower may have truncated the matching entries. If a
+   * follower has lost entries to corruption, its leader need not know that before it has heard from the
+   * follower's new process.
    */
   private judgeMatch(leader: RaftState, { peer, matchIndex, incarnation }: Progress): void {
     const { image, incarnation: life, name, raft } = this.cluster.node(peer);
@@ -261,8 +260,9 @@ export class CoreJudge implements Judged {
   }
 
   /**
-   * A suspect counts with its log before the corruption, not with its current one. So its new
-   * acknowledgements prove nothing, and once it is reinstated it must have everything that it had.
+   * The nodes that have this entry on disk. A suspect counts with its log before the corruption, not with
+   * its current one. So its new acknowledgements prove nothing, and once it is reinstated it must have
+   * everything that it had.
    */
   private durableCopies(at: number, term: Term): ReadonlySet<NodeId> {
     const holders = this.cluster.nodes.filter(({ image, logBeforeCorruption }) => {
@@ -334,10 +334,8 @@ export class CoreJudge implements Judged {
     must(isEqual, 'S15', () => `${name} acknowledges entry ${upTo}, but has another entry there`);
   }
 
-  /**
-   * Whether both have the same entry there. Entries before a base are committed, so the ledger
-   * knows them.
-   */
+  /** Whether the disk image and the log have the same entry at this index. Entries before a log's base
+   *  are committed, so their terms come from the ledger. */
   private isSameAt(at: Index, image: DurableImage, log: RaftLog): boolean {
     const committed = this.ledger[at - 1]?.term;
     const own = at < image.base.index ? committed : termIn(image, at);

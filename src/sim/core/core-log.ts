@@ -95,7 +95,7 @@ export class CoreLog implements Partial<Witness> {
     );
   }
 
-  /** An event on the network, or an action on a node from outside. */
+  /** Logs an event on the network, or something that the test has done to a node. */
   did(name: string, what: string): void {
     this.add(11, name.length, what.length, 0);
     this.line(name, () => what);

@@ -45,9 +45,9 @@ export class CoreNode {
   /** Null while the process is down. */
   raft: Raft | null = null;
   incarnation: Incarnation = incarnation(0);
-  /** What the build that is started supports. */
+  /** The highest feature level that the node's build supports. */
   featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
-  /** Its state machine applies nothing until the test says so. */
+  /** While this is true, the node's state machine applies nothing, as if it were loading a snapshot. */
   isLoading = false;
   image: DurableImage = {
     hardState: { currentTerm: TERM_ZERO, votedFor: NOBODY, suspect: false },
@@ -56,10 +56,8 @@ export class CoreNode {
     commitIndex: INDEX_ZERO,
     snapshots: [],
   };
-  /**
-   * The durable log at the time when the node was last no suspect. It contains everything that the
-   * node may have acknowledged.
-   */
+  /** The durable log as it was before the node became a suspect. It contains everything that the node may
+   *  have acknowledged. */
   logBeforeCorruption: DurableLog = { base: LOG_START, entries: [] };
   /** Disk requests that aren't durable yet, oldest first. */
   persists: Persist[] = [];

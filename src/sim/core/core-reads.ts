@@ -7,7 +7,7 @@ import type { Witness } from './witness.ts';
 
 /** This share of the runs has reads without log entries. */
 const CHANCE = 0.5;
-/** Enough for a round on a healthy cluster, and for a node to hear of its leader. */
+/** The time limit for a read: enough for a node to learn its leader, and for a round of heartbeats. */
 const ANSWER_MS = 1000;
 
 interface PendingRead {
@@ -71,7 +71,7 @@ export class CoreReads implements Pick<Witness, 'started' | 'crashing' | 'steppe
     }
   }
 
-  /** The cluster is healthy: reads begin on all voters, and must be answered. */
+  /** Begins reads on all voters, and requires that they are answered. The cluster must be healthy. */
   converge(): void {
     if (this.weight === 0) return;
     const { cluster } = this;

@@ -18,11 +18,12 @@ interface SnapshotFile {
 }
 
 /**
- * The hosts' work with snapshots in a cluster of cores. Each step happens when the test asks for
- * it. A machine's state is a hash of its entries, and the files contain random bytes.
+ * Writes, sends and installs snapshots for a cluster of cores, as their hosts would. Each step happens
+ * when the test asks for it. A machine's state is a hash of its entries, and the files contain random
+ * bytes.
  */
 export class CoreSnapshots {
-  /** While true, `CoreCluster.settle` leaves pieces of snapshots alone, so transfers take time. */
+  /** While true, `CoreCluster.settle` doesn't process pieces of snapshots, so transfers take time. */
   areSlow = false;
   private readonly cluster: CoreCluster;
   private readonly files = new Map<number, SnapshotFile>();
@@ -166,7 +167,8 @@ export class CoreSnapshots {
     this.received(node, snapshot);
   }
 
-  /** A real file's checksums would detect this, but the transfer must not depend on them. */
+  /** Checks the bytes of a received snapshot. A real file's checksums would detect wrong bytes, but the
+   *  transfer must not depend on them. */
   private verify(node: CoreNode, snapshot: SnapshotInfo, bytes: Uint8Array): void {
     const file = this.fileOf(snapshot).bytes;
     if (file.every((byte, i) => byte === bytes[i])) return;

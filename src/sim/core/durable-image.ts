@@ -12,7 +12,8 @@ export interface DurableLog {
   entries: Entry[];
 }
 
-/** What a crash would leave. The judge compares every promise with it. */
+/** What a crash would leave on a node's disk. The judge checks the node's votes and acknowledgements
+ *  against it. */
 export interface DurableImage extends DurableLog {
   hardState: HardState;
   commitIndex: Index;
@@ -24,7 +25,7 @@ export function lastIndexOf({ base, entries }: DurableLog): Index {
   return index(base.index + entries.length);
 }
 
-/** Null if the log doesn't contain the entry, or no longer does. */
+/** The term of the entry at this index; null if the log doesn't contain it, or no longer does. */
 export function termIn({ base, entries }: DurableLog, at: number): Term | null {
   if (at === base.index) return base.term;
   return entries[at - base.index - 1]?.term ?? null;
@@ -84,10 +85,8 @@ export function renameSnapshot(image: DurableImage, snapshot: SnapshotInfo): voi
   image.snapshots.push(snapshot);
 }
 
-/**
- * Second and third step: the log is emptied and starts after the snapshot, and older snapshots are
- * removed.
- */
+/** Second and third step of installing a snapshot: the log is emptied and starts after the snapshot, and
+ *  older snapshots are removed. */
 function restartAfter(image: DurableImage, snapshot: SnapshotInfo): void {
   image.base = { index: snapshot.index, term: snapshot.term };
   image.entries = [];

@@ -24,7 +24,8 @@ const memberOf = (id: NodeId): Member => ({
   peerPort: 7100 + id,
 });
 
-/** What a run does with the members. It has its own random numbers, so the other runs stay the same. */
+/** Makes the membership changes of a run. It has its own random generator, so runs without such changes
+ *  stay the same. */
 export class MembershipChanges {
   /** How many nodes there are, whether they are members or not. */
   readonly nodes: number;
@@ -40,7 +41,7 @@ export class MembershipChanges {
     this.weight = isOn ? 0.3 + this.random.float() * 4 : 0;
   }
 
-  /** @param other what a run without changes uses */
+  /** The cluster's first configuration. @param other is returned if the run has no membership changes */
   first(other: Uint8Array | null): Uint8Array | null {
     if (this.weight === 0) return other;
     const members = this.firstVoters.map(memberOf);
@@ -63,7 +64,8 @@ export class MembershipChanges {
     }
   }
 
-  /** From any set of voters to any other, or one step of what an operator does. */
+  /** Draws the next configuration: it has a random new set of voters, or adds or removes one member as an
+   *  operator would. Null if the change that was drawn isn't allowed. */
   private next(cluster: CoreCluster, now: Configuration): Configuration | null {
     const { random } = this;
     const any = cluster.nodes[random.below(cluster.nodes.length)]!;

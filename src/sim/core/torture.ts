@@ -15,12 +15,10 @@ import { applyPersist, renameSnapshot } from './durable-image.ts';
 import { MembershipChanges } from './membership-changes.ts';
 import { type Action, drawWeights, type Weights } from './weights.ts';
 
-/**
- * A crash in the middle of an installation: the snapshot has its name, but the log is still the old
- * one.
- */
+/** The stage of a crash in the middle of a snapshot's installation: the file has its final name, but the
+ *  log is still the old one. */
 const RENAMED = 2;
-/** How many of the latest snapshot pieces are kept, to be repeated late. */
+/** How many of the latest snapshot pieces are kept, so that they can be delivered again much later. */
 const PIECES_MAX = 4;
 
 /** One random run: any action can happen at any step. Throws if an invariant is violated. */
@@ -133,7 +131,7 @@ export class Torture {
     if (this.pieces.length > 0) this.cluster.messages.push(this.pick(this.pieces));
   }
 
-  /** Keeps messages that may be repeated late. */
+  /** Keeps messages that may be delivered again much later. */
   private remember(node: CoreNode, message: Message): void {
     if (message.kind === 'AppendEntriesResponse' && message.success) {
       this.acknowledged.set(node, message);
@@ -157,7 +155,7 @@ export class Torture {
 
   private answerRead({ id, raft, reads }: CoreNode): void {
     if (raft === null || reads.length === 0) return;
-    // Returns fewer entries than asked for, or none, which means that the read failed.
+    // The disk may return fewer entries than asked for, or none, which means that the read failed.
     this.cluster.answerRead(id, this.random.below(4));
   }
 
@@ -179,13 +177,14 @@ export class Torture {
 
   private readSnapshot({ id, raft, snapshotReads }: CoreNode): void {
     if (raft === null || snapshotReads.length === 0) return;
-    // Returns everything asked for, a part of it, or nothing, which means that the read failed.
+    // The disk returns all requested bytes, some of them, or none, which means that the read failed.
     const { snapshots, limits } = this.cluster;
     const some = this.random.chance(0.3) ? 0 : 1 + this.random.below(100);
     snapshots.answerRead(id, this.random.chance(0.2) ? limits.snapshotChunkBytesMax : some);
   }
 
-  /** Crashes are more likely here, to hit transfers and installations that aren't durable yet. */
+  /** Lets the node process a piece of a snapshot. Crashes are more likely here, to hit transfers and
+   *  installations that aren't durable yet. */
   private takeChunk(node: CoreNode): void {
     if (node.raft === null || node.chunks.length === 0) return;
     this.cluster.snapshots.takeChunk(node.id);
@@ -193,9 +192,7 @@ export class Torture {
     if (this.random.chance(resets ? 0.5 : 0.08)) this.crash(node);
   }
 
-  /**
-   * The others continue without one node until their logs no longer reach back to what it needs.
-   */
+  /** The other nodes continue without this one until they have compacted away entries that it needs. */
   private absence(node: CoreNode): void {
     const { cluster, random } = this;
     cluster.snapshots.areSlow = true;
@@ -217,10 +214,8 @@ export class Torture {
     for (const leader of cluster.leaders()) this.connect(cluster.node(leader), node);
   }
 
-  /**
-   * Isolates the node. Before that, it may receive more than the others, and its replies are lost.
-   * Then it may take a snapshot of entries that only its own log has.
-   */
+  /** Isolates the node. Before that, it may receive entries that the other followers don't, and its
+   *  replies are lost. Then the other nodes may take snapshots and compact their logs. */
   private separate(node: CoreNode): void {
     const { cluster, random } = this;
     const hears = node.raft !== null && node.raft.status.role !== 'leader' && random.chance(0.7);
@@ -320,10 +315,8 @@ export class Torture {
     });
   }
 
-  /**
-   * Any prefix of the pending disk requests may have reached the disk, including a part of one
-   * request.
-   */
+  /** Crashes the node. Any prefix of its pending disk requests may have reached the disk, including a
+   *  part of one request. */
   private crash(node: CoreNode): void {
     if (node.raft === null) return;
     const { random } = this;

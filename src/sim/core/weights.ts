@@ -62,9 +62,9 @@ export function drawWeights(random: Prng): Weights {
     absence: 0.5 + random.float() * 2,
     replay: upTo(3),
     calm: 0.5 + random.float() * 3,
-    // Only runs whose members change have it (membership-changes.ts).
+    // Only runs with membership changes give this action a weight (membership-changes.ts).
     change: 0,
-    // Only some runs have it (core-reads.ts).
+    // Only runs with reads that skip the log give this action a weight (core-reads.ts).
     beginRead: 0,
   };
 }

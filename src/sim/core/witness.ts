@@ -23,7 +23,7 @@ export interface Witness {
    * @param kept the number of those that the disk has completed nevertheless.
    */
   crashed(node: CoreNode, requests: number, kept: number): void;
-  /** Its log became corrupt while it was down; `again`: it was a suspect already. */
+  /** The node's log became corrupt while it was down. @param again whether it was a suspect already */
   rotted(node: CoreNode, again: boolean): void;
   /** The message leaves now. Whatever it promises must be durable already. */
   sent(node: CoreNode, message: Message): void;

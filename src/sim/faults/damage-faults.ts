@@ -33,7 +33,8 @@ function damageLog(
   if (damage === null || !world.damageLimit.claim(server)) return;
   server.damage.log = true;
   inflict(world, server, damage);
-  // A running node reads its log only for a slow follower, so half of the time it restarts.
+  // A running node reads its log only for a slow follower, so half of the time the node is restarted to
+  // make it find the damage.
   if (server.isUp && random.chance(0.5)) {
     server.kill();
     world.restartLater(server);

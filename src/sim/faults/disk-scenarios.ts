@@ -23,7 +23,7 @@ const TORN_ENTRIES_MIN = 3;
 const ROUND_OPERATIONS = 8;
 /** Long enough for a leader to give up on its disk, however slow its clock is. */
 const HANG_MS = 4000;
-/** After this long away, a follower needs entries that its leader no longer has in memory. */
+/** After this long without contact, a follower needs entries that its leader no longer has in memory. */
 const LAG_MS = 1500;
 
 /** How many entries of the node's log aren't durable yet. */

@@ -12,10 +12,8 @@ import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 
 /** How long an idle node may take to verify all of its files, and to repair one. */
 const REPAIRED_WITHIN_MS = 8000;
-/**
- * A node that gets more entries than this meanwhile wasn't idle, and a busy node verifies ten times
- * slower.
- */
+/** A node that applies more entries than this within `REPAIRED_WITHIN_MS` counts as busy. It then gets
+ *  more time, because a busy node verifies its files ten times slower. */
 const IDLE_ENTRIES_MAX = 400;
 
 /** Keeps a node from leading, because clients would read its wrong data. */

@@ -92,7 +92,7 @@ export const READ_SERIES: ScenarioSeries = {
  */
 export const SLOW_SERIES: ScenarioSeries = {
   chance: 0.06,
-  // The lost leader has time to return.
+  // The extra time lets the lost leader return before the next scenario.
   everyMs: SLOW_SCENARIO_MAX_MS + 2000,
   kinds: SLOW_SCENARIO_KINDS,
   environment: withUsualWrites,

@@ -42,7 +42,8 @@ function speedUp({ network, servers }: FaultWorld): void {
   network.slowDown(0);
 }
 
-/** Slows everything down while the other faults of the run go on. Only safety is required meanwhile. */
+/** Slows down all disks and links while the run's other faults continue. Only safety is required during
+ *  that time. */
 function slowEverywhere(world: FaultWorld, random: Prng): void {
   world.coverage.count('all disks and links slow');
   slowDown(world, random);

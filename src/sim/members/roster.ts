@@ -106,7 +106,7 @@ export class Roster {
     });
   }
 
-  /** Whether the rest has a majority once this voter has left as well. */
+  /** Whether the remaining voters still have a majority once this voter has left as well. */
   mayLose(id: NodeId, isLost: (id: NodeId) => boolean): boolean {
     const leaving = new Set([...this.leaving, id]);
     const { voters } = this.membership;

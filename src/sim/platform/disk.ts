@@ -48,7 +48,7 @@ interface Fault {
   readonly operation: DiskOperation;
   readonly code: string;
   readonly file: string;
-  /** How many such operations succeed first. */
+  /** How many matching operations succeed before the one that fails. */
   after: number;
 }
 
@@ -325,7 +325,10 @@ export class SimDisk implements Disk {
     this.watch.durable({ inode: number, path, offset, bytes, file: durable, cause });
   }
 
-  /** Removes a file. It counts as an operation even without one. @returns whether it existed. */
+  /**
+   * Removes a file. This counts as an operation even if the file is missing.
+   * @returns whether it existed.
+   */
   private removed(name: string): boolean {
     this.change('remove', name);
     const inode = this.names.get(name);

@@ -30,7 +30,7 @@ export class SimNetwork {
   readonly scheduler: Scheduler;
   readonly random: Prng;
   readonly options: PipeOptions;
-  /** Counts cuts, repairs and clogs. */
+  /** Counts how often links were cut, healed or delayed. */
   changes = 0;
   /** A hook that returns the network which a process gets. It may wrap the simulated one. */
   between: (network: Network, host: string, process: SimProcess) => Network = (network) => network;

@@ -19,10 +19,8 @@ export class Scheduler {
   private readonly heap: ScheduledEvent[] = [];
   /** The times of the events in the heap, so that a comparison needn't load the events. */
   private times = new Float64Array(HEAP_MIN);
-  /**
-   * Events that were scheduled for the current instant. Most are, and a ring is cheaper than a
-   * heap.
-   */
+  /** Events that were scheduled for the current instant. Most events are, and a queue is cheaper than the
+   *  heap. */
   private readonly soon = new Queue<ScheduledEvent>();
   private time = 0;
   private sequence = 0;

@@ -20,7 +20,8 @@ export function replyAboutHash(store: CollectionStore, words: readonly string[])
       if (fields.size < size) store.change(key, 'hash', [...fields]);
       return `:${size - fields.size}`;
     case 'HSET':
-      // Each pair may make the hash large or small.
+      // Fields are set one at a time, because each may switch the hash between the small and large
+      // encoding.
       for (let at = 2; at < words.length; at += 2) {
         const before = new Map(store.collection(key)?.entries);
         store.change(key, 'hash', [...before.set(words[at]!, words[at + 1]!)]);

@@ -53,7 +53,8 @@ export function replyAboutList(store: CollectionStore, words: readonly string[])
       const isSame = key === destination;
       const target = isSame ? left : (store.collection(destination)?.entries ?? []);
       const after = to === 'RIGHT' ? [...target, moved] : [moved, ...target];
-      // Without the element, a large list may become small, and then it stays so.
+      // Removing the element may switch a large list to the small encoding, which it keeps after the
+      // push.
       if (isSame && left.length > 0) change(left);
       store.change(destination, 'list', after);
       if (!isSame) change(left);

@@ -55,7 +55,7 @@ export function replyAboutSet(store: CollectionStore, words: readonly string[]):
       return `[${withScore(lowest)}]`;
     }
     case 'ZRANGE':
-      // All members with their scores.
+      // The reply lists all members with their scores.
       return `[${entries.map(withScore).join(' ')}]`;
     default:
       return null;

@@ -1,10 +1,8 @@
 import type { CommandUser } from '../../kv/commands/command.ts';
 import type { ReplyText } from './store.ts';
 
-/**
- * A model of the cluster's users, only as far as they affect replies. Comparing the state hashes of the
- * nodes covers the rest.
- */
+/** A model of the cluster's users, only as far as they affect replies. Their other data is checked by
+ *  comparing the state hashes of the nodes. */
 export class ReferenceUsers {
   /** By user name: the number of the change that gave the user its current permissions. */
   private readonly versions = new Map<string, number>();

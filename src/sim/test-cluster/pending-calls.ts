@@ -22,10 +22,8 @@ export class PendingCalls {
   count = 0;
   ordinary = 0;
   endless = 0;
-  /**
-   * The command that is beginning or ending is one that a lock sends by itself, and time must stop after
-   * it. Otherwise the next attempt or renewal would become due meanwhile, and so on for ever.
-   */
+  /** True while a lock's own retry or renewal begins or ends. Time must stop after such a command, or the
+   *  next one would become due while it runs, and so on for ever. */
   isPolling = false;
   /** Called when a blocking command begins. */
   readonly onBlocking: () => void;

@@ -158,7 +158,7 @@ export class SimulatedCluster {
     return first!.term < 0 ? null : first!.member.name;
   }
 
-  /** Lets time pass, for the cluster and its clients. It only takes the time to compute it. */
+  /** Advances the simulated time of the cluster and its clients. It doesn't wait in real time. */
   async advance(duration: Duration): Promise<void> {
     const untilMs = this.scheduler.nowMs + msOf(duration, 'the duration');
     await new Promise<void>((resolve, reject) => {

@@ -2,8 +2,8 @@ import { concatBytes, EMPTY_BYTES } from '../../../base/bytes.ts';
 import { Crc64 } from './crc64.ts';
 
 /*
- * Decoders are generators: one that lacks bytes yields MORE, and goes on where it was when the next chunk
- * is there. So they keep no more than a chunk, and wait only between chunks.
+ * Decoders are generators: one that lacks bytes yields MORE, and resumes when the next chunk has arrived.
+ * So decoders buffer at most one chunk, and wait only between chunks.
  */
 
 export const MORE = Symbol('more bytes are needed');

@@ -38,7 +38,7 @@ function* grouped(texts: Iterable<Uint8Array>, size: number): Generator<Uint8Arr
   if (group.length > 0) throw new MalformedInput('a packed collection lacks an element');
 }
 
-/** All elements are in one value. */
+/** A format in which all elements are packed into one value. */
 const packed = (type: keyof typeof textsPerElement, texts: Texts): Format => ({
   type,
   *read(reader) {
@@ -47,7 +47,7 @@ const packed = (type: keyof typeof textsPerElement, texts: Texts): Format => ({
   },
 });
 
-/** The number of elements comes first. */
+/** A format in which the number of elements comes first, followed by the elements. */
 const counted = (
   type: CollectionType,
   readElement: (reader: RdbReader) => Reading<Element>,
@@ -80,7 +80,7 @@ function* readOldMember(reader: RdbReader): Reading<Element> {
   return plainElement(member, score);
 }
 
-/** The fields of Valkey, from version 9 on. */
+/** Reads a hash field with its expiry time, as Valkey stores it from version 9 on. */
 function* readTimedField(reader: RdbReader): Reading<Element> {
   const texts = [yield* reader.text(), yield* reader.text()];
   const expiresAtMs = yield* reader.time();
@@ -157,6 +157,6 @@ const VALKEY_FORMATS: ReadonlyMap<number, Format> = new Map([
   [22, counted('hash', readTimedField)],
 ]);
 
-/** How a collection with this number is stored; undefined: it is none. */
+/** The format of a collection with this type number; undefined if the number isn't a collection's. */
 export const formatOf = (code: number, isValkey: boolean): Format | undefined =>
   SHARED_FORMATS.get(code) ?? (isValkey ? VALKEY_FORMATS : REDIS_FORMATS).get(code);

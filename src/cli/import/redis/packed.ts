@@ -87,7 +87,7 @@ function listpackText(cursor: Cursor): Uint8Array {
   return cursor.digits(numberBytes);
 }
 
-/** After each entry, its length follows, in 7 bits a byte. */
+/** The size of the length field that follows each entry. That field has 7 bits in each byte. */
 function stepBytes(entryBytes: number): number {
   let length = 1;
   for (let rest = entryBytes; rest > 0x7f; rest = Math.floor(rest / 128)) length++;
@@ -97,7 +97,7 @@ function stepBytes(entryBytes: number): number {
 export function* ziplistTexts(bytes: Uint8Array): Generator<Uint8Array, void> {
   const cursor = new Cursor(bytes, ZIPLIST_HEADER_BYTES);
   while (!cursor.isAtEnd()) {
-    // The length of the entry before.
+    // Each entry begins with the length of the previous one, which is skipped.
     if (cursor.byte() === ZIPLIST_LONG_STEP) cursor.pass(4);
     yield ziplistText(cursor);
   }

@@ -22,7 +22,7 @@ const CHECKSUM_BYTES = 8;
 
 /** The opcodes that an RDB file has besides the formats of values. */
 const Mark = {
-  /** In Valkey, these are slots that are being moved. */
+  /** In Valkey, the same opcode marks slots that are being migrated. */
   KeyMetadata: KEY_METADATA,
   Slot: 244,
   Functions: 245,
@@ -44,7 +44,7 @@ export const isRdbFile = (start: Uint8Array): boolean =>
   MAGIC.test(byteString(start.subarray(0, MAGIC_BYTES)));
 
 export interface RdbOptions {
-  /** The database to read; null: the first one that has keys, and the others are named. */
+  /** The database to read; null: the first one that has keys, and the other databases are reported. */
   readonly database: number | null;
   readonly limits: SizeLimits;
 }

@@ -132,7 +132,7 @@ export class ServerKeys {
     const leftMs = yield* readReply(input);
     this.check(leftMs);
     const head = yield* readHead(input);
-    // Deleted since SCAN.
+    // The key was deleted after SCAN had returned it.
     if (head.type === '$' && head.text === '-1') return;
     if (head.type !== '$') {
       this.check(yield* readRest(input, head));
@@ -141,7 +141,7 @@ export class ServerKeys {
     const end = input.position + Number(head.text);
     const expiresAtMs = Number(leftMs) < 0 ? null : Math.ceil(this.talk.now() + Number(leftMs));
     yield* this.payload(key, expiresAtMs);
-    // The version of the format, a checksum, and CR LF.
+    // The value is followed by the format's version, a checksum and CR LF, which are skipped.
     if (input.position > end) throw new MalformedInput('a value is longer than it should be');
     yield* input.skip(end - input.position + 2);
   }

@@ -25,7 +25,7 @@ const WITH_ACTIVE_TIMES = 3;
 const WITH_PRODUCERS = 4;
 const WITH_RELEASED = 5;
 
-/** How a stream with this number is stored; undefined: it is none. */
+/** The format of a stream with this type number; undefined if the number isn't a stream's. */
 export function streamFormatOf(code: number): Format | undefined {
   const version = VERSIONS.get(code);
   return version === undefined
@@ -55,7 +55,7 @@ function* readStream(reader: RdbReader, version: number): ReadingEach<Element> {
     deletedId = yield* readId(reader);
     added = yield* reader.length();
   }
-  // Only an entry creates a stream.
+  // An empty stream is created by adding an entry that MAXLEN 0 removes at once.
   if (found === 0) yield command('XADD', 'MAXLEN', '0', '0-1', 'no', 'entry');
   const counts = ['ENTRIESADDED', `${added}`, 'MAXDELETEDID', formatId(deletedId)];
   yield command('XSETID', formatId(lastId), ...counts);

@@ -13,7 +13,7 @@ const PIECE_ELEMENTS = 1000;
 const STRING = 0;
 const MODULE = 7;
 const ARRAY = 28;
-/** The last number that Redis and Valkey both use. */
+/** The highest type number that means the same in Redis and Valkey. */
 const SHARED_MAX = 21;
 
 /** DKVS has no such type. */
@@ -31,7 +31,8 @@ export class UnknownFormat extends MalformedInput {
 }
 
 /**
- * Reads a value. Collections come in pieces. After a text that was too long, the rest is read, too.
+ * Reads a value. Collections come in pieces. The value is read to its end even if one of its texts is too
+ * long.
  * @param code the number of its format
  * @throws MalformedInput
  */

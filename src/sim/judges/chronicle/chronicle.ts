@@ -229,9 +229,9 @@ export class Chronicle extends Observer {
   }
 
   /**
-   * The command as its client sent it; null if it wasn't applied, because its user has lost the
-   * permission meanwhile, or the disks had no room. A follower forwards a write in a session of its own,
-   * which clients don't know. In such a session, only the first copy counts.
+   * The command as its client sent it; null if it wasn't applied, because its user lost the permission
+   * before that, or the disks had no room. A follower forwards a write in a session of its own, which
+   * clients don't know. In such a session, only the first copy counts.
    */
   private knownCommand(words: readonly string[]): readonly string[] | null {
     if (this.expected === RIGHTS_CHANGED || this.expected === ABOVE_CEILING) return null;

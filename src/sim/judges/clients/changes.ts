@@ -10,10 +10,8 @@ import {
 } from '../../observer.ts';
 import { Judge } from '../judge.ts';
 
-/**
- * A node's history of changes is compared after this many entries. A wrong change stays there for a
- * while.
- */
+/** A node's history of changes is compared once per this many entries. That is enough, because a wrong
+ *  change stays in the history for a while. */
 const READ_EVERY = 16;
 const ALL = Number.POSITIVE_INFINITY;
 

@@ -88,7 +88,8 @@ export class FreshnessJudge extends CommandJudge {
     for (let at = versions.length - 1; at >= -1; at--) {
       const { index, value } = versions[at] ?? { index: 0, value: undefined };
       const isMatch = text === (value === undefined ? '(nil)' : `$${value}`);
-      // A read may also have seen an older version with this value, and proves no more than that.
+      // The read may have seen an older version with the same value, so only the oldest one counts as
+      // seen.
       if (isMatch) {
         this.seenIndex = Math.max(this.seenIndex, this.oldestWith(versions, at, value, floor));
         return;

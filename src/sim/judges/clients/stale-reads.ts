@@ -136,10 +136,8 @@ export class StaleReadJudge extends CommandJudge {
     );
   }
 
-  /**
-   * The last entry that the reply can show. While a node stops, others may have answered. And a reply may
-   * arrive after the process that sent it has been replaced.
-   */
+  /** The last entry that the reply can reflect. A node that is stopping may have forwarded the read to
+   *  another node. And a reply may arrive after the process that sent it has been replaced. */
   private latestFor({ node: host, sentAtMs }: SimStaleRead): number {
     const { ledger, world } = this.chronicle;
     const isServing = world.nodes.some((node) => node.host === host && node.isServing);

@@ -26,8 +26,11 @@ interface Transfer {
   readonly snapshot: SnapshotInfo;
   /** When the leader last heard from the follower, by its own clock. */
   heardMs: number;
-  /** Snapshots that the leader has taken since the transfer began or continued after a long silence. Of
-   *  several between two pieces, only the first counts: it may have removed the file. */
+  /**
+   * How many snapshots the leader has taken since the transfer began, or resumed after a long silence. If
+   * it takes several between two pieces, only the first counts, because that one may have removed the
+   * file.
+   */
   taken: number;
   /** A piece was sent after the last of those snapshots, so the file was still there. */
   hasSent: boolean;

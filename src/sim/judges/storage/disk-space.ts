@@ -122,7 +122,7 @@ interface FileKind {
   readonly snapshotIndex: number;
 }
 
-/** The files whose number could grow. */
+/** The files of a data directory whose number could grow without bound. */
 interface Contents {
   /** The segments of the log, in ascending order. */
   readonly segments: readonly Segment[];

@@ -97,8 +97,8 @@ export class RecoveryJudge extends Judge {
     }
     if (node.damage.lost || log.prefixAt(promised.index) === promised.prefix) return;
     if (node.damage.log) {
-      // The damage has destroyed acknowledged entries. Until a leader has repaired the log, only
-      // the rest counts (D3).
+      // The damage has destroyed acknowledged entries. Until a leader has repaired the log, only the
+      // surviving entries count as promised (D3).
       promised.index = Math.min(promised.index, log.lastIndex);
       promised.prefix = log.prefixAt(promised.index);
       return;
