@@ -26,7 +26,10 @@ import {
 } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
 
-const OUT_OF_MEMORY = error("OOM command not allowed when used memory > 'maxmemory'.");
+const OUT_OF_MEMORY = {
+  ...error("OOM command not allowed when used memory > 'maxmemory'."),
+  isResult: true,
+} as const;
 
 const key = bytes('k');
 const limitTo = (machine: StateMachine, dataBytesMax: number) =>
@@ -296,7 +299,8 @@ describe('above the limit, from feature level 7 on', () => {
     };
     assert.deepEqual(once(1, '12'), OUT_OF_MEMORY);
     limitTo(machine, 0);
-    assert.deepEqual(once(1, '12'), OUT_OF_MEMORY);
+    // Below level 8, a session doesn't remember that the error is the command's own.
+    assert.deepEqual(once(1, '12'), error(OUT_OF_MEMORY.text));
     assert.deepEqual(once(2, '12'), OK);
   });
 });

@@ -104,7 +104,8 @@ describe('a command with a time', () => {
     }
     for (const at of [1, 9, 33, 41]) {
       const bad = payload.slice();
-      bad[at] = 0xff;
+      // The highest bit of the time says that a ceiling follows it.
+      bad[at] = 0x7f;
       assert.equal(decodeCommand(bad), 'malformed', `byte ${at}`);
     }
     const machine = new StateMachine();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { array, bulk, error, integer, NULL, type Reply } from '../../src/base/reply.ts';
+import { array, asResult, bulk, error, integer, NULL, type Reply } from '../../src/base/reply.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { TestMachine } from './test-machine.ts';
 
@@ -97,7 +97,9 @@ describe('a field with a time to live', () => {
       if (typeof text === 'string') assert.equal(reply.text, `ERR ${text}`, line);
       else assert.match(reply.text, text);
     }
-    const wrongType = error('WRONGTYPE Operation against a key holding the wrong kind of value');
+    const wrongType = asResult(
+      error('WRONGTYPE Operation against a key holding the wrong kind of value'),
+    );
     answers(kv, [['HTTL s FIELDS 1 f', wrongType]]);
   });
 

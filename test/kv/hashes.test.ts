@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
+import { asResult, bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { TestMachine } from './test-machine.ts';
 
-const WRONG_TYPE = error('WRONGTYPE Operation against a key holding the wrong kind of value');
+const WRONG_TYPE = asResult(
+  error('WRONGTYPE Operation against a key holding the wrong kind of value'),
+);
 const newKv = () => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
 
 /** The fields in a reply to HGETALL, sorted. */
