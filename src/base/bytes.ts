@@ -65,7 +65,7 @@ export function readU64(bytes: Uint8Array, at: number): number {
 
 export function writeU64(bytes: Uint8Array, at: number, value: number): void {
   const high = value < HIGH ? 0 : Math.floor(value / HIGH);
-  // `%` is slow for numbers above 2^32.
+  // The `%` operator is slow for numbers above 2^32, so it is used only when needed.
   writeU32(bytes, at, high === 0 ? value : value - high * HIGH);
   writeU32(bytes, at + 4, high);
 }

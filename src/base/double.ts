@@ -31,8 +31,11 @@ function place(digits: string, exponent: number): string {
   return `${digits[0]}${fraction}e${exponent < 0 ? '-' : '+'}${distance}`;
 }
 
-/** Numbers are converted here. A view of each short array would take longer than all else that is done
- *  with a score, because V8 would first have to move the array out of its heap. */
+/**
+ * A shared buffer converts between doubles and bytes. A DataView of each short array would take longer
+ * than everything else that is done with a score, because V8 would first have to move the array out of
+ * its heap.
+ */
 const scratch = new DataView(new ArrayBuffer(8));
 
 /** Encodes a double as 8 bytes, big-endian. */

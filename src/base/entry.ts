@@ -22,7 +22,7 @@ export const ENTRY_HEADER_BYTES = 28;
 const ENTRY_VERSION = 1;
 
 export const EntryType = {
-  /** §8: a new leader's first entry. Committing it commits all earlier entries. */
+  /** A new leader's first entry (§8). Committing it commits all earlier entries. */
   Noop: 1,
   /** Payload: an encoded configuration. Entry 1 of every log is one. */
   Configuration: 2,

@@ -57,7 +57,8 @@ export const LEVEL_WITH = {
   transactionReplySizes: 7,
   /** A script within a transaction within a script can be undone. */
   nestedUndo: 7,
-  /** Scripts pay for the work that is measured, and the work of an entry is limited. */
+  /** Scripts are charged steps for the measured work of their commands, and the work of an entry is
+   *  limited (kv/work.ts). */
   measuredWork: 8,
   /** The heap that a script uses is limited. */
   scriptMemory: 8,
@@ -67,7 +68,7 @@ export const LEVEL_WITH = {
   atomicTransactions: 8,
   /** An entry says how large the data may become. */
   dataCeiling: 8,
-  /** A session remembers whether an error is the command's own. */
+  /** A session records whether a stored error came from the command itself or from the cluster. */
   markedResults: 8,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: 8,

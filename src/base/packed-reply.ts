@@ -89,7 +89,7 @@ export function writeReply(writer: ByteWriter, reply: Reply): void {
     writer.raw(reply.bytes);
     return;
   }
-  // A blob is a bulk that was too long to convert.
+  // A `blob` is a bulk string that was too long to convert to a byte string, so it is packed as a `bulk`.
   const kind = reply.kind === 'blob' ? 'bulk' : reply.kind;
   writer.u8(CODES.indexOf(reply.kind === 'error' && reply.isResult ? 'result-error' : kind));
   switch (reply.kind) {
@@ -254,7 +254,7 @@ export function pack(reply: Reply): Reply {
   return { kind: 'packed', bytes: writer.copy() };
 }
 
-/** Opens a packed reply, with an object for each item. Lists within it stay packed. */
+/** Decodes a packed reply into an object for each item. Nested lists stay packed. */
 export function unpack(reply: Reply): Reply {
   if (reply.kind !== 'packed') return reply;
   const cursor = ReplyCursor.of(reply);

@@ -7,8 +7,7 @@ export type Reply =
       readonly kind: 'error';
       readonly text: string;
       readonly details?: object;
-      /** This node doesn't take the command, because of its limits or settings. Redis has no such
-       *  errors. */
+      /** This node rejects the command because of its limits or settings. Redis has no such errors. */
       readonly isRefusal?: true;
       /** The command ran, and this is its own error. A script can choose any text, so the code says
        *  nothing about the cluster (protocol/verdict.ts). */
@@ -38,8 +37,8 @@ export type Reply =
   | { readonly kind: 'verbatim'; readonly bytes: string }
   /** Messages of subscriptions; arrays in RESP2. SUBSCRIBE replies with one for each channel. */
   | { readonly kind: 'push'; readonly messages: readonly (readonly Reply[])[] }
-  /** A long array, set, map, list of pairs or `by-key`, as bytes (packed-reply.ts). They must not
-   *  change. */
+  /** A long array, set, map, list of pairs or `by-key`, encoded as bytes (packed-reply.ts). The bytes
+   *  must not change. */
   | { readonly kind: 'packed'; readonly bytes: Uint8Array };
 
 export type ErrorReply = Extract<Reply, { readonly kind: 'error' }>;
@@ -53,7 +52,7 @@ export const NULL_ARRAY: Reply = { kind: 'null-array' };
 export const simple = (text: string): Reply => ({ kind: 'simple', text });
 export const error = (text: string, details?: object): ErrorReply =>
   details === undefined ? { kind: 'error', text } : { kind: 'error', text, details };
-/** The reply of a command that ran. */
+/** Marks an error as the result of a command that ran (`isResult`). Other replies stay as they are. */
 export const asResult = (reply: Reply): Reply =>
   reply.kind === 'error' ? { kind: 'error', text: reply.text, isResult: true } : reply;
 export const integer = (value: number | bigint): Reply => ({ kind: 'integer', value });

@@ -14,13 +14,13 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 const SHORT_LENGTH_MAX = 256;
-/** A character needs up to three bytes, and a pair four. */
+/** A buffer for short texts. A UTF-16 code unit needs up to three bytes, and a surrogate pair four. */
 const short = new Uint8Array(3 * SHORT_LENGTH_MAX);
 
 /** Half of a surrogate pair becomes U+FFFD. */
 export function utf8Encode(text: string): Uint8Array {
   if (text.length > SHORT_LENGTH_MAX) return encoder.encode(text);
-  // This takes a third of the time.
+  // Encoding into the shared buffer and copying takes a third of the time of `encode`.
   return short.slice(0, encoder.encodeInto(text, short).written);
 }
 

@@ -12,13 +12,13 @@ import { type AnyOperation, type Command, definitionWithCode } from './commands/
  * disks have.
  */
 
-/** What a new key takes besides its bytes, at most. */
+/** The most bytes that a new key takes besides its name and value. */
 const OVERHEAD_BYTES = 256;
 
 /**
- * These commands add about as much as their arguments, so they run without the cost of an undo. Every
- * other command that can add data is checked, including new ones. Like the results, the list is
- * permanent.
+ * These commands add about as much data as their arguments have, so they run without the cost of an undo.
+ * Every other command that can add data is checked against the ceiling, including new ones. The list
+ * decides the results of commands, so it must never change.
  */
 const ADD_THEIR_ARGUMENTS: ReadonlySet<string> = new Set<Command['kind']>([
   ...(['set', 'setex', 'setnx', 'mset', 'msetnx', 'append', 'incrby', 'incrbyfloat'] as const),
@@ -38,7 +38,7 @@ export function mayOutgrow(operation: AnyOperation, fields: object): boolean {
   const command = fields as Command;
   if (command.kind !== 'transaction') return mayOutgrowAlone(operation);
   const inner = command.operations.flatMap(([opcode]) => definitionWithCode(opcode!) ?? []);
-  // A change of users or settings can't be undone.
+  // A change of users or settings can't be undone, so a transaction with one isn't checked.
   return inner.some(mayOutgrowAlone) && !inner.some(({ changesSettings }) => changesSettings);
 }
 

@@ -23,8 +23,8 @@ import type { ScriptEngine } from './scripts/script-call.ts';
 import type { Sessions } from './sessions/sessions.ts';
 import { TooMuchWork } from './work.ts';
 
-/** Above the limit on data, a command has to be undone if it adds data. So it is refused if that
- *  would need too much memory. */
+/** Above `maxmemory`, a command has to be undone if it adds data. It is refused if the undo would have to
+ *  keep more than this many bytes. */
 const UNDO_BYTES_MAX = 64 * 1024 * 1024;
 
 /** A collection that a command has changed, and now stores. */
@@ -78,7 +78,7 @@ export class CommandContext extends ReplicatedState {
     return this.engine;
   }
 
-  /** Whether the current command is one of a script. */
+  /** Whether the current command was called by a script. */
   get runsScript(): boolean {
     return this.engine?.isRunning === true;
   }
@@ -115,8 +115,8 @@ export class CommandContext extends ReplicatedState {
     return this.parts.sessions;
   }
 
-  /** The current time for a command, in ms since 1970: the log's clock, or the later time of a read that
-   *  has no entry. */
+  /** The current time for a command, in ms since 1970: the log's clock, or for a read that bypasses the
+   *  log, its own time if that is later. */
   get timeMs(): number {
     return this.reading === null ? this.clockMs : Math.max(this.clockMs, this.reading.timeMs);
   }
@@ -139,7 +139,7 @@ export class CommandContext extends ReplicatedState {
    *  there was none. So two equal revisions mean that the key was not changed in between. */
   revisionOf(key: Uint8Array): Revision {
     const { currentKeyspace: keyspace } = this;
-    // The removal of a key that has expired needs a revision before anyone compares it.
+    // An expired key is removed first, so that its removal has a revision that WATCH can compare.
     if (keyspace.hasDue && !keyspace.has(key)) {
       if (this.reading === null) this.removeIfDue(key);
       else this.reading.needsEntry = true;
@@ -148,11 +148,11 @@ export class CommandContext extends ReplicatedState {
   }
 
   /**
-   * Runs a command that only reads, without an entry.
+   * Runs a read-only command without a log entry.
    * @param timeMs the time now, in ms since 1970
-   * @param expires whether keys that are due by then don't exist. Otherwise the log decides, as for
-   *   writes.
-   * @returns null: the command needs an entry
+   * @param expires whether keys whose deadline is at or before `timeMs` count as missing. Otherwise the
+   *   log's clock decides, as for writes.
+   * @returns null if the command has to go through the log
    */
   read(timeMs: number, expires: boolean, command: () => Reply): Reply | null {
     const reading = { timeMs, needsEntry: false };
@@ -164,9 +164,9 @@ export class CommandContext extends ReplicatedState {
   }
 
   /**
-   * Every command runs within this, also in a script or transaction. If it answers with an error, or
-   * exceeds a limit, it has changed nothing: what it did to collections is taken back. It can't fail
-   * after it has written a key, because limits don't apply from then on.
+   * Every command runs within this method, also in a script or transaction. If the command replies with
+   * an error or exceeds a limit, its changes to collections are rolled back, so it has changed nothing.
+   * It can't fail after it has written a key, because limits don't apply from then on.
    */
   allOrNothing(command: () => Reply): Reply {
     const { publications, work } = this;
@@ -196,7 +196,8 @@ export class CommandContext extends ReplicatedState {
     return this.stage === 'preparing';
   }
 
-  /** Whether commands that can add data are refused above the limit only if they do. */
+  /** Whether, above `maxmemory`, a command is refused only if it really adds data. Below feature level 7,
+   *  every command that could add data is refused. */
   get isLimitExact(): boolean {
     return this.featureLevel >= LEVEL_WITH.exactMaxmemory;
   }
@@ -226,7 +227,7 @@ export class CommandContext extends ReplicatedState {
     return reply;
   }
 
-  /** The key gets no deadline, and loses one that it had. */
+  /** Sets a key to a string, and removes any deadline that it had. */
   set(key: Uint8Array, value: Uint8Array): void {
     this.setSlices(key, 0, key.length, value, 0, value.length);
   }
@@ -287,7 +288,8 @@ export class CommandContext extends ReplicatedState {
     return this.elements(key);
   }
 
-  /** The number of elements of a key, and their type; 0 strings if it doesn't exist or has a string. */
+  /** The type of a key's collection, and its number of elements. A missing key or a string has the type
+   *  string and the count 0. */
   elementsOf(key: Uint8Array): ElementCount {
     const { currentKeyspace: keyspace } = this;
     const type = keyspace.typeOf(key);
@@ -399,7 +401,7 @@ export class CommandContext extends ReplicatedState {
   }
 }
 
-/** Turns the exceptions with which limits end a command into its reply. */
+/** Runs a command. If it throws because it exceeds a limit, the exception becomes its error reply. */
 function withinLimits(command: () => Reply): Reply {
   try {
     return command();

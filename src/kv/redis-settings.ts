@@ -67,7 +67,10 @@ const EARLIER = new Map([
     .map((name) => [name.replace('listpack', 'ziplist'), name] as const),
 ]);
 
-/** @returns the value as it is stored with `changed`; an explanation if the setting can't have it */
+/**
+ * Checks a CONFIG SET of a Redis setting that DKVS ignores.
+ * @returns the name and value to store, or an explanation if the value isn't allowed
+ */
 export function settingWithoutEffect(
   name: string,
   value: string,

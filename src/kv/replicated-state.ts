@@ -37,7 +37,7 @@ const ITEM_HEAD_BYTES = 24;
 /** The cost of a change that a script may have to undo. */
 const KEPT_UNITS = 5;
 const CLEARED_UNITS = 20;
-// The heap that a name in `updated` and a message take besides their text.
+// The heap bytes, besides the text itself, of each key name in `updated` and of each pub/sub message.
 const UPDATED_BYTES = 64;
 const MESSAGE_BYTES = 128;
 
@@ -84,18 +84,18 @@ export class ReplicatedState {
   protected currentKeyspace: Keyspace;
   protected stage: Stage = 'compound';
   protected parts: StateParts = noParts();
-  /** Null, except while a command reads without an entry. */
+  /** Set only while a read-only command runs without a log entry. */
   protected reading: { readonly timeMs: number; needsEntry: boolean } | null = null;
   private currentRevision: Revision = revision(0);
   private appliedIndex: Index = INDEX_ZERO;
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
-  /** Whether the current entry has changed a key, and so has its revision. */
+  /** Whether the current entry has changed a key, and so has already incremented the revision. */
   private hasChanged = false;
   /** Records the old values of keys during `attempt`; otherwise null. */
   private undo: Undo | null = null;
   private expired = 0;
   private readonly updated = new UpdatedKeys();
-  /** The heap that the current entry holds besides its innermost undo (`heldBytes`). */
+  /** The heap bytes that the current entry holds, not counting those of `undo` (see `heldBytes`). */
   private held = 0;
   /** How many random number generators the current entry has used. */
   private draws = 0;
@@ -183,7 +183,7 @@ export class ReplicatedState {
     return this.work.costOf(action);
   }
 
-  /** A random number generator, with another seed for each call. All nodes have the same. */
+  /** Creates a random number generator. Each call uses another seed, and all nodes use the same seeds. */
   random(): Prng {
     return new Prng(mix(this.appliedIndex % 2 ** 32, this.draws++));
   }
@@ -260,8 +260,8 @@ export class ReplicatedState {
   }
 
   /**
-   * Every change of keys takes this way: it can be undone, has a revision, is in the history, and is
-   * published. SET is on the hot path, so there are no objects.
+   * Every change of a key goes through this method, which records it for undo, gives it a revision, adds
+   * it to the history, and publishes it. SET is on the hot path, so the parameters aren't objects.
    * @param deadlineMs of SET, UPDATE and EXPIRE
    * @param type,large of UPDATE: see `Keyspace.set`
    */
@@ -332,8 +332,8 @@ export class ReplicatedState {
     this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
   }
 
-  /** Records the old value of a key, if an attempt may have to restore it. Scripts pay for that even if
-   *  the key is missing. */
+  /** Records the old value of a key, if `attempt` may have to restore it. That counts as work even if the
+   *  key is missing. */
   protected keep(key: Uint8Array): void {
     if (this.undo === null) return;
     this.spend(KEPT_UNITS);
@@ -408,7 +408,8 @@ export class ReplicatedState {
     return partsDigest(this.parts);
   }
 
-  /** A hash of the whole state, at no cost (state-hash.ts). */
+  /** A hash of the whole state (snapshot/state-hash.ts). It is maintained incrementally, so a call is
+   *  cheap. */
   hash(): number {
     const { digest, keysCreated } = this.currentKeyspace;
     const whole = (digest + partsDigest(this.parts)) | 0;
@@ -422,7 +423,8 @@ export class ReplicatedState {
     for (const part of [users, scripts, sessions, history]) yield* part.reread(findings);
   }
 
-  /** The state as it is now, to be read while it goes on changing. One at a time. */
+  /** Begins a snapshot of the current state, which can be read while the state keeps changing. Only one
+   *  may be in progress. */
   beginSnapshot(): StateSnapshot {
     const { currentKeyspace, currentRevision, level, parts } = this;
     return new StateSnapshot(currentKeyspace, currentRevision, level, encodeParts(parts));

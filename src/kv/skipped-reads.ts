@@ -4,8 +4,7 @@ import { getrev, keyrev } from './commands/transaction.ts';
 
 /*
  * A read in the log matters only to the node whose client waits for it. The other nodes skip it, and so
- * does every replay. That saves their time, and a read that is too much for one node doesn't stop all of
- * them.
+ * does every replay. That saves their time, and a read that overloads one node doesn't stop all of them.
  */
 
 /** Stands for the reply to a read that was skipped. No client gets it. */

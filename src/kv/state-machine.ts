@@ -40,17 +40,19 @@ import type { RestoredState } from './snapshot/state-restorer.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 
 /*
- * How many due keys an entry removes. One removal takes 3 to 6 µs on every node (measured with 200,000
- * keys on a busy machine): it changes four orders, whose memory is rarely in the CPU's cache.
+ * The limits on how many expired keys an entry removes. One removal takes 3 to 6 µs on every node
+ * (measured with 200,000 keys on a busy machine): it changes four indexes, whose memory is rarely in the
+ * CPU's cache.
  */
 
 /** Removals for each ms since the previous entry. So they take at most a third of a CPU, however many
  *  entries there are. A million keys that expire together are gone after 20 s. */
 const REMOVALS_PER_MS = 50;
-/** Every entry removes at least this many keys, so commands can't create them faster. */
+/** Every entry removes at least this many expired keys, so that removal keeps up with the commands that
+ *  create keys. */
 const REMOVALS_MIN = 2;
-/** The most removals in one entry, which follows a pause: about 1 ms of work, for which the next command
- *  waits. */
+/** The most removals in one entry, reached after an idle period. They take about 1 ms, for which the next
+ *  command waits. */
 const REMOVALS_MAX = 250;
 
 /**
@@ -140,7 +142,7 @@ export class StateMachine {
     this.state.work.whileBusy = act;
   }
 
-  /** Adds the cost of what follows from an entry outside of this machine to `work`. */
+  /** Adds to `work` the cost of something that an entry causes outside of the state machine. */
   spend(units: number): void {
     this.state.spendOnThisNode(units);
   }
@@ -251,8 +253,9 @@ export class StateMachine {
   }
 
   /**
-   * A signed 32-bit hash of all keys, values and revisions, at no cost. It is the same on all nodes
-   * that have applied the same index (S22), also after a restart or from a snapshot.
+   * A signed 32-bit hash of all keys, values and revisions. It is maintained incrementally, so a call is
+   * cheap. It is the same on all nodes that have applied the same index (S22), also after a restart or
+   * from a snapshot.
    */
   hash(): number {
     return this.state.hash();
@@ -333,8 +336,11 @@ export class StateMachine {
     return reply;
   }
 
-  /** Finds the user of a command. @returns false if the user's rights have changed since they were
-   *  checked. A session doesn't keep that reply, so the command can be repeated. */
+  /**
+   * Finds the user of a command.
+   * @returns false if the user's permissions have changed since they were checked. A session doesn't keep
+   *   that reply, so the command can be retried.
+   */
   private admit(record: Uint8Array): boolean {
     const { state } = this;
     const { users } = state;
@@ -383,7 +389,7 @@ export class StateMachine {
       definition.needsMemory && state.isOutOfMemory
         ? state.withinLimit(() => run(definition, state, command))
         : run(definition, state, command);
-    // The reply of `outcome` is a verdict on another command.
+    // `outcome` reports what happened to another command, so its error isn't marked as its own result.
     return definition.opcode === outcome.opcode ? reply : asResult(reply);
   }
 

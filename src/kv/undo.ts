@@ -29,7 +29,7 @@ export class Undo {
   private readonly keysCreated: number;
   /** By key as a byte string, in the order in which they were first changed. */
   private readonly changed = new Map<string, Before>();
-  /** All keys were deleted. Later changes needn't be kept. */
+  /** Set once all keys were deleted. It holds the old keys, so later changes needn't be recorded. */
   private cleared: { readonly keys: ClearedKeys; readonly removals: Removals } | null = null;
 
   constructor(keyspace: Keyspace, parts: StateParts) {
@@ -73,7 +73,7 @@ export class Undo {
       keyspace.undoClear(cleared.keys);
       parts.removals = cleared.removals;
     }
-    // Backwards, because keys can share a hash slot.
+    // The keys are restored in reverse order, because keys of one hash slot share their removal revision.
     for (const name of [...this.changed.keys()].reverse()) {
       const { item, removal } = this.changed.get(name)!;
       const key = bytesOf(name);

@@ -32,7 +32,7 @@ export class Work {
   whileBusy: () => void = () => {};
   /** The cost of everything since this node started. Not part of the state. */
   total = 0;
-  /** The limit of an entry; Infinity below feature level 8. */
+  /** The most work that one entry may do; Infinity below feature level 8. */
   private entryMax = NEVER;
   /** What the current entry has cost before the current command. */
   private settled = 0;
@@ -80,7 +80,8 @@ export class Work {
     const measured = this.measured + units;
     this.measured = measured;
     if (measured > this.stopAt) {
-      // A node that counts a whole block at once would otherwise stop at another sum.
+      // The count is capped at the limit, so that all nodes stop at the same sum, even if they measure in
+      // blocks of different sizes.
       this.measured = this.stopAt;
       throw new TooMuchWork();
     }

@@ -74,13 +74,13 @@ export const FRACTION_STEPS = 50;
 export const NEXT_STEPS = 4;
 /** The steps of an error that the script catches. */
 export const CAUGHT_ERROR_STEPS = 200;
-/** Lists of values and statements up to this length cost no more steps or memory than short ones. The
- *  depth of calls limits what they take together. */
+/** Lists of values and statements up to this length cost no extra steps or memory. The limit on the call
+ *  depth bounds their total size. */
 export const SHORT_LIST_LENGTH = 32;
 /** Copying this many values of a longer list costs one step. */
 export const LIST_VALUES_PER_STEP = 8;
-/** V8 hashes only the length of a longer string, so a table compares such a key with all of that
- *  length. */
+/** V8 hashes only the length of a longer string, so a table compares such a key with every other key of
+ *  the same length. */
 export const HASHED_KEY_BYTES_MAX = 16_383;
 export const COMPARED_KEY_BYTES_PER_STEP = 512;
 /** Variables of one function that are visible at once, as in Lua. */
@@ -118,7 +118,8 @@ export const TABLE_ENTRY_BYTES = 96;
 export const FUNCTION_BYTES = 64;
 export const STRING_BYTES = 16;
 
-/** Garbage counts for `memoryBytesMax` until the script has created this much more. */
+/** The reachable memory is recounted after the script has allocated this many bytes. Until then, garbage
+ *  counts against `memoryBytesMax`. */
 export const BYTES_BETWEEN_COUNTS = 16 * MIB;
 
 /** What things count for `memoryBytesMax`: their bytes in V8 on a 64-bit machine, with room for numbers

@@ -44,7 +44,7 @@ export interface DiskFile {
     length: number,
     done: (error: DiskError | null, bytes: Uint8Array) => void,
   ): void;
-  /** The bytes must not change before `done`. */
+  /** Writes asynchronously. The bytes must not change before `done` is called. */
   write(offset: number, bytes: Uint8Array, done: DiskDone): void;
   /** Like fdatasync: makes the contents durable, and the size if it has changed. */
   sync(done: DiskDone): void;

@@ -8,7 +8,8 @@ export interface LogLine {
   /** A sentence for the operator. */
   readonly message: string;
   readonly fields: Readonly<Record<string, string | number | boolean | null>>;
-  /** If present, the line is only printed if it says something new (replica/reports/log-throttle.ts). */
+  /** If present, the line is only printed if its subject's state has changed
+   *  (replica/reports/log-throttle.ts). */
   readonly news?: News;
 }
 

@@ -40,7 +40,7 @@ export interface StreamHandlers {
   onOpen(): void;
   /** The bytes are only valid until this returns. Copy them to keep them. */
   onBytes(chunk: Uint8Array): void;
-  /** The other side sends nothing more. This side may still write. */
+  /** Called when the other side has finished sending. This side may still write. */
   onEnd(): void;
   /** `bufferedBytes` was above 16 KiB and is 0 again, so more can be written. */
   onDrain(): void;
@@ -73,7 +73,7 @@ export type CloseReason = 'closed' | 'reset' | 'refused' | 'unreachable';
 export interface Stream {
   /** Written bytes that the operating system hasn't taken yet. */
   readonly bufferedBytes: number;
-  /** The bytes must not change afterwards. Does nothing if the stream is closed. */
+  /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */
   write(bytes: Uint8Array): void;
   /** Sends written bytes now, rather than when the current callback has returned. */
   flush(): void;

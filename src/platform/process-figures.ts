@@ -12,7 +12,7 @@ export interface HostFigures {
 }
 
 export interface MemoryFigures {
-  /** Objects and buffers. */
+  /** The memory that JavaScript objects and buffers take. */
   readonly usedBytes: number;
   /** The resident set of the process: now, and its highest value so far. */
   readonly residentBytes: number;

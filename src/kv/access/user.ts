@@ -3,7 +3,7 @@ export type KeyAccess = typeof METADATA | typeof READ | typeof WRITE | typeof RE
 /** Reveals the key's existence, type, length or revision, for which any pattern is enough. */
 export const METADATA = 0;
 export const READ = 1;
-/** As in Redis, a write that reveals only the key's existence doesn't need the right to read. */
+/** As in Redis, a write that reveals only the key's existence doesn't need read permission. */
 export const WRITE = 2;
 export const READ_WRITE = 3;
 

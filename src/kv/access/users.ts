@@ -28,13 +28,14 @@ export const SETTING_USERS = {
   group: 'server',
 } as const satisfies RightsInfo;
 
-/** A user as it is now. */
+/** The current version of a user, with its compiled permissions. */
 export interface Account {
   readonly name: string;
   /** Identifies the user's current permissions. Each change gives it a new number, unless only passwords
    *  were added or removed. It is 0 for the unchanged user `default`. */
   readonly version: number;
-  /** The version when the user was created. A deleted user that is created again has another one. */
+  /** The version at which the user was created. It tells a user apart from a deleted one of the same
+   *  name. */
   readonly created: number;
   readonly rights: Rights;
 }
@@ -97,7 +98,7 @@ export class Users {
     return null;
   }
 
-  /** Whether a user besides these could log in and change users. */
+  /** Whether any user who isn't named in `besides` could log in and change users. */
   private hasAdministrator(besides: readonly string[]): boolean {
     for (const { name, rights } of this.byName.values()) {
       if (mayChangeUsers(rights) && !besides.includes(name)) return true;

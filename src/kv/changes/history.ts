@@ -102,7 +102,7 @@ class Block {
 const viewOf = ({ buffer, byteOffset, byteLength }: Uint8Array): DataView =>
   new DataView(buffer, byteOffset, byteLength);
 
-/** A place in the history, to return to. */
+/** A position in the history to which an undo can roll back. */
 export interface HistoryMark {
   readonly blocks: number;
   readonly end: number;
@@ -123,7 +123,7 @@ export class History {
   /** The oldest record is at this place in the first block. */
   private startAt = 0;
   bytes = 0;
-  /** `bytes` when the current entry began. */
+  /** The value of `bytes` when the current entry began. */
   private settledBytes = 0;
   /** Whether the current entry alone has more changes than the history can keep. */
   private isTooMuch = false;
@@ -279,10 +279,11 @@ export class History {
 
   /**
    * Reads the changes of keys that begin with `prefix`, from a revision on. A revision is never split, so
-   * there may be more than `countMax` or `bytesMax`.
+   * the result may exceed `countMax` or `bytesMax`.
    * @param last the revision of the state
-   * @param scanBytesMax after so much of the history the search ends, even if it has found nothing
-   * @returns `next` to continue from
+   * @param scanBytesMax the search ends after this many bytes of the history, even if it has found
+   *   nothing
+   * @returns the changes, and in `next` the revision to continue from
    */
   read(
     prefix: Uint8Array,
@@ -341,7 +342,7 @@ export class History {
     return true;
   }
 
-  /** Hashes all records again. It finds a change in memory if an earlier call has hashed the record. */
+  /** Hashes all records again. It finds memory corruption in records that an earlier call has hashed. */
   *reread(findings: RereadFindings): Reread {
     for (const block of this.blocks.slice()) {
       block.reread(findings);

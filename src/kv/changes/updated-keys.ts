@@ -1,10 +1,10 @@
 /**
  * The collections that the current entry has changed, by key as a byte string. The history has one record
- * for all changes of a collection by one entry. An attempt that fails returns to its `mark`.
+ * for all changes of a collection by one entry. An undo rolls this set back to an earlier `mark`.
  */
 export class UpdatedKeys {
   private names = new Set<string>();
-  /** The opposite of each change since `reset`, oldest first: the name to toggle, or the set before
+  /** How to undo each change since `reset`, oldest first: the name to toggle, or the set before
    *  `clear`. */
   private readonly inverses: (string | Set<string>)[] = [];
 

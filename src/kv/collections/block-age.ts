@@ -16,7 +16,7 @@ export class BlockAge {
   /** The changes that the current command hasn't stored yet. */
   readonly journal = new Journal();
 
-  /** From now on, the nodes that exist stay as they are. */
+  /** Freezes all existing nodes: later changes copy them first. */
   protect(): void {
     this.now++;
   }

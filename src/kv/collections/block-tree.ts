@@ -46,7 +46,8 @@ export class BlockTree {
   /** The root with which the tree was opened. The keyspace may still have it. */
   private readonly stored: Node;
   private top: Node;
-  /** Records the current change; null if that leaves `stored` as it is. */
+  /** The journal that records the current change for undo; null if the change leaves `stored`
+   *  untouched. */
   private journal: Journal | null = null;
   /** The length of all entries. */
   bytes: number;
@@ -237,7 +238,8 @@ export class BlockTree {
     this.resize(at, at, length);
     writeEntry(block.bytes, at, key, value, deadlineMs);
     if (block.length <= BLOCK_BYTES || block.count === 1) return;
-    // Entries that are added in order leave full blocks.
+    // At either end of the tree, the block is split next to the new entry, so that entries that are added
+    // in order leave full blocks.
     const cut = isLast ? at : isFirst ? length : middleOf(block);
     this.replaceNode(this.depth, splitBlock(block, cut));
   }
@@ -327,7 +329,7 @@ export class BlockTree {
     this.bytes += length - (to - from);
   }
 
-  /** Whether the way to the current block takes the first or the last child everywhere. */
+  /** Whether the current block is the first one of the tree (`isFirst`), or else the last one. */
   private isAtEdge(isFirst: boolean): boolean {
     for (let d = 0; d < this.depth; d++) {
       const edge = isFirst ? 0 : this.parents[d]!.children.length - 1;
@@ -351,7 +353,7 @@ export class BlockTree {
     this.shorten();
   }
 
-  /** A root with a single child isn't needed. */
+  /** Removes the root while it has only one child. */
   private shorten(): void {
     while (!this.top.isBlock && this.top.children.length === 1) this.top = this.top.children[0]!;
   }

@@ -159,7 +159,7 @@ function readVarint(bytes: Uint8Array, from: number): number {
   let unit = 1;
   for (let at = from; ; at++, unit *= 128) {
     const byte = bytes[at]!;
-    // In damaged memory, a number may not end. Then the result is NaN.
+    // In corrupt memory, a varint may run past the end of the bytes. Then the result is NaN.
     if (!(byte >= 0x80)) return value + byte * unit;
     value += (byte & 0x7f) * unit;
   }

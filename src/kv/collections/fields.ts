@@ -80,7 +80,7 @@ export class Fields extends Elements {
     this.convert();
   }
 
-  /** Whether the elements are packed, in an order of their own. */
+  /** Whether the elements are packed into the key's cell, where they aren't sorted by hash. */
   get isSmall(): boolean {
     return !this.isLarge;
   }

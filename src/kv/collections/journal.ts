@@ -9,7 +9,7 @@ import { type Block, type Inner, makeRoom, type Node } from './block.ts';
  * Each method is called before the change that it names.
  */
 export class Journal {
-  /** The opposite of each change, oldest first. */
+  /** A function that undoes each change, oldest first. */
   private readonly inverses: (() => void)[] = [];
 
   get length(): number {
@@ -50,7 +50,7 @@ export class Journal {
     });
   }
 
-  /** The changes stay. */
+  /** Forgets the recorded changes without undoing them. */
   clear(): void {
     if (this.inverses.length > 0) this.inverses.length = 0;
   }

@@ -5,8 +5,8 @@ import { ListDigest } from './list-digest.ts';
 import type { LargeCollection } from './stored.ts';
 
 /**
- * Finds changes in memory: hashes all elements again, and compares the result with the hash from when
- * they were written. The blocks must not change meanwhile (`BlockAge.protect`).
+ * Finds memory corruption: hashes all elements again, and compares the result with the hash from when
+ * they were written. The blocks must not change until the generator has ended (`BlockAge.protect`).
  * @param isList whether the order of the elements is part of the hash
  */
 export function* rereadLarge(

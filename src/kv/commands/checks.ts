@@ -73,7 +73,8 @@ export function keysError(
   return bytes > limits.entryBytesMax ? tooLong('command', bytes, limits.entryBytesMax) : null;
 }
 
-/** The most elements in one command. Each costs about a microsecond, and other clients wait meanwhile. */
+/** The most elements in one command. Each takes about a microsecond, and a command blocks all other
+ *  clients. */
 const ELEMENTS_MAX = 65_536;
 
 /** Checks the key of a collection, its elements, and that the command fits into one entry.
@@ -95,7 +96,7 @@ export function elementsError(
 }
 
 /**
- * Splits arguments such as "2 a b …" into the counted keys and the rest.
+ * Splits arguments such as "2 a b …" into the counted keys and the arguments that follow them.
  * @param countAt the position of the count
  */
 export function countedKeys(

@@ -2,7 +2,8 @@ import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import type { KeyAccess } from '../access/user.ts';
 import type { ExitRule } from './exit-rules.ts';
 
-/** The description of a command. Help, completion, `COMMAND`, rights and the docs are made from it. */
+/** The description of a command. Help, completion, `COMMAND`, permissions and the docs are made from
+ *  it. */
 export interface CommandInfo {
   /** In lower case; a subcommand as "client|capa". */
   readonly name: string;
@@ -15,9 +16,9 @@ export interface CommandInfo {
   /** The most arguments including the name, where `arity` is negative. 0: no limit. As in Redis, more
    *  are an error when the command runs, so a transaction can contain it. */
   readonly argumentsMax: number;
-  /** Redis's flags, as COMMAND INFO returns them. Access rights depend on them too. */
+  /** Redis's flags, as COMMAND INFO returns them. Permissions depend on them too. */
   readonly flags: readonly CommandFlag[];
-  /** Whether the command leaves the data unchanged, so that a client can safely repeat it. */
+  /** Whether the command leaves the data unchanged, so that a client can safely retry it. */
   readonly isRead: boolean;
   readonly keys: KeyPositions;
   readonly access: Access;

@@ -34,7 +34,7 @@ export type { Command, SetCommand } from './definitions.ts';
  *
  * The definition of a command (definition.ts) knows its operation and its fields. Released versions
  * never change. Nodes write version 2 once the cluster's feature level is 2, and version 5 for users
- * with limited rights. They always read all. The version of the envelope is the level that it needs.
+ * with limited permissions. They always read all. The version of the envelope is the level that it needs.
  */
 const FLAG_SESSION = 1;
 const FLAGS_AT = 1;
@@ -69,12 +69,12 @@ const envelopeBytes = (
 };
 
 /**
- * Encodes a command into a record with room for the entry's header, ready for `sealEntry`. This is
- * the only time that a client's bytes are copied on their way into the log.
+ * Encodes a command into a record with room for the entry's header, ready for `sealEntry`. This is the
+ * only time that a client's bytes are copied on their way into the log.
  * @param arena provides the memory; without it, the record is allocated.
- * @param level the cluster's feature level. From 2 on, `stampTime` has to follow.
+ * @param level the cluster's feature level. From 2 on, the caller must call `stampTime` afterwards.
  * @param session needs level 2.
- * @param user needs level 5; null: `default`, as a cluster begins.
+ * @param user needs level 5; null stands for the unchanged user `default` of a new cluster.
  */
 export function encodeCommand(
   command: Command,

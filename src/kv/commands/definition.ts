@@ -49,7 +49,7 @@ export interface Operation<K extends string, T> {
   readonly valueType: ValueType | null;
   /** The names of the key events for the command's changes. Default: `set` and `del`. */
   readonly events?: EventNames;
-  /** Whether a command that waits for entries of streams would return something. */
+  /** For a blocking read of streams: whether it would return something now. */
   finds?(state: CommandContext, command: T): boolean;
   /** The result may depend only on the state and the command, because every node must come to the same
    *  one: no clock, no randomness, no settings of this node. */
@@ -92,8 +92,8 @@ export interface Alias<K extends string, T> extends CommandInfo {
  *  Everything that depends on this node's limits is decided here. */
 export type Parse<C> = (args: readonly Uint8Array[], limits: CommandLimits) => C | ErrorReply;
 
-/** A parsed command. Some turn out to be another one: DELEX may be a DEL, and SET with a time a
- *  SETEX. */
+/** A parsed command. It may be of another kind than the request: DELEX may become a DEL, and SET with a
+ *  TTL a SETEX. */
 type Parsed<K, T> =
   | ({ readonly kind: K } & T)
   | DeleteKeys

@@ -16,7 +16,7 @@ const TOO_MANY = error(
 
 /** What one element costs (kv/work.ts). */
 const DRAW_UNITS = 0.5;
-/** More ranks than this are remembered as bits, off the heap. */
+/** Up to this many drawn ranks are kept in a Set. More are kept in a bitmap, off the heap. */
 const SET_SIZE_MAX = 4096;
 
 /** @returns how many elements are drawn; negative: they can repeat */

@@ -20,7 +20,7 @@ const OBJECT_BYTES_MAX = 16 * 1024;
 /** What an item costs besides its bytes (kv/work.ts). */
 const ITEM_UNITS = 1 / 32;
 
-/** Older builds have no limit on some lists, but none could hold more than this. */
+/** The limit for lists that older builds don't limit. No build could hold a longer reply. */
 const UNLIMITED_BYTES = 2 ** 31;
 
 /**
@@ -48,13 +48,14 @@ export class ReplyList {
     this.bytesMax = bytesMax;
   }
 
-  /** A list that older builds don't limit. So it has its limit only when all nodes have it. */
+  /** Creates a list whose size older builds don't limit. All nodes must reply alike, so the limit applies
+   *  only from feature level 8 on. */
   static limitedFromLevel8(state: CommandContext, kind: ListKind): ReplyList {
     const isLimited = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
     return new ReplyList(state, kind, isLimited ? undefined : UNLIMITED_BYTES);
   }
 
-  /** The texts of a list that has no lists in it. */
+  /** The total length of the items' texts. It is valid only for a list without nested lists. */
   get textBytes(): number {
     return this.bytes - ITEM_BYTES * this.length;
   }

@@ -46,8 +46,10 @@ export function parseScanOptions(
 const CURSOR_FORM = /^\+?\d{0,20}$/;
 const CURSOR_MAX = 2n ** 64n - 1n;
 
-/** Nodes return no cursor above the greatest safe integer, so any higher one means the same.
- *  @returns null if it isn't one */
+/**
+ * Parses a cursor. Nodes return none above the greatest safe integer, so higher ones are capped.
+ * @returns null if the text isn't a cursor
+ */
 function parseCursor(text: Uint8Array): number | null {
   const digits = byteString(text);
   const wide = CURSOR_FORM.test(digits) ? BigInt(digits.replace('+', '')) : CURSOR_MAX + 1n;

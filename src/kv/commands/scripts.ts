@@ -61,7 +61,8 @@ function callOf({ isReadOnly, keyCount, words, ...limits }: CallFields): ScriptC
   return { isReadOnly, keys: texts.slice(0, keyCount), argv: texts.slice(keyCount), limits };
 }
 
-/** EVALSHA. In Redis too, other words than a SHA-1 are refused before the keys are counted. */
+/** Parses EVALSHA. As in Redis, an argument that can't be a SHA-1 is refused before the number of keys is
+ *  checked. */
 function parseShaCall(
   args: readonly Uint8Array[],
   limits: CommandLimits,

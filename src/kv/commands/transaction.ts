@@ -45,7 +45,7 @@ export interface TransactionFields {
   readonly operations: readonly Uint8Array[];
 }
 
-/** What each guard and each operation adds to the entry at most, and the entry itself. */
+/** The most bytes that the encoding adds for each guard, for each operation, and for the entry itself. */
 const ITEM_OVERHEAD = 12;
 const ENTRY_OVERHEAD = 256;
 
@@ -111,8 +111,9 @@ export function encodeOperation<C extends AnyCommand>(command: C): Uint8Array {
 const MALFORMED = error('ERR malformed command in the log: nothing was changed');
 
 /**
- * The last operation of a transaction that is undone if one of its commands fails. As an operation, it
- * gives the entry its feature level, and everything that looks into transactions works unchanged.
+ * A marker that ends an ATOMIC transaction, which is undone if one of its commands fails. Being an
+ * operation, it gives the entry its feature level, and code that inspects transactions needs no special
+ * case.
  */
 export const atomic = defineOperation({
   name: 'atomic',
@@ -234,11 +235,13 @@ function runAtomically(commands: readonly AnyCommand[], state: CommandContext): 
   return failure ?? array(replies);
 }
 
-/** The code is always EXECABORT, because the error of a script may look like one of the cluster. */
+/** The error code is always EXECABORT, because a script's own error could be mistaken for one from the
+ *  cluster. */
 const undone = (place: number, { text }: ErrorReply): ErrorReply =>
   error(`EXECABORT command ${place} of the transaction failed, so nothing was applied: ${text}`);
 
-/** Later replies are kept as bytes, so that thousands of lists don't become millions of objects. */
+/** Once a transaction's replies exceed this size, further ones are packed as bytes, so that thousands of
+ *  lists don't become millions of objects. */
 const UNPACKED_BYTES_MAX = 256 * 1024;
 
 function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Generator<Reply> {
@@ -248,7 +251,7 @@ function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Gen
   const bytesMax = isBounded ? state.limits.replyBytesMax : Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const command of commands) {
-    // Above the first limit, commands that return values aren't run any more. Above the second, none is.
+    // Above REPLY_BYTES_MAX, commands that return values are refused. Above `bytesMax`, all commands are.
     const isRefused = bytes > bytesMax || (bytes > REPLY_BYTES_MAX && returnsValues(command));
     const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command);
     bytes += sizeOf(reply);

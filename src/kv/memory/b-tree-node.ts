@@ -5,7 +5,7 @@ export const NODE_MAX = 64;
 /** Minimum for all nodes except the root and the last leaf (see `splitLeaf`). */
 export const NODE_MIN = NODE_MAX / 2;
 
-/** The common prefix must be computed by the next search. */
+/** The value of `shared` while the common prefix is unknown. The next search computes it. */
 const UNKNOWN = -1;
 /**
  * If the words of all keys differ only in this many low bits, the keys share two more bytes. Words
@@ -106,7 +106,8 @@ export function forget(node: Node): void {
   node.shared = UNKNOWN;
 }
 
-/** Called after half of the node's cells have left: the rest may share a longer prefix. */
+/** Called after a split has taken half of the node's cells: the remaining keys may share a longer
+ *  prefix. */
 export function narrow(node: Node): void {
   const { cells, count } = node;
   if (count === 0) return;

@@ -53,7 +53,7 @@ export class CellTable {
     }
   }
 
-  /** The key must be new. */
+  /** Adds a cell, whose key must not be in the table yet. */
   add(hash: number, address: Address): void {
     const shard = hash >>> SHARD_SHIFT;
     this.count++;

@@ -1,6 +1,6 @@
 import type { Address } from './slab.ts';
 
-/** How an order reads the serials of its cells. */
+/** Reads the serial number of a cell, by which the orders sort. */
 export interface SerialNumbers {
   /** The number of the cell's key in the order of creation. It is positive and unique. */
   serial(address: Address): number;

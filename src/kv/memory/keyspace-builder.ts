@@ -16,7 +16,7 @@ import { KeyOrder } from './key-order.ts';
 import { KEY_OVERHEAD_BYTES, Keyspace } from './keyspace.ts';
 import { type Address, NOWHERE } from './slab.ts';
 
-/** How many cells that arrived out of order are sorted in between two yields, and what each costs. */
+/** How many out-of-order cells are inserted between two yields, and the cost of each. */
 const SLICE = 256;
 const STRAY_UNITS = 4;
 

@@ -29,8 +29,7 @@ export const KEY_OVERHEAD_BYTES = 64;
 /** What it costs to find a key, besides its bytes (kv/work.ts). */
 const LOOKUP_UNITS = 1 / 16;
 
-/** Is told about changes of cells while a snapshot walks over them, so that it can keep their old
- *  content. */
+/** An observer of cell changes. A snapshot in progress uses it to save the old content of cells. */
 export interface CellWatch {
   /** Called before a cell is overwritten or freed. */
   beforeChange(address: Address): void;
@@ -350,7 +349,8 @@ export class Keyspace {
     return true;
   }
 
-  /** The key with the earliest deadline, valid until the change after the next. There must be one. */
+  /** The key with the earliest deadline; there must be one. The bytes survive one change of the keyspace,
+   *  such as deleting this key, but not a second one. */
   get earliestKey(): Uint8Array {
     return this.keyAt(this.deadlines.first);
   }
@@ -361,8 +361,11 @@ export class Keyspace {
     return cells.bytes(address).subarray(from, from + cells.keyLength(address));
   }
 
-  /** Deletes all keys in constant time. A walk that has begun keeps the old cells, which don't change.
-   *  @returns what `undoClear` needs */
+  /**
+   * Deletes all keys in constant time. A snapshot in progress keeps the old cells, which no longer
+   * change.
+   * @returns what `undoClear` needs
+   */
   clear(): ClearedKeys {
     const { cells, table, order, creation, deadlines, created, sum, bytes, watch } = this;
     const { collections } = this;
@@ -380,7 +383,8 @@ export class Keyspace {
     return { parts, watch };
   }
 
-  // The next methods undo changes without a trace. No walk may continue between a change and its undoing.
+  // The next methods undo changes without a trace. A snapshot in progress (`walk`) must not advance
+  // between a change and its undo.
 
   undoClear({ parts, watch }: ClearedKeys): void {
     this.takeOver(parts);
@@ -405,7 +409,7 @@ export class Keyspace {
     };
   }
 
-  /** Makes a key what it was when `copyOf` returned this. */
+  /** Restores a key to the state in which `copyOf` returned `item`. */
   putBack(key: Uint8Array, item: KeptItem | null): void {
     this.delete(key);
     if (item === null) return;

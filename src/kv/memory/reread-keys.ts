@@ -10,7 +10,7 @@ import type { CreationOrder } from './creation-order.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from './reread.ts';
 import type { Address } from './slab.ts';
 
-/** What a key costs besides its content, in bytes that could be read instead. */
+/** The fixed cost of checking one key, expressed as the number of bytes that take as long to hash. */
 const KEY_BYTES = 64;
 
 /** The parts of a keyspace that have keys and values. */
@@ -22,8 +22,11 @@ export interface RereadParts {
   readonly table: CellTable;
 }
 
-/** Reads all keys and values again, in the order of creation. A key that a look-up doesn't find counts as
- *  changed. @param current FLUSHALL replaces the parts */
+/**
+ * Hashes all keys and values again, in the order of creation, to find memory corruption. A key that a
+ * look-up doesn't find counts as corrupt.
+ * @param current returns the keyspace's current parts, because FLUSHALL replaces them
+ */
 export function* rereadKeys(current: () => RereadParts, findings: RereadFindings): Reread {
   let last = 0;
   for (let isOver = false; !isOver; ) {

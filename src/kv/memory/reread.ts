@@ -16,7 +16,8 @@ export class RereadFindings {
     this.sum = (this.sum + found - wanted) | 0;
   }
 
-  /** 0 if, and only if, all values have their hashes. */
+  /** The difference from the state's hash. It is 0 if, and only if, every value matches its stored
+   *  hash. */
   get difference(): number {
     return this.count > 0 && this.sum === 0 ? 1 : this.sum;
   }

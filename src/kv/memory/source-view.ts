@@ -2,10 +2,8 @@
  *  would force V8 to allocate a buffer. */
 export const WORDS_BYTES_MIN = 65;
 
-/**
- * Shows arrays of bytes as words. Most are entries of the log, and many of these share one buffer, so the
- * view of the last one is kept.
- */
+/** Provides a DataView to read a byte array in words. Most arrays are log entries, and many of these
+ *  share one buffer, so the view of the last buffer is cached. */
 export class SourceView {
   private buffer: ArrayBufferLike | null = null;
   private view: DataView = new DataView(new ArrayBuffer(0));

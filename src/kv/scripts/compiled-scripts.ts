@@ -10,12 +10,13 @@ export interface Compiled {
 const COUNT_MAX = 1000;
 /** Room for all scripts of a large library: the 64 of BullMQ count 17 MiB. */
 const HEAP_BYTES_MAX = 24 * 2 ** 20;
-/** A byte of a source counts this much. Constants and names keep copies of its parts. */
+/** The heap bytes that each byte of source counts as, because constants and names keep copies of parts of
+ *  the source. */
 const SOURCE_BYTE_BYTES = 3;
 
 /** Compiled scripts by their sources. When it is full, it forgets all of them. */
 export class CompiledScripts {
-  /** Whether it was ever full. */
+  /** Whether the cache was ever full. */
   hasOverflowed = false;
   private readonly bySource = new Map<string, Compiled>();
   private heapBytes = 0;

@@ -77,8 +77,8 @@ export class ScriptHost implements ScriptEngine {
   private compiled = new CompiledScripts();
   private limits: CommandLimits | null = null;
   private isReadOnly = false;
-  /** Whether the limit on data applies. As in Redis, it counts when a script starts, and until it has
-   *  run a command that needs no memory and writes. */
+  /** Whether `maxmemory` restricts the script. As in Redis, it does if the data is above the limit when
+   *  the script starts, and only until the script has run a write command that needs no memory. */
   private lacksMemory = false;
   /** The size of the data when the script started. */
   private bytesBefore = 0;

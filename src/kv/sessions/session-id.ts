@@ -38,8 +38,8 @@ export function isFresh(
 ): boolean {
   const entries = index - (readU32(id, 4) + (id[8]! + id[9]! * 256) * 2 ** 32);
   const seconds = Math.floor(clockMs / 1000) - readU32(id, 0);
-  // A node makes ids from what it has applied, so a later point is forged. Such an id could become fresh
-  // again.
+  // A node makes ids from the entries that it has applied, so an id from the future is forged. It is
+  // refused, because it could become fresh again later.
   if (entries <= 0 || seconds < 0) return false;
   return entries <= freshEntries || seconds <= freshSeconds;
 }

@@ -27,7 +27,7 @@ export interface CommandSession {
 
 /** What each reply counts besides its length. */
 const REPLY_BYTES = 64;
-/** What reading a session costs, in bytes that could be read instead. */
+/** The fixed cost of checking one session in `reread`, expressed as a number of bytes hashed. */
 const SESSION_BYTES = 64;
 /** The most expired sessions that one command removes. */
 const REMOVALS_MAX = 16;
@@ -80,10 +80,8 @@ interface Session {
   share: number;
 }
 
-/**
- * The sessions of clients, which make a command take effect once, however often it arrives: the reply
- * is kept until the client has acknowledged it, and a repeated command gets the same one.
- */
+/** The sessions of clients, which make a command take effect once, however often it arrives: the reply is
+ *  kept until the client has acknowledged it, and a retry gets the same reply. */
 export class Sessions {
   /** A hash of everything here, the same for the same content; 0 if there is nothing. */
   digest = 0;
@@ -91,7 +89,8 @@ export class Sessions {
   /** By id as a byte string, in the order of the seconds in which they were used last. */
   private readonly byId: Map<string, Session> = new Map();
   bytes = 0;
-  /** The session of the last command. Most commands of a busy client follow one of its own. */
+  /** The session of the last command, cached because a busy client often sends several commands in a
+   *  row. */
   private recent: Session | null = null;
   private scratch = new ByteWriter();
 
@@ -256,11 +255,12 @@ export class Sessions {
     if (this.recent === session) this.recent = null;
   }
 
-  /** Reads all sessions and their replies in memory again. */
+  /** Hashes all sessions and their replies again, to find memory corruption. */
   *reread(findings: RereadFindings): Reread {
     const writer = new ByteWriter();
     let bytes = 0;
-    // A session that is used meanwhile comes again, at the end.
+    // A session that is used between two yields moves to the end of the map and would be visited again,
+    // so the number of visits is limited.
     let left = this.byId.size;
     for (const session of this.byId.values()) {
       if (left-- === 0) break;

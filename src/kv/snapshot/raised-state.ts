@@ -10,15 +10,18 @@ import {
 } from './state-stream.ts';
 
 /**
- * How far a restored state's revision is above all that the old cluster can have reached. Its writes
- * after the backup have revisions too, as fencing tokens and as positions in the history of changes.
+ * A restore from a backup raises the revision by this much. The old cluster may have issued more
+ * revisions after the backup, as fencing tokens and as positions in the change feed, and these must not
+ * be reused.
  */
 const RAISE = 2 ** 32;
-/** Leaves room for as many writes again. */
+/** The highest raised revision. It leaves room for RAISE more writes below 2^53. */
 const RAISED_MAX = 2 ** 53 - RAISE;
 
-/** The revision from which a restored state continues; null if there is no room for it below 2^53.
- *  @param last the highest known revision of the old cluster, which may have gone on from there. */
+/**
+ * The revision from which a restored state continues; null if there is no room for it below 2^53.
+ * @param last the highest known revision of the old cluster, which may have accepted more writes since.
+ */
 export function raisedRevision(last: number): Revision | null {
   return last + RAISE <= RAISED_MAX ? revision(last + RAISE) : null;
 }
@@ -37,7 +40,7 @@ export interface ReadState {
  * keys keep their revisions, and the history of changes begins after the new one.
  */
 export class RaisedState {
-  /** The new stream: first this, then the items, then `end`. */
+  /** The new stream consists of `start`, then the results of `items`, then `end`. */
   readonly start: readonly Uint8Array[];
   readonly end: Uint8Array;
   private readonly itemsFrom: number;

@@ -55,7 +55,8 @@ export class StateItemReader {
   private itemsLeft = 0;
   /** The length of all pieces that have to follow. */
   private pieceBytesLeft = 0;
-  /** Null unless the length of the stream is known. Then it tells where the pieces end. */
+  /** How many bytes of the stream haven't been pushed yet; null unless its length is known. A salvage
+   *  uses it to find where the pieces of large collections end. */
   private unpushedBytes: number | null;
   private lastInOrder = 0;
   private sum = 0;

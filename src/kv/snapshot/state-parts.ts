@@ -49,7 +49,8 @@ export const noParts = (): StateParts => ({
   history: new History(),
 });
 
-/** What the parts add to the digest of the state. Removals and the history follow from the keys. */
+/** What the parts add to the digest of the state. Removals and the history are left out, because they
+ *  follow from the changes of keys. */
 export function partsDigest(parts: StateParts): number {
   const { sessions, dataBytesMax, scripts, keyEvents, settings, users } = parts;
   const limit = dataBytesMax === 0 ? 0 : mix(1, dataBytesMax);

@@ -19,10 +19,8 @@ import {
   writeVarint,
 } from './state-stream.ts';
 
-/**
- * For each requested block of this many bytes, the walk may read one cell, even if the cell isn't
- * part of the snapshot.
- */
+/** A call of `next` visits at most one cell for each this many requested bytes. That bounds its work even
+ *  if the cells aren't part of the snapshot. */
 const BYTES_PER_VISIT = 16;
 
 interface LargeElements {
@@ -40,7 +38,7 @@ interface LargeElements {
  * that moment exactly once, and later changes can't make it longer.
  *
  * It needs memory for the bytes that `next` hasn't returned yet: at most the result of one call,
- * plus the items that were overwritten or deleted meanwhile. FLUSHALL costs nothing, but the old
+ * plus the items that were overwritten or deleted since that call. FLUSHALL costs nothing, but the old
  * data stays in memory until the walk ends.
  */
 export class StateSnapshot {
@@ -64,7 +62,8 @@ export class StateSnapshot {
   private position = 0;
   /** The serial of the last item that the walk wrote. */
   private lastSerial = 0;
-  /** The serials of cells that are in the stream, although their revision says otherwise. */
+  /** The serials of cells that were written early and then restored by an undo. The walk must skip them,
+   *  although they have their old revision again. */
   private readonly written = new Set<number>();
   private isWhole = false;
   private isEnded = false;
@@ -93,15 +92,15 @@ export class StateSnapshot {
     return this.header.reduce((sum, { length }) => sum + length, this.out.length);
   }
 
-  /** Whether the snapshot has no more cost: all bytes have been returned, or `end` was called. */
+  /** Whether the snapshot has ended: all bytes have been returned, or `end` was called. */
   get ended(): boolean {
     return this.isEnded;
   }
 
   /**
-   * Returns the next bytes of the stream, or null after the last ones. They are valid until the
-   * next call or the next change of the state. The work is limited by `bytesMax` plus one item. So
-   * the result can be empty before the end, if the walk has met only cells that changed meanwhile.
+   * Returns the next bytes of the stream, or null after the last ones. They are valid until the next call
+   * or the next change of the state. The work is limited by `bytesMax` plus one item. So the result can
+   * be empty before the end, if the walk has met only cells that changed after the snapshot began.
    * @param bytesMax above 0. A call returns at most 64 KiB.
    */
   next(bytesMax: number): Uint8Array | null {
@@ -135,7 +134,7 @@ export class StateSnapshot {
     this.close();
   }
 
-  /** A script has failed, so the cell is again what `beforeChange` has written. */
+  /** An undo has restored a cell that `beforeChange` has already written, so the walk must skip it. */
   putBack(serial: number, modRevision: Revision): void {
     if (serial > this.position && modRevision <= this.revision) this.written.add(serial);
   }
@@ -212,7 +211,7 @@ export class StateSnapshot {
     if (large !== undefined) this.unwritten.push({ serial, pieces: blocksOf(large.root) });
   }
 
-  /** When every item is in the stream, later changes don't matter. */
+  /** Stops watching the keyspace once every item is in the stream, because later changes don't matter. */
   private close(): void {
     if (this.itemsLeft > 0 || this.isWhole) return;
     this.keyspace.unwatch(this);

@@ -8,7 +8,7 @@ import { mix, murmur3 } from '../murmur3.ts';
  * a varint has 7 bits per byte, the lowest first, and no more bytes than it needs.
  *
  *   header   version u8 · revision u64 · keysCreated u64 · count u64
- *            version 2 goes on: featureLevel u32 · clock u64 · length u32 of all parts · parts, each
+ *            version 2 adds: featureLevel u32 · clock u64 · length u32 of all parts · parts, each
  *              tag u16 · length u32 · bytes
  *   items    `count` times
  *              step varint           how far its serial is above that of the last item with a step
@@ -49,7 +49,7 @@ export class MalformedState extends Error {
   }
 }
 
-/** A newer build has written it. */
+/** The stream has a format that this build doesn't know, because a newer build has written it. */
 export class UnknownState extends MalformedState {}
 
 export interface StateHeader {

@@ -27,7 +27,7 @@ export class StateVerifier {
   /** The highest serial of the items that came out of order. */
   private lastStray = 0;
   private readonly serial = new Uint8Array(8);
-  /** The large collections that lack elements, by their serials. */
+  /** The large collections whose pieces haven't all arrived yet, by their serials. */
   private readonly open = new Map<number, { key: string; elements: CollectionVerifier }>();
   private found: string | null = null;
   private isUnknown = false;
@@ -55,12 +55,12 @@ export class StateVerifier {
     }
   }
 
-  /** Whether the stream is wrong, however it continues. */
+  /** Whether a defect has been found already, whatever bytes follow. */
   get hasFailed(): boolean {
     return this.found !== null;
   }
 
-  /** What is wrong with the whole stream; null: nothing, or a newer build wrote it. */
+  /** What is wrong with the whole stream; null if it is valid, or if a newer build wrote it. */
   get defect(): string | null {
     if (this.isUnknown || this.reader.ended) return this.found;
     return this.found ?? this.withKey('the state ends early');

@@ -32,7 +32,7 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
     const assign = variableAssignment(variable);
     const closure = this.closure(body);
     return (frame) => {
-      // The function itself may use the variable.
+      // The variable is declared first, because a recursive function refers to it.
       declare(frame, undefined);
       assign(frame, closure(frame));
       return undefined;
@@ -117,7 +117,7 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
   }
 }
 
-/** Creates a variable. Each run of its declaration creates a new one for inner functions. */
+/** Creates a variable. Each run of the declaration creates a new one, so closures don't share it. */
 export function declaration({ slot, isCaptured }: Variable): Assign {
   if (isCaptured) {
     return (frame, value) => {

@@ -84,7 +84,7 @@ class Compiler extends AssignmentCompiler {
     };
   }
 
-  /** A block pays for all of its statements when it starts. */
+  /** Compiles a block. The steps of all its statements are charged when it starts. */
   private block(block: Block): Run {
     const { statementParts } = this;
     const [statements, cost] = this.priced(() => block.map((each) => this.wholeStatement(each)));

@@ -8,9 +8,10 @@ import { binary, unary } from './operators.ts';
 import { siteOf } from './sites.ts';
 
 /**
- * Turns expressions into JavaScript functions. Each one holds its value (runtime/memory.ts), because a
- * later part of the statement may call a function that removes all other ways to it. Constants and
- * variables that only this function can change needn't.
+ * Turns expressions into JavaScript functions. Each one passes its value to `Memory.hold`
+ * (runtime/memory.ts), so that the value still counts as used memory if a later part of the statement
+ * drops all other references to it. Constants, and variables that only this function can change, don't
+ * need that.
  */
 export abstract class ExpressionCompiler {
   /** The steps of the code that has been compiled so far in the current block. */
@@ -145,10 +146,10 @@ export abstract class ExpressionCompiler {
           machine.set(table, at, item);
         }
       }
-      // There may be too many for `push(...)`.
+      // There may be too many values to spread them into one call of `push`.
       if (rest !== undefined) for (const item of rest(frame)) items.push(item);
       machine.copyValues(items.length);
-      // As in Lua, items without a key replace those with a number.
+      // As in Lua, positional items override fields with the same numeric key.
       for (const [i, item] of items.entries()) machine.set(table, i + 1, item);
       return table;
     };

@@ -15,7 +15,7 @@ export function toStringValue(machine: Machine, value: LuaValue): LuaValue {
   if (typeof value === 'number') return machine.memory.own(toText(machine, value)!);
   if (value instanceof LightUserdata) return value.text;
   if (typeof value !== 'function' && !(value instanceof LuaTable)) return String(value ?? 'nil');
-  // Lua shows an address here.
+  // Lua shows a memory address here. A counter replaces it, so that all nodes get the same text.
   const address = machine.identityOf(value).toString(16).padStart(12, '0');
   return machine.memory.own(`${typeOf(value)}: 0x${address}`);
 }
@@ -157,8 +157,8 @@ const later: Readonly<Record<string, Native>> = {
   gcinfo: ({ machine }) => [Math.floor(machine.allocatedBytes / 1024)],
 };
 
-/** There is nothing to collect, so each option has a fixed result. A loop may wait for a complete
- *  step. */
+/** The results of `collectgarbage`, which are fixed because it collects nothing. "step" returns true,
+ *  because a script may loop until it does. */
 const GARBAGE_OPTIONS: ReadonlyMap<string, LuaValue> = new Map<string, LuaValue>([
   ['collect', 0],
   ['count', 0],

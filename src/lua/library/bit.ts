@@ -1,6 +1,6 @@
 import { library, type Native, type NativeCall } from './native-call.ts';
 
-/** Numbers count modulo 2^32, and results are signed. */
+/** Reads an argument modulo 2^32, as a signed 32-bit integer. */
 const word = (call: NativeCall, position: number): number => call.number(position) | 0;
 
 const fold =

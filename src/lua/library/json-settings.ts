@@ -66,7 +66,7 @@ export function jsonSettingFunctions(
       settings.precision = limited(call, 1, settings.precision, 1, PRECISION_MAX);
       return [settings.precision];
     }),
-    // There is no buffer to keep.
+    // Scripts may set this option, but it has no effect, because the encoder has no reusable buffer.
     encode_keep_buffer: setting(1, (settings, call) => {
       settings.keepsBuffer = choice(call, settings.keepsBuffer);
       return [settings.keepsBuffer];
@@ -93,7 +93,8 @@ function choice<T>(call: NativeCall, before: T): T | boolean {
   throw call.badArgument(1, `invalid option '${text}'`);
 }
 
-/** A whole number; nil changes nothing. As in the original, its errors are about the first argument. */
+/** Reads an integer from `min` to `max`; nil keeps `before`. As in lua-cjson, the range error always
+ *  names the first argument. */
 function limited(
   call: NativeCall,
   position: number,

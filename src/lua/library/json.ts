@@ -72,7 +72,8 @@ export const jsonLibraries: Readonly<Record<Edition, LuaTable>> = {
   1: library(
     {
       ...converters(() => firstSettings),
-      // There is no buffer to keep. The result is what the script has set.
+      // This option has no effect, because the encoder has no reusable buffer. It only returns its
+      // argument.
       encode_keep_buffer: ({ args }) => [args[0] ?? true],
     },
     { null: jsonNull },

@@ -14,7 +14,7 @@ const elementary =
     return [compute(call)];
   };
 
-/** Lua checks the second argument first, which decides between two errors. */
+/** Reads two numbers. Lua checks the second one first, so its error is reported if both are invalid. */
 function pair(call: NativeCall): [number, number] {
   const second = call.number(2);
   return [call.number(1), second];
@@ -46,7 +46,8 @@ function fractionAndExponent(value: number): [fraction: number, exponent: number
   return [fraction, exponent];
 }
 
-/** As C's `ldexp`. Two factors, because one of them could be infinite or 0. */
+/** As C's `ldexp`. The power of two is applied in two factors, because a single one could be infinite or
+ *  0. */
 function scaled(fraction: number, exponent: number): number {
   const limited = Math.max(-2200, Math.min(exponent, 2200));
   const half = Math.trunc(limited / 2);

@@ -71,7 +71,7 @@ export class MessagePackDecoder {
     }
   }
 
-  /** Even forms are followed by 2 bytes, and odd ones by 4. */
+  /** Reads the length after a type byte (`form`): 2 bytes if the type is even, 4 if it is odd. */
   private length(form: number): number {
     return this.integer(form % 2 === 0 ? 2 : 4, false);
   }

@@ -33,7 +33,7 @@ function lengthBytes({ short, shortMax, long }: LengthForm, length: number): str
 
 /** `cmsgpack.pack` of Redis. Maps keep the order of their table. */
 export class MessagePackEncoder {
-  /** All that was encoded. */
+  /** The output so far. */
   readonly text: TextBuilder;
   private readonly machine: Machine;
 
@@ -61,7 +61,7 @@ export class MessagePackEncoder {
     let isArray = true;
     for (const [key] of entriesOf(table, this.machine)) if (key !== ++count) isArray = false;
     this.text.add(lengthBytes(isArray ? ARRAY : MAP, count));
-    // The first pass has paid for the keys.
+    // The first pass over the table has already counted the steps for its keys.
     table.forEach((key, value) => {
       if (!isArray) this.encode(key, nesting);
       this.encode(value, nesting);

@@ -65,7 +65,7 @@ export class NativeCall {
   badArgument(position: number, reason: string): LuaError {
     const { machine } = this;
     const { callKind } = machine;
-    // Lua names functions as the script does, and libraries don't.
+    // Lua takes the function's name from the calling source code, so a call by a library has none.
     const name = callKind === 'callback' ? '?' : this.name;
     const shown = callKind === 'method' ? position - 1 : position;
     if (callKind === 'method' && shown === 0)

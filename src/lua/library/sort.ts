@@ -37,7 +37,7 @@ class Sorter {
       const pivot = memory.hold(table.get(middle));
       this.swap(middle, high - 1);
       const border = this.partition(low, high, pivot);
-      // The smaller part first, so that the recursion stays shallow.
+      // The smaller part is sorted first, so that the recursion stays shallow.
       if (border - low < high - border) {
         this.sort(low, border - 1);
         low = border + 1;

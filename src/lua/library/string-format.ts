@@ -5,7 +5,7 @@ import type { NativeCall } from './native-call.ts';
 
 const DIRECTIVE = /^([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/s;
 const FLAGS_MAX = 5;
-/** Formatting a fraction costs its steps again for each this many digits. */
+/** Formatting a fraction costs FRACTION_STEPS once more for every this many digits. */
 const DIGITS_PER_ROUND = 10;
 const WORD = 2n ** 64n;
 
@@ -34,7 +34,7 @@ export function format(call: NativeCall): string {
       at = end + 2;
       continue;
     }
-    // The longest directive is much shorter.
+    // A slice of about 100 characters is enough, because every valid directive is much shorter.
     const parts = DIRECTIVE.exec(template.slice(end + 1, end + 100))!;
     const part = formatted(call, ++argument, parse(call, parts));
     machine.allocateString(part.length);

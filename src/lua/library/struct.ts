@@ -37,7 +37,7 @@ class Format {
     this.call = call;
     const text = call.string(1);
     call.machine.read(text);
-    // As in C, a zero ends it.
+    // As in C, a zero byte ends the format.
     this.text = text.split('\0', 1)[0]!;
   }
 

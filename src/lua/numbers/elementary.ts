@@ -10,7 +10,7 @@ const BITS = BigInt(PLACES);
 const ONE = 1n << BITS;
 /** ln 2 = 2 artanh(1/3) */
 const LN2 = 2n * artanh(ONE / 3n);
-/** `exp` of anything above is infinite, and zero below its negative. */
+/** Above this argument `exp` is infinite, and below its negative `exp` is zero. */
 const EXPONENT_MAX = 750;
 /** Whole exponents up to this have exact results before rounding. */
 const EXACT_POWER_MAX = 64;
@@ -111,6 +111,6 @@ function rounded(mantissa: bigint, exponent: number): number {
   const extra = mantissa.toString(16).length * 4 - 256;
   if (extra <= 0) return floatOf(mantissa, exponent);
   const kept = mantissa >> BigInt(extra);
-  // The last bit tells that something was cut off, so that it isn't taken for a tie.
+  // The lowest bit is set if any bits were cut off, so that rounding doesn't mistake the value for a tie.
   return floatOf(kept << BigInt(extra) === mantissa ? kept : kept | 1n, exponent + extra);
 }

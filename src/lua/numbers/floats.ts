@@ -20,12 +20,12 @@ export function partsOf(value: number): FloatParts {
 
 /** The number nearest to `mantissa` × 2^`exponent`. */
 export function floatOf(mantissa: bigint, exponent: number): number {
-  // In two steps, because 2^exponent alone may be out of range.
+  // The power is applied in two steps, because 2^exponent alone may be out of range.
   const half = Math.trunc(exponent / 2);
   return Number(mantissa) * powerOfTwo(half) * powerOfTwo(exponent - half);
 }
 
-/** `2 ** exponent` may be inexact in JavaScript. */
+/** Builds a power of two from its bits, because `2 ** exponent` may be inexact in JavaScript. */
 export function powerOfTwo(exponent: number): number {
   if (exponent < -1022) return 0;
   if (exponent > 1023) return Number.POSITIVE_INFINITY;

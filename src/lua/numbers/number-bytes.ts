@@ -8,8 +8,11 @@ const WIDTH = 8;
 const bytes = new Uint8Array(WIDTH);
 const view = new DataView(bytes.buffer);
 
-/** The lowest `size` bytes of a whole number in two's complement. Zeros precede more than 8.
- *  @param value from -2^63 up to 2^64 */
+/**
+ * The lowest `size` bytes of a whole number in two's complement. A size above 8 is padded with leading
+ * zeros.
+ * @param value from -2^63 up to 2^64
+ */
 export function integerBytes(value: number, size: number): string {
   view.setUint32(0, Math.floor(value / HIGH));
   view.setUint32(4, value);
@@ -28,7 +31,7 @@ export function integerOf(text: string, isSigned: boolean): number {
 
 /** An IEEE 754 number of 4 or 8 bytes. */
 export function floatBytes(value: number, size: 4 | 8): string {
-  // JavaScript has a single NaN, without a defined form. This is that of 0 / 0 in C on x86.
+  // JavaScript doesn't define the bits of NaN. These are the bits of 0 / 0 in C on x86.
   if (Number.isNaN(value)) return size === 4 ? '\xff\xc0\0\0' : '\xff\xf8\0\0\0\0\0\0';
   if (size === 4) view.setFloat32(0, value);
   else view.setFloat64(0, value);

@@ -2,9 +2,9 @@ import { type Digits, withDecimals, withSignificantDigits } from './digits.ts';
 
 /** Lua 5.1 converts numbers with `%.14g`. */
 const DIGITS = 14;
-/** JavaScript's text for these is the same: it needs no more digits and no exponent. */
+/** Matches fractions that JavaScript writes as `%.14g` does: with few digits and no exponent. */
 const SHORT_FRACTION = /^-?(?=.{3,15}$)\d+\.\d+$/;
-/** Smaller numbers have an exponent. */
+/** Smaller numbers are written with an exponent. */
 const FRACTION_MIN = 1e-4;
 
 export function numberToString(value: number): string {

@@ -47,12 +47,13 @@ export function redisLibrary(callCommand: CallCommand): LuaTable {
         if (call.args.length !== 1)
           throw failure(call, errorTable(call.machine, 'ERR wrong number of arguments'));
         const text = call.string(1);
-        // Hashing takes much longer than reading.
+        // Hashing takes much longer than reading a string, so each byte costs a step.
         call.machine.step(text.length);
         return [call.machine.memory.own(sha1Hex(bytesOf(text)))];
       },
       log: checkLog,
-      // Only the effects of scripts are replicated in Redis 7, and DKVS replicates the scripts.
+      // `replicate_commands` has no effect, as in Redis 7. (Redis replicates a script's effects, and DKVS
+      // the script itself.)
       replicate_commands: () => [true],
       set_repl: checkReplication,
     },
@@ -103,7 +104,7 @@ function single({ args, machine }: NativeCall, create: (text: string) => LuaTabl
   return [isValid ? create(text) : errorTable(machine, 'ERR wrong number or type of arguments')];
 }
 
-/** Nothing is logged: every replica runs the script. */
+/** Checks the arguments of `redis.log`, but logs nothing, because every replica runs the script. */
 function checkLog(call: NativeCall): LuaValues {
   const [level] = call.args;
   const refuse = (reason: string) => failure(call, errorTable(call.machine, `ERR ${reason}`));

@@ -27,7 +27,8 @@ export interface ScriptArguments {
 
 export interface ScriptResult {
   readonly reply: Reply;
-  /** False: the script has failed or exceeded a limit. One that returns an error hasn't. */
+  /** False if the script has failed or exceeded a limit. Returning an error reply doesn't count as
+   *  failing. */
   readonly hasReturned: boolean;
   /** The steps that the script has taken. */
   readonly steps: number;
@@ -98,8 +99,9 @@ export class ScriptRunner {
       if (!(error instanceof LimitExceeded)) throw error;
       result = stopped(error.reason, machine, sha);
     }
-    // The script may have put all of its data there. In older editions, a script that has run this one
-    // goes on with these tables.
+    // KEYS and ARGV are replaced to free their memory, because the script may have stored its data in
+    // them. Older editions keep them, because an outer script that has run this one continues with these
+    // tables.
     if (memory.isLimited) for (const name of ['KEYS', 'ARGV']) globals.set(name, new LuaTable());
     forgetLastMatch();
     return result;
@@ -111,7 +113,8 @@ export class ScriptRunner {
     const { memory, steps: stepsOfRun } = machine;
     const hasReturned = outcome.kind === 'returned';
     const value = hasReturned ? outcome.values[0] : outcome.error;
-    // The clusters that run the first edition count the size of a transaction's replies by their objects.
+    // The first edition doesn't pack replies, because its clusters compute the size of a transaction's
+    // replies from the unpacked objects.
     const converter = new ScriptReply(machine, this.edition > 1);
     const reply = hasReturned
       ? converter.of(value)

@@ -67,7 +67,7 @@ function nextValue(machine: Machine, cursor: ReplyCursor): LuaValue {
     : table(machine, cursor.itemCount, next);
 }
 
-/** A list, which is counted before its items are converted. */
+/** Converts a list to a table. The table's memory is counted before its items are converted. */
 function table(machine: Machine, length: number, item: (index: number) => LuaValue): LuaTable {
   machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * length);
   const items = new Array<LuaValue>(length);

@@ -73,7 +73,8 @@ export class ScriptReply {
 
   /** An error or a status. @throws LimitExceeded */
   line(kind: 'error' | 'simple', text: string): Reply {
-    // Older builds kept all of these texts, but no client could get a reply of this length.
+    // This limit also applies in older editions. Older builds lack it, but they couldn't deliver such a
+    // long reply either.
     if (this.lineBytes > REPLY_BYTES_MAX) return TOO_LARGE;
     const { machine } = this;
     this.lineBytes += text.length;

@@ -45,7 +45,8 @@ export class Machine {
   readonly environment: Environment;
   private readonly limits: ScriptLimits;
   private readonly whileBusy: () => void;
-  /** The steps until `whileBusy` is called, and those after that. Negative: too many were taken. */
+  /** `stepsLeft` counts down to the next call of `whileBusy`, and is negative if it was overrun.
+   *  `laterSteps` is the remainder of the script's budget. */
   private stepsLeft = 0;
   private laterSteps: number;
   private bytesLeft: number;
@@ -54,7 +55,8 @@ export class Machine {
   private readonly callers: number[] = [];
   /** Numbers for `tostring` of tables and functions, which have no address here. */
   private readonly identities = new LuaTable();
-  /** How many keys that V8 doesn't hash were added to tables, by their length. */
+  /** How many keys that are too long for V8 to hash (HASHED_KEY_BYTES_MAX) were added to tables, by their
+   *  length. */
   private longKeys: Map<number, number> | undefined = undefined;
 
   constructor(environment: Environment, limits: ScriptLimits, whileBusy: () => void = () => {}) {
@@ -100,7 +102,7 @@ export class Machine {
     if (length >= STRING_BYTES_PER_STEP) this.step(Math.floor(length / STRING_BYTES_PER_STEP));
   }
 
-  /** As `read`, but free in the first edition. */
+  /** Counts the steps for searching a string, like `read`. The first edition counts none. */
   search({ length }: string, bytesPerStep = STRING_BYTES_PER_STEP): void {
     if (this.limits.countsSearches) this.step(Math.floor(length / bytesPerStep));
   }
@@ -115,7 +117,7 @@ export class Machine {
     if (count > SHORT_LIST_LENGTH) this.work(count / LIST_VALUES_PER_STEP);
   }
 
-  /** A list of values that may be long stays in use until the current statement ends. */
+  /** Counts a long list of values as used memory until the current statement ends. */
   holdList(values: LuaValues): void {
     this.memory.holdAll(values);
     if (values.length <= SHORT_LIST_LENGTH) return;
@@ -265,7 +267,7 @@ export class Machine {
 
   position(level: number): string {
     const { callers } = this;
-    // Nothing called the script itself, and libraries have no lines.
+    // The script's top level has no caller, and library functions have no line numbers.
     if (level < 1 || level > callers.length) return '';
     if (level === 1 && this.callKind === 'callback') return '';
     const line = level === 1 ? this.line : callers[callers.length - level + 1]!;

@@ -28,12 +28,12 @@ export interface Variables {
   readonly upvalues: readonly Box[];
 }
 
-/** A number stands for this many reserved bytes. */
+/** An item of the stack `held`. A number in it stands for this many reserved bytes. */
 type Held = Exclude<LuaValue, boolean | undefined> | LuaValues | Variables;
 
 const EMPTY_PATTERN = /(?:)/;
 
-/** Strings of one byte exist only once. */
+/** The heap that a string takes. One-byte strings are free, because V8 shares them. */
 const stringBytes = (length: number): number => (length <= 1 ? 0 : HEAP.string + length);
 
 export class Memory {
@@ -107,7 +107,7 @@ export class Memory {
     return this.held.length;
   }
 
-  /** The value stays in use until the current statement ends. */
+  /** Counts the value as reachable until the current statement ends. */
   hold<T extends LuaValue>(value: T): T {
     if (typeof value !== 'number' && typeof value !== 'boolean' && value !== undefined) {
       this.held.push(value);
@@ -141,7 +141,7 @@ export class Memory {
     if (this.bytesUntilCount <= 0) this.count();
   }
 
-  /** As `countIfDue`, at once. */
+  /** Counts the reachable memory now, under the same condition as `countIfDue`. */
   count(): void {
     this.bytesUntilCount = BYTES_BETWEEN_COUNTS;
     const reached = new Reached(++this.counts);
@@ -162,16 +162,17 @@ export class Memory {
   }
 }
 
-/** JavaScript keeps the last string that a regular expression has matched. */
+/** Frees the last string that a regular expression has matched, which JavaScript keeps alive. */
 export function forgetLastMatch(): void {
   EMPTY_PATTERN.test('');
 }
 
-/** Adds up the sizes of values, and of all that they lead to. */
+/** Adds up the sizes of values, and of everything that is reachable from them. */
 class Reached {
   objectBytes = 0;
   stringBytes = 0;
-  /** Tables and closures that were reached have it in `lastCount`. */
+  /** The number of this count. Tables and closures that were visited are marked with it in
+   *  `lastCount`. */
   private readonly count: number;
   private readonly pending: (LuaTable | Closure)[] = [];
 
@@ -199,7 +200,7 @@ class Reached {
   private readonly add = (value: LuaValue): void => {
     if (typeof value === 'string') this.stringBytes += stringBytes(value.length);
     else if (value instanceof LuaTable) {
-      // The libraries belong to no script.
+      // Read-only tables are the shared libraries, which don't count as the script's memory.
       if (!value.isReadonly) this.reach(value);
     } else if (typeof value === 'function' && value.closure !== undefined)
       this.reach(value.closure);

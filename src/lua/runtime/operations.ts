@@ -128,7 +128,7 @@ export function concatenate(machine: Machine, a: LuaValue, b: LuaValue, site: Si
   if (left !== undefined && right !== undefined) {
     machine.allocateString(left.length + right.length);
     const { memory } = machine;
-    // `+` copies nothing, but keeps both operands in memory.
+    // JavaScript's `+` copies nothing, but keeps both operands alive, so a limited script uses `join`.
     return memory.isLimited ? memory.hold(memory.join([left, right])) : left + right;
   }
   const handler = binaryHandler(machine, a, b, '__concat');

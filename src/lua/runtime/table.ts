@@ -123,7 +123,7 @@ export class LuaTable {
     return null;
   }
 
-  /** Visits all keys in the order of `next`, without steps. The table must not change meanwhile. */
+  /** Visits all keys in the order of `next`, without steps. `visit` must not change the table. */
   forEach(visit: (key: LuaValue, value: LuaValue) => void): void {
     for (const [i, item] of this.items.entries()) if (item !== undefined) visit(i + 1, item);
     for (let entry = this.first; entry !== undefined; entry = entry.next) {
@@ -206,7 +206,7 @@ export class LuaTable {
     }
   }
 
-  /** Entries whose keys follow the array part become part of it. */
+  /** Moves the entries whose keys continue the array part (n + 1, n + 2, …) into the array part. */
   private moveToItems(): void {
     for (;;) {
       const entry = this.find(this.items.length + 1);

@@ -22,7 +22,7 @@ export interface FunctionBody {
   readonly arg: { readonly variable: Variable; readonly isTable: boolean } | null;
   readonly upvalues: readonly Upvalue[];
   readonly body: Block;
-  /** Levels of syntax within it, which bound the JavaScript stack that a call takes. */
+  /** How deeply the function's syntax is nested. That bounds the JavaScript stack that a call takes. */
   readonly nesting: number;
 }
 
@@ -40,7 +40,7 @@ export type Expression =
   | { readonly kind: 'function'; readonly body: FunctionBody }
   | Assignable
   | Call
-  /** Keeps only the first value. */
+  /** An expression in parentheses, which yields only its first value. */
   | { readonly kind: 'parentheses'; readonly inner: Expression }
   | {
       readonly kind: 'binary';

@@ -68,7 +68,7 @@ export class Lexer {
     }
   }
 
-  /** Counts lines. CR LF and LF CR end one line. */
+  /** Skips one white-space character, and counts lines. CR LF and LF CR each end one line. */
   private skipSpace(): void {
     const char = this.source[this.at++]!;
     if (char !== '\n' && char !== '\r') return;
@@ -132,7 +132,7 @@ export class Lexer {
   private escape(read: string): string {
     const { source } = this;
     const char = source[this.at];
-    // The next step reports the end of the source.
+    // The caller reports the unfinished string when it reads the next character.
     if (char === undefined) return '';
     if (char === '\n' || char === '\r') {
       this.skipSpace();

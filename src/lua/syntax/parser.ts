@@ -33,7 +33,8 @@ class Parser extends ExpressionParser {
     const { tokens } = this;
     const statements: Statement[] = [];
     while (!BLOCK_ENDS.has(tokens.current.kind)) {
-      // In older editions, each call or field leaves the rest of its block one level deeper.
+      // In older editions, each call or field access adds a nesting level that lasts until the end of its
+      // block.
       const statement =
         this.edition > 2 ? this.nested(() => this.statement(), 0) : this.statement();
       statements.push(statement);
@@ -173,7 +174,7 @@ class Parser extends ExpressionParser {
 
   private localFunction(): Statement {
     const opening = this.tokens.advance();
-    // The function can call itself.
+    // The name is declared before the body is parsed, so that the function can call itself.
     const variable = this.scope.declare(this.tokens.name());
     return { kind: 'local function', variable, body: this.functionBody(opening) };
   }

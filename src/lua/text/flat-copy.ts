@@ -1,4 +1,4 @@
-/** V8 always copies shorter strings. */
+/** V8 shares memory only between strings of at least this length, and copies shorter ones. */
 const SHARED_LENGTH_MIN = 13;
 
 /**

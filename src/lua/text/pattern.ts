@@ -28,7 +28,7 @@ const CLASSES: Readonly<Record<string, (code: number) => boolean>> = {
 
 interface Capture {
   readonly start: number;
-  /** undefined while it is open. The length of a position capture, `()`, is null. */
+  /** The length is undefined while the capture is open, and null for a position capture, `()`. */
   length: number | null | undefined;
 }
 

@@ -14,7 +14,7 @@ export class TextBuilder {
   private readonly mark: number;
   private readonly chunks: string[] = [];
   private parts: string[] = [];
-  /** The length that is reserved. */
+  /** The length of text for which memory has been reserved (`Memory.reserve`). */
   private reserved = 0;
 
   constructor(memory: Memory) {

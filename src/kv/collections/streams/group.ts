@@ -186,7 +186,7 @@ export class Group {
   }
 }
 
-/** Numbers that can be unknown are stored as 0, and others one higher. */
+/** Encodes a number that may be unknown: null is stored as 0, and n as n + 1. */
 const stored = (value: number | null): number => (value === null ? 0 : value + 1);
 const optional = (value: number): number | null => (value === 0 ? null : value - 1);
 

@@ -42,7 +42,7 @@ export class PartReader {
   at: number;
   private readonly bytes: Uint8Array;
 
-  /** @param isKey whether the first byte has a kind, too */
+  /** @param isKey whether the bytes are a key, whose first byte also holds its kind (`keyOf`) */
   constructor(bytes: Uint8Array, at: number, isKey = false) {
     this.bytes = bytes;
     this.at = at;

@@ -33,7 +33,7 @@ export function lagOf(stream: Counts, { lastId, entriesRead }: Group): number | 
   return read === null ? null : entriesAdded - read;
 }
 
-/** Notes that the group gets the next entry. */
+/** Updates the group's position and read counter when the entry with this ID is delivered to it. */
 export function advance(stream: Counts, group: Group, id: StreamId): void {
   if (id <= group.lastId) return;
   const { entriesRead, lastId } = group;
@@ -46,7 +46,7 @@ export function advance(stream: Counts, group: Group, id: StreamId): void {
 const hasGapFrom = ({ length, maxDeletedId }: Counts, id: StreamId): boolean =>
   length > 0 && maxDeletedId > 0n && id <= maxDeletedId;
 
-/** How many entries up to this ID there were ever; null: unknown. */
+/** How many entries the stream has ever had up to this ID; null if that is unknown. */
 function countUpTo(stream: Counts, id: StreamId): number | null {
   const { entriesAdded, firstId, lastId, length, maxDeletedId } = stream;
   if (entriesAdded === 0) return 0;

@@ -129,7 +129,8 @@ export class Stream {
   /** The IDs of the entries in a range. The stream may change between two of them. */
   *ids({ from, to }: Range): Generator<StreamId, void> {
     const { records } = this;
-    // Counted from the end, which changes of groups and of earlier entries don't move.
+    // The position is counted from the end of the records, so changes of groups and of earlier entries
+    // don't shift it.
     const end = records.count - to;
     for (let after = records.count - from; after > end; after--)
       yield idIn(records.at(records.count - after));

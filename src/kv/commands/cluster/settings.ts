@@ -10,7 +10,7 @@ import { isWord } from '../keywords.ts';
 
 /** The settings of the cluster that clients can change. Texts are those of Redis. */
 
-/** Redis's units: a "b" at the end makes them binary. */
+/** Redis's units of memory: "k" is 1000 bytes, "kb" is 1024, and so on. */
 const UNITS: ReadonlyMap<string, number> = new Map([
   ['', 1],
   ['b', 1],
@@ -112,8 +112,8 @@ export const settings = defineOperation({
   },
 });
 
-/** The log entry for a CONFIG SET from level 7: it has more key events, and Redis's settings without
- *  effect. */
+/** The log entry for a CONFIG SET from feature level 7 on. It supports more key events, and the Redis
+ *  settings that DKVS accepts but ignores. */
 export const settingsV2 = defineOperation({
   name: 'newersettings',
   examples: ['config set notify-keyspace-events KEAo'],

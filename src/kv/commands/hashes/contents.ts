@@ -126,7 +126,7 @@ export const hrandfield = defineCommand({
   },
 });
 
-/** The ranks of the fields that aren't due. */
+/** The ranks of the fields that haven't expired. */
 function ranksOfLive(state: CommandContext, hash: Fields): RankList {
   state.spend(READ_UNITS * hash.count);
   const ranks = new RankList();

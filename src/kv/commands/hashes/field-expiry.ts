@@ -54,8 +54,8 @@ const DEADLINE_MAX = 2 ** 46 - 1;
 /** Parsers have no clock. To check a relative time for overflow, they add this time, which is surely
  *  past. */
 const PRESENT_MS = 1_700_000_000_000;
-/** Stands for the time 0, which stored fields use for NO_DEADLINE. Older builds make the field
- *  permanent. */
+/** Replaces the expiry time 0, which in a stored field would mean NO_DEADLINE. Older builds store the 0,
+ *  and so make the field permanent. */
 const LONG_AGO = -1;
 const WRITE_UNITS = 1;
 const UNITS_PER_READ = 0.2;
@@ -110,7 +110,7 @@ function deadlineAfter(
   return ms === NO_DEADLINE && state.featureLevel >= LEVEL_WITH.fieldExpiryAtZero ? LONG_AGO : ms;
 }
 
-/** Changes the deadline of a field, or deletes the field if that has passed. */
+/** Changes the deadline of a field, or deletes the field if the new deadline has passed. */
 function setTime(state: CommandContext, hash: Fields, entry: Entry, deadlineMs: number) {
   const { nameBytes, valueBytes } = entry;
   if (deadlineMs === NO_DEADLINE || deadlineMs > state.clockMs) {
@@ -121,7 +121,7 @@ function setTime(state: CommandContext, hash: Fields, entry: Entry, deadlineMs: 
   return DELETED;
 }
 
-/** Stores the hash if a field has changed. The event is about the deletion, if there was one. */
+/** Stores the hash if a field has changed. If a field was deleted, the key event reports the deletion. */
 function storeChanged(
   state: CommandContext,
   key: Uint8Array,

@@ -11,8 +11,7 @@ import { isWord } from '../keywords.ts';
 /** What a command does to the deadline of a key. */
 export interface ExpiryFields {
   readonly expiry: Expiry;
-  /** The time for `after` and `at`; otherwise 0. Times beyond the greatest safe integer are stored as
-   *  that. */
+  /** The time for `after` and `at`; otherwise 0. It is capped at the greatest safe integer. */
   readonly ms: number;
 }
 
@@ -136,7 +135,10 @@ export class ExpiryOptions {
     return time === undefined ? 1 : 2;
   }
 
-  /** The expiry that the options say. @param absent is returned if there was no such option. */
+  /**
+   * The expiry that the collected options specify.
+   * @param absent is returned if there was no such option.
+   */
   result(absent: ExpiryFields): ExpiryFields | ErrorReply {
     if (this.option === null) return absent;
     if (this.option === 'word') return this.word === 'keepttl' ? KEEP : NEVER;

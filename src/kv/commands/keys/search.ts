@@ -27,7 +27,7 @@ const SCAN_REPLY_BYTES_MAX = 1024 * 1024;
 const STEPS_MAX = 1_000_000;
 
 /*
- * COUNT is a hint, and each page costs an entry of the log. So a page goes on after COUNT keys, as long
+ * COUNT is a hint, and each page costs a log entry. So SCAN adds more than COUNT keys to a page, as long
  * as that is little work and clients can use all of its keys in one command, such as MGET or DEL.
  */
 const FULL_PAGE_KEYS = 1000;
@@ -182,7 +182,7 @@ function page(cursor: number, found: readonly Reply[]): Reply {
   return array([bulk(String(cursor)), array(found)]);
 }
 
-/** After this many draws of keys that are due, RANDOMKEY returns the newest key that isn't. */
+/** After drawing this many expired keys, RANDOMKEY returns the newest key that hasn't expired. */
 const DRAWS_MAX = 100;
 
 export const randomkey = defineCommand({

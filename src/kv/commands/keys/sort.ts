@@ -126,7 +126,7 @@ function lookUp(state: CommandContext, pattern: string, element: string): string
   return fieldOf(state, hashOf(state, key), bytesOf(pattern.slice(arrow + 2)))?.value ?? null;
 }
 
-/** Bytes that sort as this text does, whatever follows them. Null comes first. */
+/** Encodes a text as a sort key that keeps its order whatever bytes are appended. Null sorts first. */
 const textKey = (text: string | null): string =>
   text === null ? '\0' : `\x01${text.replaceAll('\0', '\0\xff')}\0\0`;
 

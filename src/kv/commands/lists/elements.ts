@@ -171,7 +171,10 @@ export const lset = defineCommand({
   },
 });
 
-/** The ranks of equal elements in a search from one end. @param lengthMax how many it looks at */
+/**
+ * The ranks of the elements that equal the wanted one, searching from one end of the list.
+ * @param lengthMax the most elements to compare
+ */
 function* ranksOf(
   state: CommandContext,
   list: List,

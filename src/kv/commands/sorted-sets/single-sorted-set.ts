@@ -49,7 +49,7 @@ function addScored(list: ReplyList, entry: Entry): void {
   list.add(double(scoreIn(entry)));
 }
 
-/** How a reply has members: alone, or with their scores one after another, as pairs, or as arrays of
+/** How a reply lists members: alone, or with their scores in a flat list, as pairs, or as arrays of
  *  two. */
 type Layout = 'members' | 'flat' | 'pairs' | 'arrays';
 

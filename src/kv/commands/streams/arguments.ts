@@ -120,13 +120,13 @@ export function acknowledgeInAll(stream: Stream, id: StreamId): void {
   for (const group of stream.groups()) group.acknowledge(id);
 }
 
-/** Which of the first entries are removed. */
+/** The trimming options of XADD and XTRIM, which say how many of the oldest entries are removed. */
 export interface Trimming extends References {
-  /** How many entries may stay; -1: all. */
+  /** MAXLEN: how many entries may stay; -1 means no limit. */
   readonly lengthMax: Int64;
-  /** The first ID that may stay; empty: all. */
+  /** MINID: the lowest ID that may stay; empty means no limit. */
   readonly idMin: Uint8Array;
-  /** How many may be removed at once; 0: all. */
+  /** LIMIT: how many entries one command may remove; 0 means no limit. */
   readonly countMax: number;
 }
 

@@ -37,7 +37,7 @@ import {
 } from './arguments.ts';
 import { findConsumer } from './consumers.ts';
 
-/** Commands about entries that consumers have got and not acknowledged. */
+/** Commands about pending entries: those that consumers have received but not acknowledged. */
 
 // The cost of one entry (kv/work.ts).
 const PASSED_UNITS = 1;

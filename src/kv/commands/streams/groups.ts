@@ -48,7 +48,7 @@ const managing = {
   events: OWN_EVENTS,
 } as const;
 
-/** Parses what XGROUP CREATE and SETID have after the group. */
+/** Parses the arguments of XGROUP CREATE and SETID that follow the name of the group. */
 function parsePlace(
   args: readonly Uint8Array[],
   limits: CommandLimits,

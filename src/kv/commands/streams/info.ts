@@ -42,7 +42,7 @@ const listFor = <T>(
 const idReply = (id: StreamId): Reply => bulk(formatId(id));
 const countReply = (count: number | null): Reply => (count === null ? NULL : integer(count));
 
-/** What both forms of XINFO STREAM begin with. */
+/** The fields with which the reply of XINFO STREAM begins, with or without FULL. */
 function factsOf(stream: Stream): Readonly<Record<string, Reply>> {
   return {
     length: integer(stream.length),

@@ -94,9 +94,9 @@ const keys = (from: number): KeyPositions => ({
 interface ReadArguments {
   /** The most entries to return for each stream; 0: all. */
   readonly countMax: number;
-  /** Keys with IDs. Entries after these are wanted. */
+  /** Each key with the ID after which its entries are read. */
   readonly streams: readonly Pair[];
-  /** Where GROUP has its operands. */
+  /** The position of GROUP's operands among the arguments. */
   readonly groupAt: number | undefined;
   readonly noAck: boolean;
 }
@@ -317,7 +317,7 @@ function newEntries(
   return replies;
 }
 
-/** Entries that the consumer has got and not acknowledged. They count as delivered once more. */
+/** Reads the consumer's pending entries again, and increments their delivery counts. */
 function heldEntries(
   state: CommandContext,
   stream: Stream,

@@ -18,8 +18,11 @@ const badBit = error('ERR bit is not an integer or out of range');
 
 const bitCommand = { group: 'bitmap', featureLevel: 7, exits: [] } as const;
 
-/** @param unitBits what `#` multiplies; 0: it isn't allowed
- *  @param widthBits how many bits begin there, which the longest value must have room for */
+/**
+ * Parses a bit offset.
+ * @param unitBits an offset "#N" means N times this many bits; 0 if that form isn't allowed
+ * @param widthBits how many bits from the offset on must fit into the longest allowed value
+ */
 export function parseBitOffset(
   text: Uint8Array,
   unitBits: number,
@@ -274,8 +277,8 @@ const OPERATORS: readonly Operator[] = [
   },
 ];
 
-/** The most bytes that BITOP combines: 32 of the longest values. That takes about 0.3 s, in which all
- *  other clients wait. */
+/** The most bytes that BITOP combines: 32 of the longest values. That blocks all other clients for about
+ *  0.3 s. */
 const COMBINED_BYTES_MAX = 32 * 1024 * 1024;
 const TOO_LONG_TOGETHER = error(
   `ERR the values together are longer than ${COMBINED_BYTES_MAX} bytes: combine fewer keys at once`,

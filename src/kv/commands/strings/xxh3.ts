@@ -54,7 +54,7 @@ function read64(bytes: Uint8Array, at: number): bigint {
 
 const secret64 = (at: number): bigint => read64(SECRET, at);
 
-/** The 128 bits of the product, its halves folded into one. */
+/** Multiplies to 128 bits, and XORs the two halves of the product. */
 function multiplyFold(a: bigint, b: bigint): bigint {
   const product = a * b;
   return (product & MASK) ^ (product >> 64n);
@@ -120,7 +120,7 @@ function hashMiddle(bytes: Uint8Array): bigint {
   const { length } = bytes;
   let sum = BigInt(length) * PRIME64_1;
   if (length <= 128) {
-    // From both ends to the middle.
+    // The input is mixed in pairs of 16 bytes, one counted from its start and one from its end.
     for (let i = ((length - 1) >> 5) | 0; i >= 0; i--) {
       sum += mix16(bytes, 16 * i, 32 * i) + mix16(bytes, length - 16 * (i + 1), 32 * i + 16);
     }
