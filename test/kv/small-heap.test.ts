@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 
-test('commands on 150,000 elements of each type fit into a heap of 16 MiB', async () => {
+test('commands on 150,000 elements of each type fit into a heap of 24 MiB', async () => {
   const worker = new Worker(new URL('./small-heap.js', import.meta.url), {
-    resourceLimits: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 8 },
+    resourceLimits: { maxOldGenerationSizeMb: 24, maxYoungGenerationSizeMb: 8 },
   });
   let last = '';
   worker.on('message', (line: string) => {

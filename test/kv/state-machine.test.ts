@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
-import { bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
+import { asResult, bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
 import type { Command } from '../../src/kv/commands/command.ts';
 import type { SetCondition } from '../../src/kv/commands/encoding.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
@@ -13,8 +13,8 @@ import { fc } from '../properties.ts';
 import { bytes, entryAt, entryOf, olderCommandOver, setCommand } from './commands.ts';
 import { machineOfLevel } from './snapshots.ts';
 
-const NOT_AN_INTEGER = error('ERR value is not an integer or out of range');
-const OVERFLOW = error('ERR increment or decrement would overflow');
+const NOT_AN_INTEGER = asResult(error('ERR value is not an integer or out of range'));
+const OVERFLOW = asResult(error('ERR increment or decrement would overflow'));
 
 /** A machine with short methods for common commands. */
 class TestMachine {
