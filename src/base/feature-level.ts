@@ -72,6 +72,18 @@ export const LEVEL_WITH = {
   markedResults: 8,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: 8,
+  /** Above `maxmemory`, an entry that takes an element from a collection may add a few bytes. */
+  maxmemoryMargin: 8,
+  /** TIME in scripts counts microseconds, and never returns the same time twice. */
+  risingScriptTime: 8,
+  /** The script cache evicts the least recently used script, instead of the oldest. */
+  scriptCacheByUse: 8,
+  /** The setting `script-steps-max`. */
+  scriptStepsSetting: 8,
+  /** The undo of a script doesn't record keys that it tried to delete, but that didn't exist. */
+  undoWithoutMissingKeys: 8,
+  /** Larger values and entries, and more keys and arguments in a command (base/limits.ts). */
+  largerCommands: 8,
   /** A candidate can win an election that takes longer than its timeout. */
   slowElections: 8,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;

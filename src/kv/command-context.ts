@@ -16,6 +16,7 @@ import { outOfMemory, ReplyTooLong, tooMuchWork } from './commands/errors.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { KeptItem } from './memory/keyspace.ts';
+import { bytesWithMargin } from './memory-margin.ts';
 import type { ChangedSettings } from './redis-settings.ts';
 import { ReplicatedState } from './replicated-state.ts';
 import type { ScriptCache } from './scripts/script-cache.ts';
@@ -209,22 +210,29 @@ export class CommandContext extends ReplicatedState {
   }
 
   /**
-   * Runs a command while `isOutOfMemory`. If it leaves more data than there was, it is undone.
+   * Runs a command while `isOutOfMemory`. If it leaves more data than there was, it is undone,
+   * unless it may use the margin for workers (memory-margin.ts).
    * @param command returns `outOfMemory` if it can't be finished
+   * @param bytesBefore for a command of a script, the size of the data when the script started
    */
-  withinLimit(command: () => Reply, bytesMax: number = this.dataBytes): Reply {
+  withinLimit(command: () => Reply, bytesBefore: number = this.dataBytes): Reply {
     if (!this.isLimitExact) return outOfMemory;
     let reply: Reply = outOfMemory;
     const wasWithinLimit = this.isWithinLimit;
     this.isWithinLimit = true;
     this.attempt(() => {
       const result = command();
-      if (result === outOfMemory || this.dataBytes > bytesMax) return false;
+      if (result === outOfMemory || this.dataBytes > this.bytesAllowed(bytesBefore)) return false;
       reply = result;
       return true;
     });
     this.isWithinLimit = wasWithinLimit;
     return reply;
+  }
+
+  private bytesAllowed(bytesBefore: number): number {
+    const hasMargin = this.hasShrunkCollection && this.featureLevel >= LEVEL_WITH.maxmemoryMargin;
+    return hasMargin ? bytesWithMargin(bytesBefore, this.dataBytesMax) : bytesBefore;
   }
 
   /** Sets a key to a string, and removes any deadline that it had. */
@@ -308,6 +316,7 @@ export class CommandContext extends ReplicatedState {
     { count, stored }: Collection,
     keepsDeadline = true,
   ): void {
+    const { dataBytes } = this;
     if (count > 0) {
       this.spendOnBytes(stored instanceof Uint8Array ? stored.length : SUMMARY_BYTES);
       const isSmall = stored instanceof Uint8Array;
@@ -315,11 +324,13 @@ export class CommandContext extends ReplicatedState {
         ? { type, value: stored, large: null }
         : { type, value: summaryOf(stored), large: stored };
       this.put(key, item, (keepsDeadline ? this.deadlineOf(key) : null) ?? NO_DEADLINE);
-      return;
+    } else {
+      const { set } = this.eventNames;
+      if (set !== null) this.notifyKeyEvent(groupOf(type), set, key);
+      this.delete(key);
     }
-    const { set } = this.eventNames;
-    if (set !== null) this.notifyKeyEvent(groupOf(type), set, key);
-    this.delete(key);
+    // Trimming a stream is a part of adding to it, so it isn't the sign of a worker.
+    if (this.dataBytes < dataBytes && type !== ValueType.Stream) this.hasShrunkCollection = true;
   }
 
   /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */

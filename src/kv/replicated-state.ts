@@ -86,6 +86,8 @@ export class ReplicatedState {
   protected parts: StateParts = noParts();
   /** Set only while a read-only command runs without a log entry. */
   protected reading: { readonly timeMs: number; needsEntry: boolean } | null = null;
+  /** Whether the current entry has made a collection smaller (memory-margin.ts). */
+  protected hasShrunkCollection = false;
   private currentRevision: Revision = revision(0);
   private appliedIndex: Index = INDEX_ZERO;
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
@@ -192,6 +194,7 @@ export class ReplicatedState {
   begin(index: Index): void {
     this.appliedIndex = index;
     this.hasChanged = false;
+    this.hasShrunkCollection = false;
     this.draws = 0;
     this.work.beginEntry();
     this.held = 0;
@@ -216,7 +219,7 @@ export class ReplicatedState {
 
   /** Runs `action`, and undoes all changes of keys and all messages if it returns false. */
   attempt(action: () => boolean): void {
-    const { currentRevision, hasChanged, expired, parts, publications } = this;
+    const { currentRevision, hasChanged, hasShrunkCollection, expired, parts, publications } = this;
     const outer = this.level >= LEVEL_WITH.nestedUndo ? this.undo : null;
     const mark = parts.history.mark();
     const { count } = publications;
@@ -237,6 +240,7 @@ export class ReplicatedState {
     publications.truncate(count);
     this.currentRevision = currentRevision;
     this.hasChanged = hasChanged;
+    this.hasShrunkCollection = hasShrunkCollection;
     this.expired = expired;
     this.updated.returnTo(updated);
   }

@@ -1,0 +1,25 @@
+/*
+ * Lets workers empty the queue that has filled `maxmemory`.
+ *
+ * Taking a job adds a few bytes, such as a lock and a start time, and frees memory only when the job is
+ * done. A higher limit for everybody wouldn't help, because producers would fill that too. So the margin
+ * above `maxmemory` is open only to an entry that has made a collection smaller, as every worker does
+ * when it takes or finishes a job, and only for a few bytes at a time.
+ *
+ * These numbers decide the results of commands, so other values need a new feature level.
+ */
+
+/** How much a command, script or transaction may add within the margin. */
+export const MARGIN_STEP_BYTES = 4 * 1024;
+/** The last write below `maxmemory` may end far above it, so the margin holds two of the largest. */
+export const MARGIN_BYTES_MIN = 32 * 2 ** 20;
+const MARGIN_SHARE = 1 / 8;
+
+/**
+ * How large the data may become through an entry that has made a collection smaller.
+ * @param bytesBefore the size of the data before the command, script or transaction
+ */
+export function bytesWithMargin(bytesBefore: number, maxmemory: number): number {
+  const end = maxmemory + Math.max(MARGIN_BYTES_MIN, maxmemory * MARGIN_SHARE);
+  return Math.max(bytesBefore, Math.min(bytesBefore + MARGIN_STEP_BYTES, end));
+}
