@@ -4,6 +4,7 @@ import { doubleBytes, readDouble } from './double.ts';
 import { readInt64, writeInt64 } from './int64.ts';
 import {
   asResult,
+  boolean,
   bulk,
   double,
   error,
@@ -22,9 +23,9 @@ import {
  * and kept in this form. It isn't RESP, because the same reply may go to a RESP2 client, a RESP3 client,
  * a script or a session. Snapshots store the replies of sessions like this, so the format never changes.
  *
- * A value is a code u8, and then for `integer` an i64; for `double` its 8 bytes; for text and bytes a u32
- * length and the bytes; for a list a u32 count and the items. `result-error`, a command's own error,
- * needs feature level 8.
+ * A value is a code u8, and then for `integer` and `boolean` an i64; for `double` its 8 bytes; for text
+ * and bytes a u32 length and the bytes; for a list a u32 count and the items. `boolean` and
+ * `result-error`, a command's own error, need feature level 8.
  */
 const CODES = [
   'simple',
@@ -41,6 +42,7 @@ const CODES = [
   'double',
   'by-key',
   'result-error',
+  'boolean',
 ] as const;
 const BULK = CODES.indexOf('bulk');
 /** Up to this length, a loop copies faster than a view and a call of native code. */
@@ -89,9 +91,7 @@ export function writeReply(writer: ByteWriter, reply: Reply): void {
     writer.raw(reply.bytes);
     return;
   }
-  // A `blob` is a bulk string that was too long to convert to a byte string, so it is packed as a `bulk`.
-  const kind = reply.kind === 'blob' ? 'bulk' : reply.kind;
-  writer.u8(CODES.indexOf(reply.kind === 'error' && reply.isResult ? 'result-error' : kind));
+  writer.u8(CODES.indexOf(codeOf(reply)));
   switch (reply.kind) {
     case 'simple':
     case 'error':
@@ -128,6 +128,13 @@ export function writeReply(writer: ByteWriter, reply: Reply): void {
     default:
       unreachable(reply);
   }
+}
+
+function codeOf(reply: Exclude<Reply, { kind: 'packed' | 'push' }>): (typeof CODES)[number] {
+  if (reply.kind === 'error' && reply.isResult) return 'result-error';
+  if (reply.kind === 'integer' && reply.isBoolean) return 'boolean';
+  // A `blob` is a bulk string that was too long to convert to a byte string, so it is packed as a `bulk`.
+  return reply.kind === 'blob' ? 'bulk' : reply.kind;
 }
 
 /** Reads values one after another, without an object for each. The head of a list comes before its
@@ -178,6 +185,7 @@ export class ReplyCursor {
         reader.skip(textBytes);
         break;
       case 'integer':
+      case 'boolean':
       case 'double':
         reader.skip(8);
         break;
@@ -200,6 +208,7 @@ export class ReplyCursor {
   get leaf(): Reply {
     const { bytes, code, from, to } = this;
     if (code === 'integer') return integer(readInt64(bytes, to - 8));
+    if (code === 'boolean') return boolean(readInt64(bytes, to - 8) !== 0);
     if (code === 'double') return double(readDouble(bytes, to - 8));
     if (code === 'null') return NULL;
     if (code === 'null-array') return NULL_ARRAY;

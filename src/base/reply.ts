@@ -13,8 +13,9 @@ export type Reply =
        *  nothing about the cluster (protocol/verdict.ts). */
       readonly isResult?: true;
     }
-  /** A signed 64-bit integer; a bigint where a number would be inexact. */
-  | { readonly kind: 'integer'; readonly value: number | bigint }
+  /** A signed 64-bit integer; a bigint where a number would be inexact. With `isBoolean` it is 0 or 1,
+   *  which RESP3 clients get as false or true. */
+  | { readonly kind: 'integer'; readonly value: number | bigint; readonly isBoolean?: true }
   /** RESP2 clients get a bulk with the digits. */
   | { readonly kind: 'double'; readonly value: number }
   /** A byte string: one char per byte (base/native.ts). */
@@ -56,6 +57,11 @@ export const error = (text: string, details?: object): ErrorReply =>
 export const asResult = (reply: Reply): Reply =>
   reply.kind === 'error' ? { kind: 'error', text: reply.text, isResult: true } : reply;
 export const integer = (value: number | bigint): Reply => ({ kind: 'integer', value });
+export const boolean = (isTrue: boolean): Reply => ({
+  kind: 'integer',
+  value: isTrue ? 1 : 0,
+  isBoolean: true,
+});
 export const double = (value: number): Reply => ({ kind: 'double', value });
 export const bulk = (bytes: string): Reply => ({ kind: 'bulk', bytes });
 export const blob = (bytes: Uint8Array): Reply => ({ kind: 'blob', bytes });

@@ -32,25 +32,29 @@ export function binary(
   switch (operator) {
     case '+':
       return (frame) => {
-        const [a, b] = [left(frame), right(frame)];
+        const a = left(frame);
+        const b = right(frame);
         if (typeof a === 'number' && typeof b === 'number') return a + b;
         return arithmetic(frame.machine, '__add', add, a, b, site);
       };
     case '-':
       return (frame) => {
-        const [a, b] = [left(frame), right(frame)];
+        const a = left(frame);
+        const b = right(frame);
         if (typeof a === 'number' && typeof b === 'number') return a - b;
         return arithmetic(frame.machine, '__sub', subtract, a, b, site);
       };
     case '*':
       return (frame) => {
-        const [a, b] = [left(frame), right(frame)];
+        const a = left(frame);
+        const b = right(frame);
         if (typeof a === 'number' && typeof b === 'number') return a * b;
         return arithmetic(frame.machine, '__mul', multiply, a, b, site);
       };
     case '/':
       return (frame) => {
-        const [a, b] = [left(frame), right(frame)];
+        const a = left(frame);
+        const b = right(frame);
         if (typeof a === 'number' && typeof b === 'number') return a / b;
         return arithmetic(frame.machine, '__div', divide, a, b, site);
       };

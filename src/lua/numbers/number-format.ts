@@ -19,7 +19,7 @@ export function numberToString(value: number): string {
 export function general(value: number, precision: number, keepsZeros = false): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const count = Math.max(precision, 1);
-  if (Number.isSafeInteger(value) && !keepsZeros && value !== 0) {
+  if (Number.isSafeInteger(value) && !keepsZeros && !Object.is(value, -0)) {
     const text = String(value);
     if (text.length <= count) return text;
   }

@@ -1,18 +1,27 @@
+import { Arena } from '../../base/arena.ts';
 import { bytesOf } from '../../base/bytes.ts';
+import { native } from '../../base/native.ts';
 import type { Reply } from '../../base/reply.ts';
 import { sha1Hex } from '../../base/sha1.ts';
+import type { Edition } from '../edition.ts';
 import { library, type NativeCall } from '../library/native-call.ts';
 import { HEAP } from '../limits.ts';
 import { general } from '../numbers/number-format.ts';
 import { LuaError } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
+import { toNumber } from '../runtime/operations.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { LuaValue, LuaValues } from '../runtime/values.ts';
-import { luaValueOf } from './replies.ts';
+import { ReplyConverter, type RespVersion } from './replies.ts';
 
 /** Runs a command of a script. The arguments include its name. What takes long has to be counted with
  *  `machine.step`. */
 export type CallCommand = (args: Uint8Array[], machine: Machine) => Reply;
+
+/** What a script can set for the rest of its run. */
+export interface ScriptSettings {
+  respVersion: RespVersion;
+}
 
 /** The release of Redis whose scripts run here. */
 const VERSION = '7.0.15';
@@ -23,15 +32,24 @@ const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2,
 const ARGUMENT_DIGITS = 17;
 
 /** The table `redis` of scripts. */
-export function redisLibrary(callCommand: CallCommand): LuaTable {
+export function redisLibrary(
+  callCommand: CallCommand,
+  settings: ScriptSettings,
+  edition: Edition,
+): LuaTable {
+  const arena = new Arena();
+  const setresp = (call: NativeCall): LuaValues => {
+    settings.respVersion = respVersionOf(call);
+    return [];
+  };
   const run = (call: NativeCall): LuaValue => {
     const { machine } = call;
     const { mark } = machine.memory;
-    const args = commandArguments(call);
+    const args = commandArguments(call, arena);
     if (typeof args === 'string') return errorTable(machine, args);
     const reply = callCommand(args, machine);
     machine.memory.release(mark);
-    return luaValueOf(machine, reply);
+    return new ReplyConverter(machine, settings.respVersion).convert(reply);
   };
   return library(
     {
@@ -56,6 +74,7 @@ export function redisLibrary(callCommand: CallCommand): LuaTable {
       // the script itself.)
       replicate_commands: () => [true],
       set_repl: checkReplication,
+      ...(edition > 2 ? { setresp } : {}),
     },
     {
       REDIS_VERSION: VERSION,
@@ -67,7 +86,7 @@ export function redisLibrary(callCommand: CallCommand): LuaTable {
 }
 
 /** @returns an error if the arguments aren't those of a command */
-function commandArguments({ args, machine }: NativeCall): Uint8Array[] | string {
+function commandArguments({ args, machine }: NativeCall, arena: Arena): Uint8Array[] | string {
   if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call';
   const texts: string[] = [];
   for (const value of args) {
@@ -81,7 +100,11 @@ function commandArguments({ args, machine }: NativeCall): Uint8Array[] | string 
     bytes += HEAP.argument + text.length;
   }
   machine.memory.reserve(bytes);
-  return texts.map(bytesOf);
+  return texts.map((text) => {
+    const argument = arena.take(text.length);
+    native.writeByteString(argument, 0, text);
+    return argument;
+  });
 }
 
 const errorTable = (machine: Machine, text: string): LuaTable =>
@@ -114,6 +137,14 @@ function checkLog(call: NativeCall): LuaValues {
     throw refuse('Invalid debug level.');
   }
   return [];
+}
+
+function respVersionOf(call: NativeCall): RespVersion {
+  const refuse = (reason: string) => failure(call, errorTable(call.machine, `ERR ${reason}`));
+  if (call.args.length !== 1) throw refuse('redis.setresp() requires one argument.');
+  const version = Math.trunc(toNumber(call.machine, call.args[0]) ?? 0);
+  if (version !== 2 && version !== 3) throw refuse('RESP version must be 2 or 3.');
+  return version;
 }
 
 function checkReplication(call: NativeCall): LuaValues {

@@ -10,7 +10,7 @@ import { forgetLastMatch } from '../runtime/memory.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 import { compile, type InvalidScript, type Outcome, run, type Script } from '../script.ts';
-import { type CallCommand, redisLibrary } from './redis-library.ts';
+import { type CallCommand, redisLibrary, type ScriptSettings } from './redis-library.ts';
 import { ScriptReply } from './script-reply.ts';
 
 /** The input of one run of a script. */
@@ -42,25 +42,27 @@ export interface ScriptResult {
  * | --- | --- |
  * | `pairs` follows the hashes of keys | 1, 2, 3 and so on, then the other keys as they were added |
  * | `#t` of a list with gaps depends on its history | another border may be found |
- * | `math.random` continues the sequence of earlier scripts | starts anew in each script, with another
- * seed | | `tostring(t)` has an address | has a number that counts from 1 in each script |
+ * | `math.random` continues the sequence of earlier scripts | has a new seed in each script |
+ * | `tostring(t)` has an address | has a number that counts from 1 in each script |
  * | `pcall` catches a stack overflow | ends the script, like every limit |
  * | tail calls take no stack | count as calls |
- * | `error(text, 2)` counts `pcall` and other library functions as levels | counts only those of the
- * script | | functions can call each other thousands of levels deep | about 400 levels |
+ * | `error(text, 2)` counts library functions as levels | counts only functions of the script |
+ * | functions can call each other thousands of levels deep | about 400 levels |
  * | `a + b + …` can have any length | 200 operators, like `..` in Redis |
  * | `0/0` prints "-nan" or "nan" | always "-nan" |
  * | settings of `cjson` stay for later scripts | each script finds the defaults |
  * | `collectgarbage` collects | has fixed results, and counts all that was allocated |
+ * | a returned `big_number` has its own type in RESP3 | is a string, as in RESP2 |
  *
- * Missing: coroutines, `load`, `loadstring`, trigonometry, `string.dump`, and `redis.setresp`,
- * `breakpoint`, `debug` and `acl_check_cmd`.
+ * Missing: coroutines, `load`, `loadstring`, trigonometry, `string.dump`, and `redis.breakpoint`, `debug`
+ * and `acl_check_cmd`.
  */
 export class ScriptRunner {
   private readonly environment: Environment;
   private readonly limits: ScriptLimits;
   private readonly edition: Edition;
   private readonly whileBusy: () => void;
+  private readonly settings: ScriptSettings = { respVersion: 2 };
 
   /**
    * @param callCommand runs what scripts pass to `redis.call`
@@ -72,7 +74,8 @@ export class ScriptRunner {
     limits: ScriptLimits = scriptLimits[edition],
     whileBusy: () => void = () => {},
   ) {
-    const extra = { redis: redisLibrary(callCommand), KEYS: new LuaTable(), ARGV: new LuaTable() };
+    const redis = redisLibrary(callCommand, this.settings, edition);
+    const extra = { redis, KEYS: new LuaTable(), ARGV: new LuaTable() };
     this.environment = createEnvironment(extra, edition);
     this.edition = edition;
     this.limits = limits;
@@ -89,6 +92,7 @@ export class ScriptRunner {
     const machine = new Machine(this.environment, this.limits, this.whileBusy);
     const { memory } = machine;
     machine.random.seed(seed);
+    this.settings.respVersion = 2;
     let result: ScriptResult;
     try {
       memory.setHostBytes(hostBytes);
@@ -113,9 +117,7 @@ export class ScriptRunner {
     const { memory, steps: stepsOfRun } = machine;
     const hasReturned = outcome.kind === 'returned';
     const value = hasReturned ? outcome.values[0] : outcome.error;
-    // The first edition doesn't pack replies, because its clusters compute the size of a transaction's
-    // replies from the unpacked objects.
-    const converter = new ScriptReply(machine, this.edition > 1);
+    const converter = new ScriptReply(machine, this.edition, this.settings.respVersion);
     const reply = hasReturned
       ? converter.of(value)
       : converter.line('error', errorText(machine, value, this.edition) + place(sha, outcome.line));

@@ -1,77 +1,116 @@
 import { unreachable } from '../../base/assert.ts';
 import { byteString } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
-import { ReplyCursor } from '../../base/packed-reply.ts';
-import { array, type Reply } from '../../base/reply.ts';
+import { type ListKind, ReplyCursor, widthOf } from '../../base/packed-reply.ts';
+import type { Reply } from '../../base/reply.ts';
 import { TABLE_BYTES, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
 import type { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 
-/** What a script gets for the reply of a command. Redis's rules for RESP2. */
-export function luaValueOf(machine: Machine, reply: Reply): LuaValue {
-  switch (reply.kind) {
-    case 'simple':
-      return field(machine, 'ok', reply.text);
-    case 'error':
-      return field(machine, 'err', reply.text);
-    case 'integer':
-      return Number(reply.value);
-    case 'double':
-      return string(machine, formatDouble(reply.value));
-    case 'bulk':
-    case 'verbatim':
-      return string(machine, reply.bytes);
-    case 'blob':
-      return string(machine, byteString(reply.bytes));
-    case 'null':
-    case 'null-array':
-      return false;
-    case 'array':
-    case 'set':
-      return list(machine, reply.items);
-    case 'map':
-    case 'pairs':
-      return list(machine, reply.entries.flat());
-    case 'by-key':
-      return list(machine, reply.entries.map(array));
-    case 'packed':
-      return nextValue(machine, ReplyCursor.of(reply));
-    case 'push':
-      return list(machine, reply.messages.flat());
-    default:
-      return unreachable(reply);
+/** The version of Redis's protocol whose rules convert values. A script chooses it with
+ *  `redis.setresp`. */
+export type RespVersion = 2 | 3;
+
+/** Converts the reply of a command to the value that a script gets for it, by Redis's rules. */
+export class ReplyConverter {
+  private readonly machine: Machine;
+  private readonly isResp3: boolean;
+
+  constructor(machine: Machine, version: RespVersion) {
+    this.machine = machine;
+    this.isResp3 = version === 3;
   }
-}
 
-function string(machine: Machine, text: string): string {
-  machine.allocateString(text.length);
-  return machine.memory.own(text);
-}
+  convert(reply: Reply): LuaValue {
+    switch (reply.kind) {
+      case 'bulk':
+      case 'verbatim':
+        return this.string(reply.bytes);
+      case 'integer':
+        return Number(reply.value);
+      case 'null':
+      case 'null-array':
+        return this.isResp3 ? undefined : false;
+      case 'simple':
+        return this.record('ok', () => this.string(reply.text));
+      case 'error':
+        return this.record('err', () => this.string(reply.text));
+      case 'double':
+        return this.isResp3
+          ? this.record('double', () => reply.value)
+          : this.string(formatDouble(reply.value));
+      case 'blob':
+        return this.string(byteString(reply.bytes));
+      case 'array':
+      case 'set':
+        return this.replies(reply.kind, reply.items);
+      case 'map':
+      case 'pairs':
+      case 'by-key':
+        return this.replies(reply.kind, reply.entries.flat());
+      case 'push':
+        return this.replies('array', reply.messages.flat());
+      case 'packed':
+        return this.next(ReplyCursor.of(reply));
+      default:
+        return unreachable(reply);
+    }
+  }
 
-function field(machine: Machine, name: string, text: string): LuaTable {
-  machine.allocate(TABLE_BYTES + TABLE_ENTRY_BYTES);
-  return machine.newRecord(name, string(machine, text));
-}
+  private string(text: string): string {
+    this.machine.allocateString(text.length);
+    return this.machine.memory.own(text);
+  }
 
-const list = (machine: Machine, items: readonly Reply[]): LuaTable =>
-  table(machine, items.length, (i) => luaValueOf(machine, items[i]!));
+  /** A table with one field. Its memory is counted before its value is made. */
+  private record(name: string, value: () => LuaValue): LuaTable {
+    this.machine.allocate(TABLE_BYTES + TABLE_ENTRY_BYTES);
+    return this.machine.newRecord(name, value());
+  }
 
-/** Converts the next value of a packed reply, without making objects of its lists first. */
-function nextValue(machine: Machine, cursor: ReplyCursor): LuaValue {
-  cursor.next();
-  if (cursor.list === null) return luaValueOf(machine, cursor.leaf);
-  const next = () => nextValue(machine, cursor);
-  return cursor.list === 'by-key'
-    ? table(machine, cursor.count, () => table(machine, 2, next))
-    : table(machine, cursor.itemCount, next);
-}
+  /** @param items for a list of pairs, each name before its value */
+  private replies(kind: ListKind, items: readonly Reply[]): LuaTable {
+    let at = 0;
+    return this.list(kind, items.length / widthOf(kind), () => this.convert(items[at++]!));
+  }
 
-/** Converts a list to a table. The table's memory is counted before its items are converted. */
-function table(machine: Machine, length: number, item: (index: number) => LuaValue): LuaTable {
-  machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * length);
-  const items = new Array<LuaValue>(length);
-  const result = machine.newTable(items);
-  for (let i = 0; i < length; i++) items[i] = item(i);
-  return result;
+  /** Converts the next value of a packed reply, without making objects of its lists first. */
+  private next(cursor: ReplyCursor): LuaValue {
+    cursor.next();
+    if (cursor.isBulk) return this.string(byteString(cursor.bytes, cursor.from, cursor.to));
+    if (cursor.list === null) return this.convert(cursor.leaf);
+    return this.list(cursor.list, cursor.count, () => this.next(cursor));
+  }
+
+  /**
+   * @param count of items, or of pairs
+   * @param next converts the next item, or the next half of a pair
+   */
+  private list(kind: ListKind, count: number, next: () => LuaValue): LuaTable {
+    if (kind === (this.isResp3 ? 'pairs' : 'by-key')) {
+      return this.array(count, () => this.array(2, next));
+    }
+    if (!this.isResp3 || kind === 'array') return this.array(count * widthOf(kind), next);
+    return kind === 'set'
+      ? this.record('set', () => this.keyed(count, next, () => true))
+      : this.record('map', () => this.keyed(count, next, next));
+  }
+
+  /** A table with the keys 1, 2, 3 and so on. Its memory is counted before its items are converted. */
+  private array(length: number, item: () => LuaValue): LuaTable {
+    this.machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * length);
+    const items = new Array<LuaValue>(length);
+    const table = this.machine.newTable(items);
+    for (let i = 0; i < length; i++) items[i] = item();
+    return table;
+  }
+
+  private keyed(count: number, key: () => LuaValue, value: () => LuaValue): LuaTable {
+    const { machine } = this;
+    machine.allocate(TABLE_BYTES);
+    const table = machine.newTable();
+    for (let i = 0; i < count; i++) machine.set(table, key(), value());
+    return table;
+  }
 }

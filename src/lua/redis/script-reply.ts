@@ -1,7 +1,8 @@
 import { ByteReader, ByteWriter, writeU32 } from '../../base/bytes.ts';
 import { oneLine } from '../../base/one-line.ts';
 import { readReply, writeHead, writeReply } from '../../base/packed-reply.ts';
-import { NULL, type Reply } from '../../base/reply.ts';
+import { boolean, bulk, double, NULL, type Reply } from '../../base/reply.ts';
+import type { Edition } from '../edition.ts';
 import {
   LINE_BYTES_PER_STEP,
   REPLY_BYTES_MAX,
@@ -12,9 +13,10 @@ import {
 } from '../limits.ts';
 import { LimitExceeded } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
-import { LuaTable } from '../runtime/table.ts';
+import { entriesOf, LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 import { convertedText } from '../text/text-builder.ts';
+import type { RespVersion } from './replies.ts';
 
 const REASON = 'the reply of the script is too large';
 const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
@@ -22,53 +24,88 @@ const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
 const OBJECT_ITEMS_MAX = 2048;
 const OBJECT_BYTES_MAX = 64 * 1024;
 
+/** A table that becomes a list in the reply. */
+interface List {
+  readonly kind: 'list';
+  readonly type: 'array' | 'map' | 'set';
+  readonly table: LuaTable;
+}
+
 /**
- * Makes the reply of a script from the value that it has returned, by Redis's rules for RESP2. A small
- * table can have a huge reply, if it contains the same table or string many times. Where memory is
- * limited, that stops the script. In older editions, errors replace the parts that don't fit.
+ * Makes the reply of a script from the value that it has returned, by Redis's rules. A small table can
+ * have a huge reply, if it contains the same table or string many times. Where memory is limited, that
+ * stops the script. In older editions, errors replace the parts that don't fit.
  */
 export class ScriptReply {
   private readonly machine: Machine;
-  private readonly mayPack: boolean;
+  private readonly edition: Edition;
+  private readonly respVersion: RespVersion;
   private items = 0;
   private bytes = 0;
   /** The length of errors and statuses, which older editions leave out of `bytes`. */
   private lineBytes = 0;
 
-  constructor(machine: Machine, mayPack: boolean) {
+  constructor(machine: Machine, edition: Edition, respVersion: RespVersion) {
     this.machine = machine;
-    this.mayPack = mayPack;
+    this.edition = edition;
+    this.respVersion = respVersion;
   }
 
   /** @throws LimitExceeded */
   of(value: LuaValue): Reply {
     const item = this.item(value);
-    if (!(item instanceof LuaTable)) return item;
+    if (item.kind !== 'list') return item;
     const writer = new ByteWriter();
     if (!this.writeList(writer, item, 0)) return TOO_LARGE;
     const bytes = writer.view();
-    const isPacked =
-      this.mayPack && (this.items > OBJECT_ITEMS_MAX || bytes.length > OBJECT_BYTES_MAX);
-    return isPacked ? { kind: 'packed', bytes } : readReply(new ByteReader(bytes));
+    const isLong = this.items > OBJECT_ITEMS_MAX || bytes.length > OBJECT_BYTES_MAX;
+    // The first edition doesn't pack replies, because its clusters compute the size of a transaction's
+    // replies from the unpacked objects.
+    return isLong && this.edition > 1
+      ? { kind: 'packed', bytes }
+      : readReply(new ByteReader(bytes));
   }
 
-  /** @returns the table itself if it is a list */
-  private item(value: LuaValue): Reply | LuaTable {
+  private item(value: LuaValue): Reply | List {
     this.items++;
     this.bytes += TABLE_ITEM_BYTES;
     this.machine.work(REPLY_ITEM_STEPS);
     if (typeof value === 'number') return { kind: 'integer', value: integerOf(value) };
+    if (typeof value === 'boolean' && this.respVersion === 3) return boolean(value);
     if (value === true) return { kind: 'integer', value: 1 };
-    if (typeof value === 'string') {
-      this.bytes += value.length;
-      this.machine.work(value.length / STRING_BYTES_PER_STEP);
-      return this.isTooLarge() ? TOO_LARGE : { kind: 'bulk', bytes: value };
-    }
+    if (typeof value === 'string') return this.text('bulk', value);
     if (!(value instanceof LuaTable)) return NULL;
     const error = value.get('err');
     if (typeof error === 'string') return this.line('error', error);
     const status = value.get('ok');
-    return typeof status === 'string' ? this.line('simple', status) : value;
+    if (typeof status === 'string') return this.line('simple', status);
+    const typed = this.edition > 2 ? this.resp3Item(value) : null;
+    return typed ?? { kind: 'list', type: 'array', table: value };
+  }
+
+  /** Converts a table whose field names a type of RESP3, such as `{double = 1.5}`. Null: it has none. */
+  private resp3Item(table: LuaTable): Reply | List | null {
+    const number = table.get('double');
+    // The bits of NaN differ between processors, and sessions store replies.
+    if (typeof number === 'number') return Number.isNaN(number) ? bulk('nan') : double(number);
+    const digits = table.get('big_number');
+    if (typeof digits === 'string') return this.text('bulk', digits);
+    const verbatim = table.get('verbatim_string');
+    if (verbatim instanceof LuaTable && typeof verbatim.get('format') === 'string') {
+      const text = verbatim.get('string');
+      if (typeof text === 'string') return this.text('verbatim', text);
+    }
+    for (const type of ['map', 'set'] as const) {
+      const entries = table.get(type);
+      if (entries instanceof LuaTable) return { kind: 'list', type, table: entries };
+    }
+    return null;
+  }
+
+  private text(kind: 'bulk' | 'verbatim', bytes: string): Reply {
+    this.bytes += bytes.length;
+    this.machine.work(bytes.length / STRING_BYTES_PER_STEP);
+    return this.isTooLarge() ? TOO_LARGE : { kind, bytes };
   }
 
   /** An error or a status. @throws LimitExceeded */
@@ -86,25 +123,39 @@ export class ScriptReply {
     return { kind, text: convertedText(machine.memory, text, oneLine) };
   }
 
-  /** Writes the items up to the first nil. @returns false if they are too many, or too deep */
-  private writeList(writer: ByteWriter, table: LuaTable, nesting: number): boolean {
+  /** @returns false if the items are too many, or nested too deeply */
+  private writeList(writer: ByteWriter, { type, table }: List, nesting: number): boolean {
     if (nesting >= REPLY_NESTING_MAX) return false;
-    writeHead(writer, 'array', 0);
+    // A forwarding follower takes a set of lists for something else (`RespWriter.keepsPairs`).
+    const isSetOfLists =
+      type === 'set' && table.next(undefined, this.machine)?.[0] instanceof LuaTable;
+    writeHead(writer, isSetOfLists ? 'array' : type, 0);
     const countAt = writer.length - 4;
-    for (let count = 0; ; count++) {
-      const value = table.get(count + 1);
-      if (value === undefined) {
-        writeU32(writer.bytes, countAt, count);
-        return true;
+    let count = 0;
+    if (type === 'array') {
+      for (let value = table.get(1); value !== undefined; value = table.get(++count + 1)) {
+        if (this.isTooLarge()) return false;
+        this.writeItem(writer, value, nesting);
       }
-      if (this.isTooLarge()) return false;
-      const item = this.item(value);
-      const start = writer.length;
-      if (!(item instanceof LuaTable)) writeReply(writer, item);
-      else if (!this.writeList(writer, item, nesting + 1)) {
-        writer.length = start;
-        writeReply(writer, TOO_LARGE);
+    } else {
+      for (const [key, value] of entriesOf(table, this.machine)) {
+        if (this.isTooLarge()) return false;
+        this.writeItem(writer, key, nesting);
+        if (type === 'map') this.writeItem(writer, value, nesting);
+        count++;
       }
+    }
+    writeU32(writer.bytes, countAt, count);
+    return true;
+  }
+
+  private writeItem(writer: ByteWriter, value: LuaValue, nesting: number): void {
+    const item = this.item(value);
+    const start = writer.length;
+    if (item.kind !== 'list') writeReply(writer, item);
+    else if (!this.writeList(writer, item, nesting + 1)) {
+      writer.length = start;
+      writeReply(writer, TOO_LARGE);
     }
   }
 

@@ -115,7 +115,8 @@ export function arithmetic(
   b: LuaValue,
   site: Site,
 ): LuaValue {
-  const [x, y] = [toNumber(machine, a), toNumber(machine, b)];
+  const x = toNumber(machine, a);
+  const y = toNumber(machine, b);
   if (x !== undefined && y !== undefined) return compute(x, y);
   const handler = binaryHandler(machine, a, b, event);
   if (handler !== undefined) return callHandler(machine, handler, a, b, site);
@@ -124,7 +125,8 @@ export function arithmetic(
 }
 
 export function concatenate(machine: Machine, a: LuaValue, b: LuaValue, site: Site): LuaValue {
-  const [left, right] = [toText(machine, a), toText(machine, b)];
+  const left = toText(machine, a);
+  const right = toText(machine, b);
   if (left !== undefined && right !== undefined) {
     machine.allocateString(left.length + right.length);
     const { memory } = machine;

@@ -10,6 +10,7 @@ import {
 } from '../../base/packed-reply.ts';
 import {
   asResult,
+  boolean,
   double,
   error,
   integer,
@@ -194,6 +195,7 @@ function lineReply(type: number, text: string): Reply | null {
   if (type === Type.Simple) return simple(text);
   if (type === Type.Error) return error(text);
   if (type === Type.Null) return NULL;
+  if (type === Type.Boolean) return text === 't' || text === 'f' ? boolean(text === 't') : null;
   const value =
     type === Type.Integer ? parseInt64(text) : type === Type.Double ? parseDouble(text) : null;
   if (value === null) return null;

@@ -14,6 +14,7 @@ const COMMA = 0x2c;
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const COLON = 0x3a;
+const HASH = 0x23;
 const DOLLAR = 0x24;
 const ASTERISK = 0x2a;
 const PERCENT = 0x25;
@@ -101,7 +102,8 @@ export class RespWriter {
         this.writeLine(MINUS, reply.text);
         return;
       case 'integer':
-        if (typeof reply.value === 'number') this.writeNumber(COLON, reply.value);
+        if (reply.isBoolean && this.protocol === 3) this.writeLine(HASH, reply.value ? 't' : 'f');
+        else if (typeof reply.value === 'number') this.writeNumber(COLON, reply.value);
         else this.writeLine(COLON, String(reply.value));
         return;
       case 'double':
