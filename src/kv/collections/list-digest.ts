@@ -31,6 +31,17 @@ export class ListDigest {
     this.value = (before + Math.imul(after, power(INVERSE, to - from))) | 0;
   }
 
+  /** Accounts for `shorten`, which removes some of the elements with these ranks, and runs it. */
+  thinOut(tree: BlockTree, from: number, to: number, shorten: () => void): void {
+    const { count } = tree;
+    const before = this.below(tree, from);
+    const after = this.value - this.below(tree, to);
+    shorten();
+    const removed = count - tree.count;
+    const between = share(tree.entries(from, to - removed), from);
+    this.value = (before + between + Math.imul(after, power(INVERSE, removed))) | 0;
+  }
+
   replace(rank: number, hashBefore: number, hash: number): void {
     this.value = (this.value + Math.imul(hash - hashBefore, power(BASE, rank))) | 0;
   }

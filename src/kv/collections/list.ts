@@ -49,14 +49,16 @@ export class List extends Elements {
     this.convert();
   }
 
-  /** Removes the elements with these ranks. */
+  /** Removes the elements with these ranks, of which there must be at least one. */
   removeAll(ranks: RankList): void {
-    if (ranks.length === 1) {
-      this.remove(ranks.at(0));
-      return;
-    }
-    for (const rank of ranks.descending()) this.tree.remove(rank);
-    if (this.digest !== null) this.digest = this.newDigest();
+    const { digest, tree } = this;
+    const [first, last] = [ranks.at(0), ranks.at(ranks.length - 1)];
+    const [from, to] = [Math.min(first, last), Math.max(first, last) + 1];
+    const removeEach = () => {
+      for (const rank of ranks.descending()) tree.remove(rank);
+    };
+    if (digest === null) removeEach();
+    else digest.thinOut(tree, from, to, removeEach);
     this.convert();
   }
 

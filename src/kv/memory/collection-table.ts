@@ -1,9 +1,10 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { ChurnMap } from '../../base/churn-map.ts';
 import { BlockAge } from '../collections/block-age.ts';
 import { BlockTree } from '../collections/block-tree.ts';
 import { firstDeadline } from '../collections/field-deadlines.ts';
 import { byDeadline, DEADLINE_BYTES, readDeadline } from '../collections/sort-keys.ts';
-import type { LargeCollection } from '../collections/stored.ts';
+import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { ValueType } from '../collections/value-type.ts';
 
 /** The keyspace's bookkeeping for collections: the trees of large ones, and which hash has the field that
@@ -13,9 +14,9 @@ export class CollectionTable {
   count = 0;
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
-  private readonly large = new Map<number, LargeCollection>();
+  private readonly large = new ChurnMap<number, LargeCollection>();
   /** For each hash with fields that expire: when the first one does. */
-  private readonly deadlines = new Map<number, number>();
+  private readonly deadlines = new ChurnMap<number, number>();
   /** The same deadlines, sorted by time and then by serial. */
   private readonly order = new BlockTree(new BlockAge(), 0);
 
@@ -24,28 +25,40 @@ export class CollectionTable {
     return this.large.get(serial);
   }
 
-  /** @param packed the elements of a small collection */
-  add(serial: number, type: ValueType, packed: Uint8Array, large: LargeCollection | null): void {
+  /** @param stored the elements of a key that wasn't a collection before */
+  add(serial: number, type: ValueType, stored: Stored): void {
     this.count++;
-    if (large !== null) this.large.set(serial, large);
-    if (type !== ValueType.Hash) return;
-    const deadlineMs = firstDeadline(large ?? packed);
-    if (deadlineMs === null) return;
-    this.deadlines.set(serial, deadlineMs);
-    this.order.put(placeOf(deadlineMs, serial), EMPTY_BYTES);
-    this.earliestMs = Math.min(this.earliestMs, deadlineMs);
+    this.update(serial, type, stored);
+  }
+
+  /** Records the new elements of a key that was a collection before. */
+  update(serial: number, type: ValueType, stored: Stored): void {
+    if (stored instanceof Uint8Array) this.large.delete(serial);
+    else this.large.set(serial, stored);
+    this.setDeadline(serial, type === ValueType.Hash ? firstDeadline(stored) : null);
   }
 
   remove(serial: number): void {
     this.count--;
     this.large.delete(serial);
-    const deadlineMs = this.deadlines.get(serial);
-    if (deadlineMs === undefined) return;
-    this.deadlines.delete(serial);
-    this.order.find(placeOf(deadlineMs, serial));
-    this.order.removeHere();
-    if (deadlineMs === this.earliestMs)
-      this.earliestMs = this.first?.deadlineMs ?? Number.POSITIVE_INFINITY;
+    this.setDeadline(serial, null);
+  }
+
+  /** @param deadlineMs when the first field of the key expires; null: none does */
+  private setDeadline(serial: number, deadlineMs: number | null): void {
+    const { deadlines, order } = this;
+    const beforeMs = deadlines.get(serial) ?? null;
+    if (deadlineMs === beforeMs) return;
+    if (beforeMs !== null) {
+      order.find(placeOf(beforeMs, serial));
+      order.removeHere();
+    }
+    if (deadlineMs === null) deadlines.delete(serial);
+    else {
+      deadlines.set(serial, deadlineMs);
+      order.put(placeOf(deadlineMs, serial), EMPTY_BYTES);
+    }
+    this.earliestMs = this.first?.deadlineMs ?? Number.POSITIVE_INFINITY;
   }
 
   /** The hash whose field expires first. */

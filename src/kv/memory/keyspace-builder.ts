@@ -1,4 +1,4 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes.ts';
 import { borrowedBlock } from '../collections/block.ts';
 import { BlockAge } from '../collections/block-age.ts';
 import { type CollectionBuilder, collectionBuilder } from '../collections/collection-builder.ts';
@@ -91,7 +91,7 @@ export class KeyspaceBuilder {
       this.partial.set(serial, { elements, summary, type: plain as ValueType });
     } else if (!isValueType(type) || borrowedBlock(bytes.subarray(keyTo, valueTo)) === null) {
       throw new MalformedState(`item ${serial} has a malformed value of type ${type}`);
-    } else this.collections.add(serial, type, bytes.subarray(keyTo, valueTo), null);
+    } else this.collections.add(serial, type, bytes.subarray(keyTo, valueTo));
   }
 
   /** Completes the large collections, and checks each against its summary. */
@@ -101,7 +101,7 @@ export class KeyspaceBuilder {
       if (stored instanceof Uint8Array || byteString(summaryOf(stored)) !== summary) {
         throw new MalformedState(`the elements of item ${serial} do not have its hash`);
       }
-      this.collections.add(serial, type, EMPTY_BYTES, stored);
+      this.collections.add(serial, type, stored);
     }
   }
 

@@ -281,6 +281,7 @@ export class Keyspace {
     const valueBytes = valueTo - valueFrom;
     const code = large === null ? type : type + LARGE;
     const dataBytes = large === null ? valueBytes : large.bytes;
+    const wasString = found === NOWHERE || cells.type(found) === ValueType.String;
     let address = found;
     let deadlineBefore = NO_DEADLINE;
     if (found === NOWHERE) {
@@ -292,12 +293,7 @@ export class Keyspace {
     } else {
       if (this.watch !== null) this.watch.beforeChange(found);
       this.sum = (this.sum - cells.share(found)) | 0;
-      if (cells.type(found) === ValueType.String)
-        this.bytes += dataBytes - cells.valueLength(found);
-      else {
-        this.bytes += dataBytes - dataLength(cells, found);
-        this.collections.remove(cells.serial(found));
-      }
+      this.bytes += dataBytes - (wasString ? cells.valueLength(found) : dataLength(cells, found));
       deadlineBefore = cells.deadlineMs(found);
       if (deadlineBefore !== NO_DEADLINE && deadlineBefore !== deadlineMs) {
         this.deadlines.remove(found, deadlineBefore);
@@ -309,8 +305,11 @@ export class Keyspace {
       this.deadlines.add(address, deadlineMs);
     }
     if (type !== ValueType.String) {
-      this.collections.add(cells.serial(address), type, value.subarray(valueFrom, valueTo), large);
-    }
+      const isWhole = valueBytes === value.length;
+      const stored = large ?? (isWhole ? value : value.subarray(valueFrom, valueTo));
+      if (wasString) this.collections.add(cells.serial(address), type, stored);
+      else this.collections.update(cells.serial(address), type, stored);
+    } else if (!wasString) this.collections.remove(cells.serial(address));
     const keyHash = murmur3(key, keyFrom, keyTo, code);
     const content = this.hashOf(value, valueFrom, valueTo, keyHash);
     const share = itemShare(content, modRevision, cells.serial(address), deadlineMs);
@@ -418,7 +417,7 @@ export class Keyspace {
     const code = large === null ? type : type + LARGE;
     const hash = table.hash(key, 0, key.length);
     const address = cells.create(key, 0, key.length, value.length, serial, deadlineMs, code);
-    if (type !== ValueType.String) this.collections.add(serial, type, value, large);
+    if (type !== ValueType.String) this.collections.add(serial, type, large ?? value);
     const content = murmur3(value, 0, value.length, murmur3(key, 0, key.length, code));
     const share = itemShare(content, modRevision, serial, deadlineMs);
     cells.write(address, value, 0, modRevision, share);

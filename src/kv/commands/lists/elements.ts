@@ -235,7 +235,7 @@ export const lrem = defineCommand({
   access: WRITE,
   flags: ['write'],
   needsMemory: false,
-  complexity: 'O(N) where N is the length of the list.',
+  complexity: 'O(N) where N is the number of elements that the search passes.',
   opcode: 228,
   encoding: fields({ count: 'i64', key: 'bytes', element: 'rest' }),
   events: { set: 'lrem', del: 'del' },

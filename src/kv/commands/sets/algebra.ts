@@ -1,4 +1,5 @@
 import { EMPTY_BYTES } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
@@ -45,8 +46,20 @@ function setsOf(
   if (keys.length === 0) return syntaxError;
   for (const key of keys) if (state.hasOtherType(key, ValueType.Set)) return wrongType;
   const sets = keys.map((key) => setOf(state, key));
-  state.spend(MEMBER_UNITS * sets.reduce((sum, { count }) => sum + count, keys.length));
+  spendOnSources(state, sets, MEMBER_UNITS);
   return sets;
+}
+
+/** Estimates the cost of combining sets. Older builds charge for all members, even if the command looks at
+ *  only a few of them. From feature level 8 on, the members that it looks at are measured instead. */
+export function spendOnSources(
+  state: CommandContext,
+  sources: readonly { readonly count: number }[],
+  units: number,
+): void {
+  const isMeasured = state.featureLevel >= LEVEL_WITH.measuredWork;
+  const members = isMeasured ? 0 : sources.reduce((sum, { count }) => sum + count, 0);
+  state.spend(units * (members + sources.length));
 }
 
 /** Copies the members one at a time, because all of them at once could take gigabytes. */

@@ -13,6 +13,7 @@ import { fields, type Pair } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { keysWithLimit } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
+import { spendOnSources } from '../sets/algebra.ts';
 import { setOf } from '../sets/single-set.ts';
 import { replaceSortedSet } from './ranges.ts';
 import { parseScore } from './scores.ts';
@@ -128,7 +129,7 @@ function sourcesOf(state: CommandContext, pairs: readonly Pair[]): readonly Sour
   );
   if (isWrong) return wrongType;
   const sources = pairs.map((pair) => sourceOf(state, pair));
-  state.spend(MEMBER_UNITS * sources.reduce((sum, { count }) => sum + count, pairs.length));
+  spendOnSources(state, sources, MEMBER_UNITS);
   return sources;
 }
 

@@ -132,7 +132,7 @@ export const bitfield = defineCommand({
   examples: ['bitfield counters INCRBY u8 0 1'],
   access: READ_WRITE,
   flags: ['write'],
-  complexity: 'O(1) for each subcommand.',
+  complexity: 'O(N) where N is the length of the value, and O(1) for each subcommand.',
   remark: 'Limited to --value-bytes-max.',
   opcode: 65,
   encoding,

@@ -9,6 +9,7 @@ import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { isWord } from '../keywords.ts';
+import { openString } from './editing.ts';
 
 /** Commands that use a value as a row of bits. Bit 0 is the highest one of the first byte, and whatever
  *  follows the value counts as zeros. */
@@ -41,14 +42,8 @@ const isPlace = (offset: Int64, bytesMax: number): offset is number =>
   typeof offset === 'number' && offset >= 0 && offset < 8 * bytesMax;
 
 /** The value of a key, to be changed. It has room for this many bits. */
-export function openBits({ keyspace }: CommandContext, key: Uint8Array, bits: number): Uint8Array {
-  const before = bytesOf(keyspace.value(key) ?? '');
-  const bytes = Math.ceil(bits / 8);
-  if (bytes <= before.length) return before;
-  const longer = new Uint8Array(bytes);
-  longer.set(before);
-  return longer;
-}
+export const openBits = (state: CommandContext, key: Uint8Array, bits: number): Uint8Array =>
+  openString(state, key, Math.ceil(bits / 8));
 
 export const bitAt = (bytes: Uint8Array, at: number): number =>
   ((bytes[at >>> 3] ?? 0) >>> (7 - (at & 7))) & 1;
@@ -66,6 +61,7 @@ export const setbit = defineCommand({
   examples: ['setbit visitors 42 1'],
   access: READ_WRITE,
   flags: ['write'],
+  complexity: 'O(N) where N is the length of the value, which is stored again as a whole.',
   remark: 'Limited to --value-bytes-max.',
   opcode: 60,
   encoding: fields({ valueBytesMax: 'u32', isSet: 'flag', offset: 'i64', key: 'rest' }),
@@ -83,11 +79,12 @@ export const setbit = defineCommand({
   },
   apply(state, { valueBytesMax, isSet, offset, key }) {
     if (!isPlace(offset, valueBytesMax)) return badOffset;
-    const lengthBefore = state.keyspace.get(key)?.valueLength ?? 0;
-    const bytes = openBits(state, key, offset + 1);
-    const [before, after] = [bitAt(bytes, offset), isSet ? 1 : 0];
-    state.spendOnBytes(bytes.length);
-    if (before !== after || bytes.length > lengthBefore) {
+    const stored = state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
+    const length = Math.max(stored.length, Math.floor(offset / 8) + 1);
+    const [before, after] = [bitAt(stored, offset), isSet ? 1 : 0];
+    state.spendOnBytes(length);
+    if (before !== after || length > stored.length) {
+      const bytes = openString(state, key, length);
       writeBit(bytes, offset, after);
       state.setKeepingDeadline(key, bytes);
     }

@@ -1,8 +1,9 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { addInt64, type Int64, parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { bulk, type ErrorReply, error, integer, NULL } from '../../../base/reply.ts';
+import { bulk, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { keyError, valueError } from '../checks.ts';
 import { defineAlias, defineCommand, defineOperation } from '../definition.ts';
 import { type Comparison, fields } from '../encoding.ts';
@@ -11,6 +12,7 @@ import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
 import { compares, comparisonOf, parseComparand, parseRevision } from './conditions.ts';
+import { openString } from './editing.ts';
 import { xxh3Hex } from './xxh3.ts';
 
 /** Commands that read or change the value of one key. */
@@ -188,7 +190,7 @@ export const append = defineCommand({
   access: WRITE,
   flags: ['write', 'fast'],
   group: 'string',
-  complexity: 'O(N) where N is the length of the new value.',
+  complexity: 'O(N) where N is the length of the whole value, which is stored again.',
   remark: LIMITED,
   featureLevel: 1,
   opcode: 23,
@@ -211,10 +213,7 @@ export const append = defineCommand({
       return integer(start);
     }
     if (start + value.length > valueBytesMax) return TOO_LONG;
-    const whole = overwrite(item.value, start, value);
-    state.spendOnBytes(whole.length);
-    state.setKeepingDeadline(key, whole);
-    return integer(whole.length);
+    return overwrite(state, key, start, value);
   },
 });
 
@@ -281,7 +280,7 @@ export const setrange = defineCommand({
   access: WRITE,
   flags: ['write'],
   group: 'string',
-  complexity: 'O(N) where N is the length of the new value.',
+  complexity: 'O(N) where N is the length of the whole value, which is stored again.',
   remark: LIMITED,
   featureLevel: 1,
   opcode: 24,
@@ -301,19 +300,23 @@ export const setrange = defineCommand({
     if (typeof offset !== 'number' || offset < 0 || offset + value.length > valueBytesMax) {
       return TOO_LONG;
     }
-    const whole = overwrite(state.keyspace.value(key) ?? '', offset, value);
-    state.spendOnBytes(whole.length);
-    state.setKeepingDeadline(key, whole);
-    return integer(whole.length);
+    return overwrite(state, key, offset, value);
   },
 });
 
-/** Writes `part` over `value` at `offset`, filling any gap with zeros. */
-function overwrite(value: string, offset: number, part: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(Math.max(value.length, offset + part.length));
-  whole.set(bytesOf(value));
+/** Writes `part` over a key's string at `offset`, filling any gap with zeros. Replies with the new
+ *  length. */
+function overwrite(
+  state: CommandContext,
+  key: Uint8Array,
+  offset: number,
+  part: Uint8Array,
+): Reply {
+  const whole = openString(state, key, offset + part.length);
   whole.set(part, offset);
-  return whole;
+  state.spendOnBytes(whole.length);
+  state.setKeepingDeadline(key, whole);
+  return integer(whole.length);
 }
 
 /** Converts a position that may count from the end into one from the start, at least 0. */
