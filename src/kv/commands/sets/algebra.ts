@@ -50,8 +50,8 @@ function setsOf(
   return sets;
 }
 
-/** Estimates the cost of combining sets. Older builds charge for all members, even if the command looks at
- *  only a few of them. From feature level 8 on, the members that it looks at are measured instead. */
+/** Estimates the cost of combining sets. Older builds charge for all members, even if the command looks
+ *  at only a few of them. From feature level 8 on, the members that it looks at are measured instead. */
 export function spendOnSources(
   state: CommandContext,
   sources: readonly { readonly count: number }[],
