@@ -10,6 +10,7 @@ export interface ActionTarget {
   readonly world: World;
   readonly recording: Recording;
   readonly callers: Callers;
+  readonly isSimRun: boolean;
 }
 
 /** How long a delayed message takes. */
@@ -44,7 +45,7 @@ const ACTIONS = {
     return true;
   }),
   start: on((_, server) => {
-    if (server.isUp) return false;
+    if (server.isUp || server.hasLeft) return false;
     server.abandoned = false;
     server.start();
     return true;
@@ -110,6 +111,8 @@ const ACTIONS = {
       if (outcome.kind !== 'reply' || outcome.value.kind !== 'array') return;
       const [id, configuration] = outcome.value.items;
       if (id?.kind !== 'integer' || configuration?.kind !== 'bulk') return;
+      // The visitor may have asked twice before the first reply.
+      if (serverNamed(world, name) !== null) return;
       world.fleet.join(idOf(id.value), configuration.bytes);
       world.servers[Number(id.value) - 1]!.startLater(1);
     });
@@ -157,16 +160,24 @@ export type ActionName = keyof typeof ACTIONS;
 /** An action: its name, followed by its arguments, such as `['kill', 'n1']`. */
 export type Action = readonly [name: ActionName, ...words: string[]];
 
+export const ACTION_NAMES = Object.keys(ACTIONS) as readonly ActionName[];
 export const isActionName = (name: string): name is ActionName => Object.hasOwn(ACTIONS, name);
+
+/** The actions that send a command. The clients of a run of `dkvs sim` rely on being the only ones. */
+const COMMANDS: ReadonlySet<ActionName> = new Set(['ask', 'add', 'remove']);
 
 /** @returns false if it wasn't possible, for example because the node is down already */
 export function perform(target: ActionTarget, [name, ...words]: Action): boolean {
   const act: (target: ActionTarget, ...words: string[]) => boolean = ACTIONS[name];
+  if (target.isSimRun && COMMANDS.has(name)) return false;
   return words.length >= act.length - 1 && act(target, ...words);
 }
 
+/** Whether a machine was set up for this member. Until then, it is only a name in some log. */
+export const exists = (server: SimServer): boolean => server.run > 0 || !server.abandoned;
+
 export const serverNamed = ({ servers }: World, name: string): SimServer | null =>
-  servers.findLast((server) => server.name === name) ?? null;
+  servers.findLast((server) => server.name === name && exists(server)) ?? null;
 
 function on(act: (target: ActionTarget, server: SimServer) => boolean) {
   return (target: ActionTarget, node: string): boolean => {

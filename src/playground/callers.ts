@@ -1,12 +1,13 @@
-import { byteString } from '../base/bytes.ts';
+import { byteString, bytesOf } from '../base/bytes.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Client } from '../client/client.ts';
+import { UsageError } from '../client/errors.ts';
 import type { Outcome } from '../client/outcome.ts';
-import { kindOf } from '../client/requests/known-commands.ts';
 import { splitInline } from '../protocol/resp/typed-line.ts';
 import { SimClientTransport } from '../sim/clients/client-transport.ts';
 import { judgedOutcome } from '../sim/clients/judged-outcome.ts';
-import type { SimOperation } from '../sim/observer.ts';
+import type { TypedCommands } from '../sim/judges/chronicle/typed-commands.ts';
+import type { SimMemberChange } from '../sim/observer.ts';
 import { SimClock } from '../sim/platform/clock.ts';
 import { SimProcess } from '../sim/platform/process.ts';
 import type { World } from '../sim/world.ts';
@@ -14,17 +15,20 @@ import { answerText } from './answer-text.ts';
 import type { RecordedCall, Recording } from './recording.ts';
 
 const DEADLINE_MS = 5000;
+const PEER_PORT_OFFSET = 10_000;
 
 /** The clients of a scene, by name. They use DKVS's client library. */
 export class Callers {
   private readonly world: World;
   private readonly recording: Recording;
+  private readonly typed: TypedCommands;
   private readonly clients = new Map<string, Client>();
   private operations = 0;
 
-  constructor(world: World, recording: Recording) {
+  constructor(world: World, recording: Recording, typed: TypedCommands) {
     this.world = world;
     this.recording = recording;
+    this.typed = typed;
   }
 
   /**
@@ -42,38 +46,44 @@ export class Callers {
     const recorded = this.recording.call(name, line);
     const client = this.clientOf(name);
     const isExplained = args.length > 1 && args[0]!.toUpperCase() === 'EXPLAIN';
-    const operation = this.invoke(name, isExplained ? args.slice(1) : args);
-    const { observer } = this.world;
-    const change = /^member$/i.test(args[0]!)
-      ? { args: [args[1]!.toUpperCase(), ...args.slice(2)] }
-      : null;
-    if (change !== null) observer.membersAsked(change);
-    client.submit(args, DEADLINE_MS, (outcome) => {
+    const report = this.report(name, args);
+    const ended = (outcome: Outcome) => {
       this.recording.answer(recorded, outcome, answerText(outcome, isExplained));
-      // An explanation holds only a short text of the reply.
-      const isKnown = !isExplained || outcome.kind !== 'reply';
-      const judged = isKnown ? judgedOutcome(outcome) : UNTOLD;
-      if (operation !== null) observer.returned(operation, judged);
-      if (change !== null && outcome.kind === 'reply') {
-        observer.membersAnswered(change, outcome.value, true);
-      }
+      report(outcome);
       heard(outcome);
-    });
+    };
+    try {
+      client.submit(args.map(argumentOf), DEADLINE_MS, ended);
+    } catch (thrown) {
+      if (!(thrown instanceof UsageError)) throw thrown;
+      ended({ kind: 'refused', text: `ERR ${thrown.message}` });
+    }
     return recorded;
   }
 
-  /** Reports a command to the invariant checkers, which follow what clients do with keys. */
-  private invoke(name: string, args: readonly string[]): SimOperation | null {
-    const kind = kindOf(args[0]!.toLowerCase());
-    if (kind !== 'read' && kind !== 'write') return null;
+  /**
+   * Reports a command to the invariant checkers, if they can follow it.
+   * @returns the function that reports its outcome
+   */
+  private report(name: string, args: readonly string[]): (outcome: Outcome) => void {
     const { observer, scheduler } = this.world;
+    const change = memberChangeOf(args);
+    if (change !== null) {
+      observer.membersAsked(change);
+      return (outcome) => {
+        if (outcome.kind === 'reply') observer.membersAnswered(change, outcome.value, true);
+      };
+    }
+    const words = this.typed.send(args);
+    if (words === null) return () => {};
     const client = [...this.clients.keys()].indexOf(name) + 1;
-    const words = [args[0]!.toUpperCase(), ...args.slice(1)];
-    const invokedAtMs = scheduler.nowMs;
     const id = ++this.operations;
+    const invokedAtMs = scheduler.nowMs;
     const operation = { id, client, args: words, deadlineMs: DEADLINE_MS, invokedAtMs };
     observer.invoked(operation);
-    return operation;
+    return (outcome) => {
+      observer.returned(operation, this.typed.isFollowed(words) ? judged(outcome) : UNFOLLOWED);
+    };
   }
 
   private clientOf(name: string): Client {
@@ -91,4 +101,22 @@ export class Callers {
   }
 }
 
-const UNTOLD: Outcome = { kind: 'unknown', reason: 'the reply is an explanation' };
+/** The client library would encode a byte string as UTF-8 once more. The name has to be a string. */
+const argumentOf = (word: string, at: number): string | Uint8Array =>
+  at > 0 && /[\x80-\xff]/.test(word) ? bytesOf(word) : word;
+
+const UNFOLLOWED: Outcome = { kind: 'unknown', reason: "the checkers can't follow this command" };
+
+/** A script can return any error, so the text of a command's own error doesn't mean "not applied". */
+const judged = (outcome: Outcome): Outcome =>
+  outcome.kind === 'refused' && outcome.isResult === true ? outcome : judgedOutcome(outcome);
+
+/** The change of the members that a command asks for, as the checker of S24 expects it; null if none. */
+function memberChangeOf(args: readonly string[]): SimMemberChange | null {
+  const [command = '', action = '', name = '', address = '', ...rest] = args;
+  if (!/^member$/i.test(command) || !/^(add|move|remove)$/i.test(action)) return null;
+  if (/^remove$/i.test(action)) return { args: ['REMOVE', name] };
+  const port = Number(/:(\d+)$/.exec(address)?.[1]);
+  const place = Number.isNaN(port) ? address : `${address}@${port + PEER_PORT_OFFSET}`;
+  return { args: [action.toUpperCase(), name, place, ...rest] };
+}

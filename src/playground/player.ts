@@ -99,7 +99,7 @@ export class Player {
 
   /** Performs an action now. If the visitor has gone back, the actions after this time are discarded. */
   perform(action: Action): boolean {
-    if (!this.stage.perform(action)) return false;
+    if (!this.stage.interfere(action)) return false;
     this.actions = [...this.actions.slice(0, this.done), { atMs: this.atMs, action }];
     this.done++;
     this.latestMs = this.atMs;
@@ -203,7 +203,7 @@ function playOn(stage: Stage, actions: readonly TimedAction[], done: number, toM
   let next = done;
   for (let one = actions[next]; one !== undefined && one.atMs <= toMs; one = actions[next]) {
     stage.advance(one.atMs);
-    stage.perform(one.action);
+    stage.interfere(one.action);
     next++;
   }
   stage.advance(toMs);

@@ -1,3 +1,4 @@
+import { TypedCommands } from '../sim/judges/chronicle/typed-commands.ts';
 import { allJudges } from '../sim/judges/judges.ts';
 import { Observer, type SimNode } from '../sim/observer.ts';
 import type { Plan } from '../sim/plan.ts';
@@ -43,6 +44,10 @@ export class Stage implements ActionTarget {
   isOver = false;
   /** The script has nothing more to do. */
   isPlayed = false;
+  /** The visitor has interfered before the end of the script, which was therefore abandoned. */
+  isDisturbed = false;
+  /** Whether this is a run of `dkvs sim`, which has clients and operators of its own. */
+  readonly isSimRun: boolean;
   /** The nodes that the script has paused for a moment, so that another node wins a race. */
   readonly held = new Set<string>();
   /** The texts that the script has shown to the visitor. */
@@ -51,16 +56,18 @@ export class Stage implements ActionTarget {
   /** @param judges invariant checkers in addition to those of `dkvs sim` */
   constructor(plan: Plan, script: Script, judges: readonly Observer[] = []) {
     const moment = () => ({ atMs: momentAfter(this.atMs), hash: this.hash });
-    this.monitor = new InvariantMonitor([...allJudges(), ...judges], moment);
-    const isSimRun = Number.isFinite(plan.healAtMs);
-    this.recording = new Recording(isSimRun);
+    this.isSimRun = Number.isFinite(plan.healAtMs);
+    const typed = new TypedCommands(plan.limits);
+    const checkers = allJudges(this.isSimRun ? null : typed);
+    this.monitor = new InvariantMonitor([...checkers, ...judges], moment);
+    this.recording = new Recording(this.isSimRun);
     const lastStates = new LastStates(this.cores);
     const world = new World(plan, [this.log, ...this.monitor.members, this.recording, lastStates]);
     this.world = world;
     const { limits } = plan;
     world.network.between = (network, host, process) =>
       new PeerWire(network, host, process, world.scheduler, limits, this.recording);
-    this.callers = new Callers(world, this.recording);
+    this.callers = new Callers(world, this.recording, typed);
     this.script = script(this);
     this.awaited = 0;
   }
@@ -84,8 +91,19 @@ export class Stage implements ActionTarget {
     }
   }
 
-  perform(action: Action): boolean {
-    return !this.isOver && perform(this, action);
+  /**
+   * Performs an action of the visitor. It ends the script, whose next steps and captions rely on a
+   * cluster that nothing else has touched.
+   */
+  interfere(action: Action): boolean {
+    if (this.isOver || !perform(this, action)) return false;
+    if (this.isPlayed) return true;
+    this.awaited = null;
+    this.isPlayed = true;
+    this.isDisturbed = true;
+    for (const name of this.held) perform(this, ['continue', name]);
+    this.held.clear();
+    return true;
   }
 
   private follow(toMs: number): void {

@@ -2,6 +2,7 @@ import type { Index } from '../base/ids.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Role } from '../raft/trace.ts';
 import type { SimServer } from '../sim/server.ts';
+import { exists } from './actions.ts';
 import type { Player } from './player.ts';
 import {
   placeInLogs,
@@ -86,7 +87,7 @@ export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): Vie
   const fromMs = atMs - windowMs;
   const isRecent = (endedAtMs: number | null) => endedAtMs === null || endedAtMs >= fromMs;
   const lastIndex = Math.max(0, ...[...stage.cores.values()].map(({ log }) => log.lastIndex));
-  const nodes = world.servers.filter((server) => server.run > 0 || !server.abandoned);
+  const nodes = world.servers.filter(exists);
   return {
     atMs,
     latestMs,

@@ -1,6 +1,6 @@
 import type { RaftState } from '../../raft/state.ts';
 import type { SimServer } from '../../sim/server.ts';
-import { type Action, serverNamed } from '../actions.ts';
+import { type Action, exists, perform, serverNamed } from '../actions.ts';
 import type { RecordedCall } from '../recording.ts';
 import type { Stage, WaitCondition } from '../stage.ts';
 
@@ -22,7 +22,7 @@ export class Director {
   }
 
   do(...action: Action): void {
-    this.stage.perform(action);
+    perform(this.stage, action);
   }
 
   *wait(ms: number): Acting {
@@ -60,7 +60,7 @@ export class Director {
   }
 
   get names(): readonly string[] {
-    return this.stage.world.servers.map(({ name }) => name);
+    return this.stage.world.servers.filter(exists).map(({ name }) => name);
   }
 
   /** The leader of the latest term. */

@@ -1,5 +1,6 @@
 import type { Observer } from '../observer.ts';
 import { Chronicle } from './chronicle/chronicle.ts';
+import type { TypedCommands } from './chronicle/typed-commands.ts';
 import { ChangesJudge } from './clients/changes.ts';
 import { ClaimJudge } from './clients/claims.ts';
 import { FreshnessJudge } from './clients/freshness.ts';
@@ -36,9 +37,10 @@ import { SuspectJudge } from './storage/suspects.ts';
 /**
  * New judges for one simulated run, in the order in which they hear of each event. The chronicle
  * comes first, because the others read it. SPEC.md explains the invariants.
+ * @param typed for a run in which people send any command
  */
-export function allJudges(): readonly Observer[] {
-  const chronicle = new Chronicle();
+export function allJudges(typed: TypedCommands | null = null): readonly Observer[] {
+  const chronicle = new Chronicle(typed);
   const machines = new StateMachineJudge(chronicle);
   return [
     chronicle,

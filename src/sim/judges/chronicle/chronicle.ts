@@ -2,7 +2,14 @@ import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../../base/entry.t
 import { decodeFeatureLevel } from '../../../base/feature-level.ts';
 import type { Reply } from '../../../base/reply.ts';
 import { aboveCeiling } from '../../../kv/ceiling.ts';
-import { decodeCommand, sessionOf, timeOf, userOf } from '../../../kv/commands/command.ts';
+import {
+  type Command,
+  decodeCommand,
+  sessionOf,
+  timeOf,
+  userOf,
+} from '../../../kv/commands/command.ts';
+import { definitionOf } from '../../../kv/commands/definitions.ts';
 import { SKIPPED } from '../../../kv/skipped-reads.ts';
 import type { Configuration } from '../../../raft/configuration.ts';
 import type { Membership } from '../../../raft/membership.ts';
@@ -25,11 +32,13 @@ import {
   wordsWithSession,
 } from '../../reference/command-text.ts';
 import type { HistoryRange } from '../../reference/history.ts';
-import { ReferenceMachine, RIGHTS_CHANGED } from '../../reference/machine.ts';
-import type { ReplyText } from '../../reference/store.ts';
+import { type Change, ReferenceMachine, RIGHTS_CHANGED } from '../../reference/machine.ts';
+import { agrees, type ReplyText } from '../../reference/store.ts';
 import { CommandInterner, type InternedCommand } from './command-interner.ts';
 import { DurableImage } from './durable-image.ts';
 import { crcOf, LogModel } from './log-model.ts';
+import { PartialReference } from './partial-reference.ts';
+import type { TypedCommands } from './typed-commands.ts';
 
 /**
  * The error for a write above the size limit. The reference machine doesn't know sizes, so it copies this
@@ -78,8 +87,7 @@ export class Chronicle extends Observer {
   readonly commands: (InternedCommand | null)[] = [null];
   /**
    * By index: the reply of the first state machine that applied it, or of `reference` if it has
-   * skipped a read; '' for an entry without a
-   * command.
+   * skipped a read; '' for an entry without a command.
    */
   readonly replies: ReplyText[] = [''];
   /** The reads that were answered without a log entry, in the order of their answers. */
@@ -94,10 +102,32 @@ export class Chronicle extends Observer {
   private readonly clientSessions = new Set<string>();
   /** When a node first applied the last FLUSHALL. */
   flushedAtMs = Number.NEGATIVE_INFINITY;
-  /** The reply of `reference` to the last entry. */
+  /** The reply of `reference` to the last entry; UNKNOWN if it couldn't run the command. */
   expected: ReplyText = '';
   private view: SimWorldView | null = null;
   private roster = new Roster([]);
+  private readonly typed: TypedCommands | null;
+  private readonly partial = new PartialReference(this.reference);
+
+  /**
+   * @param typed for a run in which people send any command. Without it, a command that the reference
+   * machine doesn't implement is an error of the simulator.
+   */
+  constructor(typed: TypedCommands | null = null) {
+    super();
+    this.typed = typed;
+  }
+
+  /** Whether `reference` has seen every change, so that the whole state can be compared with it. */
+  get isReferenceComplete(): boolean {
+    return this.partial.isComplete;
+  }
+
+  /** What the last command has changed; null if that isn't known. A value may be UNKNOWN. */
+  get changes(): readonly Change[] | null {
+    if (this.typed === null) return this.reference.changes;
+    return this.partial.hasLostTrack ? null : this.partial.changes;
+  }
 
   override began(world: SimWorldView): void {
     this.view = world;
@@ -196,7 +226,7 @@ export class Chronicle extends Observer {
     }
   }
 
-  override applied(_node: SimNode, entry: Entry, reply: Reply): void {
+  override applied(node: SimNode, entry: Entry, reply: Reply): void {
     if (entry.index !== this.commands.length) return;
     if (entry.type !== EntryType.Command) {
       const level =
@@ -213,19 +243,40 @@ export class Chronicle extends Observer {
     if (typeof command === 'string') {
       throw new Violation('S22', `committed entry ${entry.index} can't be decoded: ${command}`);
     }
-    const { record, index } = entry;
-    const words = wordsWithSession(command, sessionOf(record, ENTRY_HEADER_BYTES));
-    const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
-    const user = userOf(record, ENTRY_HEADER_BYTES);
     this.reference.refusal = reply === aboveCeiling ? ABOVE_CEILING : null;
-    this.expected = this.reference.apply(words, timeMs, index, user);
+    const known =
+      this.typed === null
+        ? this.follow(entry, command)
+        : this.followTyped(this.typed, node, entry, command, reply);
     this.replies.push(reply === SKIPPED ? this.expected : replyText(reply));
-    this.commandRunsAgain = words[0] === 'ONCE' && !this.reference.hasRunOnce;
-    const known = this.knownCommand(words);
     this.commands.push(known === null ? null : this.interner.intern(knownToClients(known)));
     if (known?.[0] === 'FLUSHALL') this.flushedAtMs = this.world.nowMs;
     this.expired.push(this.reference.expired);
     this.histories.push(this.reference.history.range);
+  }
+
+  /** Applies a command to the reference machine. @returns what `knownCommand` does */
+  private follow({ index, record }: Entry, command: Command): readonly string[] | null {
+    const words = wordsWithSession(command, sessionOf(record, ENTRY_HEADER_BYTES));
+    const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
+    this.expected = this.reference.apply(words, timeMs, index, userOf(record, ENTRY_HEADER_BYTES));
+    this.commandRunsAgain = words[0] === 'ONCE' && !this.reference.hasRunOnce;
+    return this.knownCommand(words);
+  }
+
+  /** Like `follow`, for a command that the reference machine may not implement. */
+  private followTyped(
+    typed: TypedCommands,
+    node: SimNode,
+    { record }: Entry,
+    command: Command,
+    reply: Reply,
+  ): readonly string[] | null {
+    const words = sessionOf(record, ENTRY_HEADER_BYTES) === null ? typed.wordsOf(command) : null;
+    if (definitionOf(command).changesSettings) this.partial.settingsChanged();
+    this.expected = this.partial.apply(node, words, timeOf(record, ENTRY_HEADER_BYTES), reply);
+    const isRefused = reply === aboveCeiling || agrees(replyText(reply), RIGHTS_CHANGED);
+    return words === null || isRefused || !typed.isFollowed(words) ? null : words;
   }
 
   /**
@@ -253,7 +304,7 @@ export class Chronicle extends Observer {
       throw new Violation('S22', `a read that ${node.name} answers can't be decoded: ${command}`);
     }
     this.reads.push({
-      command: this.interner.intern(wordsOf(command)),
+      command: this.interner.intern(this.typed?.wordsOf(command) ?? wordsOf(command)),
       reply: replyText(reply),
       index: node.machine!.lastApplied,
     });

@@ -13,6 +13,13 @@ export interface InternedCommand {
   readonly isRead: boolean;
 }
 
+/** The first word of a command that is identified by its encoding (typed-commands.ts). */
+export const ENCODED_READ = '(READ)';
+export const ENCODED_WRITE = '(WRITE)';
+
+export const isEncoded = ([first]: readonly string[]): boolean =>
+  first === ENCODED_READ || first === ENCODED_WRITE;
+
 /**
  * Separates words in a text. Words are byte strings, so none contains it, and different commands
  * have different texts.
@@ -34,7 +41,11 @@ export class CommandInterner {
     for (let at = 1; at < words.length; at++) text += SEPARATOR + words[at];
     let command = this.byText.get(text);
     if (command === undefined) {
-      command = { number: this.byText.size, words, isRead: isRead(words) };
+      command = {
+        number: this.byText.size,
+        words,
+        isRead: words[0] === ENCODED_READ || isRead(words),
+      };
       this.byText.set(text, command);
       this.byWords.set(words, command);
     }

@@ -67,7 +67,7 @@ export class ChangesJudge extends Judge {
   }
 
   private judge(node: SimNode, when: string): void {
-    if (node.damage.memory) return;
+    if (node.damage.memory || !this.chronicle.isReferenceComplete) return;
     const machine = node.machine!;
     const { histories, reference } = this.chronicle;
     const { begin, next, from, to } = histories[machine.lastApplied]!;

@@ -5,12 +5,13 @@ import { respText } from '../../reference/command-text.ts';
 import { keysOf } from '../../reference/commands.ts';
 import { inCapitals } from '../../reference/store.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
+import { UNKNOWN } from '../chronicle/partial-reference.ts';
 import { CommandJudge } from './command-judge.ts';
 
 /** A key's value from this entry on, until the next version. */
 interface Version {
   readonly index: number;
-  /** The value; undefined after a deletion, and once the key has expired. */
+  /** The value, which may be UNKNOWN; undefined after a deletion, and once the key has expired. */
   readonly value: string | undefined;
 }
 
@@ -54,7 +55,7 @@ export class FreshnessJudge extends CommandJudge {
   override applied(node: SimNode, entry: Entry): void {
     const { index } = entry;
     if (index > this.appliedIndex) {
-      for (const { key, value } of this.chronicle.reference.changes) {
+      for (const { key, value } of this.chronicle.changes ?? []) {
         this.versions.add(key, { index, value });
       }
     }
@@ -85,6 +86,11 @@ export class FreshnessJudge extends CommandJudge {
     const floor = this.floors.get(id) ?? 0;
     this.floors.delete(id);
     const versions = this.versions.of(keysOf(args)[0]!);
+    const isUnknown = ({ value }: Version, at: number) =>
+      value === UNKNOWN && (versions[at + 1]?.index ?? Number.POSITIVE_INFINITY) > floor;
+    // R3 still judges a read of a value that the reference machine doesn't know.
+    const { changes, isReferenceComplete } = this.chronicle;
+    if (!isReferenceComplete && (changes === null || versions.some(isUnknown))) return;
     for (let at = versions.length - 1; at >= -1; at--) {
       const { index, value } = versions[at] ?? { index: 0, value: undefined };
       const isMatch = text === (value === undefined ? '(nil)' : `$${value}`);

@@ -2,6 +2,7 @@ import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, type SimRead, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
+import { UNKNOWN } from '../chronicle/partial-reference.ts';
 import { CommandJudge } from './command-judge.ts';
 
 /** The result of a read, from a log entry or from a node's state, that no client has received yet. */
@@ -65,7 +66,9 @@ export class ReadIndexJudge extends CommandJudge {
     const undelivered =
       this.undelivered[this.chronicle.interner.internOperation(args).number] ?? [];
     // Takes the oldest possible answer, which leaves the later ones to reads invoked later.
-    const at = undelivered.findIndex((each) => each.next > floor && each.text === text);
+    const at = undelivered.findIndex(
+      (each) => each.next > floor && (each.text === text || each.text === UNKNOWN),
+    );
     if (at >= 0) {
       undelivered.splice(at, 1);
       return;

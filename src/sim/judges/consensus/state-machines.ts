@@ -8,6 +8,7 @@ import { type SimNode, Violation } from '../../observer.ts';
 import { replyText } from '../../reference/command-text.ts';
 import { agrees } from '../../reference/store.ts';
 import { crcOf } from '../chronicle/log-model.ts';
+import { UNKNOWN } from '../chronicle/partial-reference.ts';
 import { Judge } from '../judge.ts';
 
 /**
@@ -99,7 +100,8 @@ export class StateMachineJudge extends Judge {
       this.hashes.push(hash);
       return;
     }
-    if (words !== null && reply !== SKIPPED && !agrees(replyText(reply), replies[index]!)) {
+    const isComparable = words !== null && reply !== SKIPPED && replies[index] !== UNKNOWN;
+    if (isComparable && !agrees(replyText(reply), replies[index]!)) {
       throw new Violation(
         'S22',
         `${node.name} replies ${replyText(reply)} to ${words.join(' ')} (entry ${index}), but ` +
@@ -125,16 +127,17 @@ export class StateMachineJudge extends Judge {
     words: readonly string[] | null,
     hash: number,
   ): void {
-    const { expected, reference, replies } = this.chronicle;
+    const { expected, isReferenceComplete, reference, replies } = this.chronicle;
     const text = replies[index];
-    if (!agrees(text!, expected)) {
+    if (expected !== UNKNOWN && !agrees(text!, expected)) {
       throw new Violation(
         'S22',
         `${node.name} replies ${text} to ${words?.join(' ')} (entry ${index}), but the reference ` +
           `machine replies ${expected}`,
       );
     }
-    if (index % HASH_EVERY !== 0 || hash === reference.hash(node.machine!.partsDigest)) return;
+    if (index % HASH_EVERY !== 0 || !isReferenceComplete) return;
+    if (hash === reference.hash(node.machine!.partsDigest)) return;
     throw new Violation(
       'S22',
       `after entry ${index}, the state of ${node.name} has the hash ${hash}, but the reference ` +

@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { SCENES } from '../../src/playground/scenes/scenes.ts';
+import { Session } from '../../src/playground/session.ts';
+import { amount } from '../amount.ts';
+import { BARE_LINES, EXAMPLES, problemsOf, visit } from './visitor.ts';
+
+const SCENE_COUNT = Object.keys(SCENES).length;
+const VISITS = amount('DKVS_PLAYGROUND_VISITS', SCENE_COUNT, 4 * SCENE_COUNT);
+
+function wait(session: Session, ms: number): void {
+  session.receive({ kind: 'go', atMs: session.playback.view.atMs + ms });
+}
+
+describe('with all rules on, there is no verdict and no exception', () => {
+  it(`in ${VISITS} random visits`, () => {
+    for (let seed = 0; seed < VISITS; seed++) {
+      assert.deepEqual(problemsOf(visit(seed)), [], `seed ${seed}`);
+    }
+  });
+
+  for (const [what, lines] of Object.entries({ example: EXAMPLES, 'bare name': BARE_LINES })) {
+    it(`for the ${what} of every command`, () => {
+      const session = new Session('scene=free');
+      for (const line of lines) {
+        session.receive({ kind: 'do', action: ['ask', 'you', line] });
+        wait(session, 40);
+      }
+      wait(session, 5100);
+      assert.deepEqual(problemsOf(session), []);
+      assert.ok(session.playback.view.calls.every(({ answer }) => answer !== null));
+    });
+  }
+
+  it('in links of released builds', () => {
+    const links = [
+      'scene=replication&do=1207~kill~n2&at=4207',
+      'scene=free&do=1500~ask~you~KEYS%20*&at=2000',
+      'scene=figure-8&do=2000~cut~n1~n3&do=2100~add~n6&at=3700',
+      'sim=1&seconds=6&do=2000~kill~n1&at=6500',
+    ];
+    for (const link of links) {
+      const session = new Session(link);
+      assert.deepEqual(problemsOf(session), []);
+      assert.equal(session.playback.story, link);
+    }
+  });
+});
