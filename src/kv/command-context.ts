@@ -19,6 +19,7 @@ import type { KeptItem } from './memory/keyspace.ts';
 import { bytesWithMargin } from './memory-margin.ts';
 import type { ChangedSettings } from './redis-settings.ts';
 import { ReplicatedState } from './replicated-state.ts';
+import { microsecondsOf, nextScriptTime } from './script-time.ts';
 import type { ScriptCache } from './scripts/script-cache.ts';
 import type { ScriptEngine } from './scripts/script-call.ts';
 import type { Sessions } from './sessions/sessions.ts';
@@ -97,13 +98,14 @@ export class CommandContext extends ReplicatedState {
     this.parts.keyEvents = bits;
   }
 
-  /** Settings of Redis that have no effect, but that clients have set. */
+  /** The other settings that clients have set: `script-steps-max`, and those that have no effect. */
   get settings(): ChangedSettings {
     return this.parts.settings;
   }
 
   set settings(changed: ChangedSettings) {
     this.parts.settings = changed;
+    this.adoptSettings();
   }
 
   /** The change feed, for reading. */
@@ -120,6 +122,15 @@ export class CommandContext extends ReplicatedState {
    *  log, its own time if that is later. */
   get timeMs(): number {
     return this.reading === null ? this.clockMs : Math.max(this.clockMs, this.reading.timeMs);
+  }
+
+  /** The reply to TIME in a script, in µs since 1970. Each call changes the state (script-time.ts). */
+  takeScriptTime(): bigint {
+    const { clockMs, parts } = this;
+    if (this.featureLevel < LEVEL_WITH.risingScriptTime) return microsecondsOf(clockMs);
+    assert(this.reading === null, () => 'a read changes the state');
+    parts.scriptTimeUs = nextScriptTime(parts.scriptTimeUs, clockMs);
+    return parts.scriptTimeUs;
   }
 
   /** The limit on `dataBytes`; 0: none. Above it, no command may add data. */
@@ -370,7 +381,10 @@ export class CommandContext extends ReplicatedState {
     const { currentKeyspace: keyspace } = this;
     const exists = keyspace.has(key);
     if (exists) this.changeKey(DEL, key);
-    else if (!keyspace.hasDue) this.keep(key);
+    else if (!keyspace.hasDue && this.featureLevel < LEVEL_WITH.undoWithoutMissingKeys) {
+      // Nothing has to be undone, but older builds count these steps.
+      this.keep(key);
+    }
     return exists;
   }
 

@@ -25,6 +25,7 @@ import { KEY_OVERHEAD_BYTES, Keyspace } from './memory/keyspace.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import { mix } from './murmur3.ts';
 import { Removals } from './removals.ts';
+import { entryWorkFor, scriptStepsOf } from './script-steps.ts';
 import { stateHash } from './snapshot/state-hash.ts';
 import { encodeParts, noParts, partsDigest, type StateParts } from './snapshot/state-parts.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
@@ -91,6 +92,8 @@ export class ReplicatedState {
   private currentRevision: Revision = revision(0);
   private appliedIndex: Index = INDEX_ZERO;
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
+  /** Follows from the settings and the feature level (`adoptSettings`). */
+  private stepsMax = scriptStepsOf(this.parts.settings, this.level);
   /** Whether the current entry has changed a key, and so has already incremented the revision. */
   private hasChanged = false;
   /** Records the old values of keys during `attempt`; otherwise null. */
@@ -139,6 +142,11 @@ export class ReplicatedState {
    *  expired; Infinity if no key has a deadline. */
   get earliestDeadlineMs(): number {
     return this.currentKeyspace.earliestDeadlineMs;
+  }
+
+  /** The steps that a script may take. */
+  get scriptStepsMax(): number {
+    return this.stepsMax;
   }
 
   /** The size of the data: see `Keyspace.dataBytes`. */
@@ -217,10 +225,12 @@ export class ReplicatedState {
     return this.held + (this.undo?.heapBytes ?? 0);
   }
 
-  /** Runs `action`, and undoes all changes of keys and all messages if it returns false. */
+  /** Runs `action`, and undoes its changes of keys, its messages and its calls of TIME if it returns
+   *  false. */
   attempt(action: () => boolean): void {
     const { currentRevision, hasChanged, hasShrunkCollection, expired, parts, publications } = this;
     const outer = this.level >= LEVEL_WITH.nestedUndo ? this.undo : null;
+    const { scriptTimeUs } = parts;
     const mark = parts.history.mark();
     const { count } = publications;
     const updated = this.updated.mark();
@@ -236,6 +246,7 @@ export class ReplicatedState {
       return;
     }
     undo.undo();
+    parts.scriptTimeUs = scriptTimeUs;
     parts.history.returnTo(mark);
     publications.truncate(count);
     this.currentRevision = currentRevision;
@@ -252,11 +263,18 @@ export class ReplicatedState {
   raiseFeatureLevel(level: FeatureLevel): void {
     if (level <= this.level) return;
     this.level = level;
-    if (level >= LEVEL_WITH.measuredWork) this.work.enforce(this.limits.entryWorkMax);
+    this.adoptSettings();
     const { history, users } = this.parts;
     users.raiseFeatureLevel(level);
     if (level < LEVEL_WITH.changeFeed || history.isRecording) return;
     history.begin(revision(this.currentRevision + 1));
+  }
+
+  /** Must follow each change of the settings or of the feature level. */
+  protected adoptSettings(): void {
+    this.stepsMax = scriptStepsOf(this.parts.settings, this.level);
+    if (this.level < LEVEL_WITH.measuredWork) return;
+    this.work.enforce(entryWorkFor(this.stepsMax, this.limits.entryWorkMax));
   }
 
   protected changeKey(code: ChangeCode, key: Uint8Array, deadlineMs = NO_DEADLINE): void {
@@ -403,6 +421,7 @@ export class ReplicatedState {
     this.currentRevision = state.revision;
     this.appliedIndex = lastApplied;
     this.raiseFeatureLevel(state.featureLevel);
+    this.adoptSettings();
     this.parts.users.raiseFeatureLevel(this.level);
     this.advanceClock(state.clockMs);
   }

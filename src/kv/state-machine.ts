@@ -34,6 +34,7 @@ import type { HashKey } from './memory/half-sip-hash.ts';
 import type { Item } from './memory/item.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import { shownSettings } from './redis-settings.ts';
+import { SCRIPT_STEPS_SETTING } from './script-steps.ts';
 import { ScriptHost } from './scripts/script-host.ts';
 import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
@@ -183,9 +184,10 @@ export class StateMachine {
     return this.state.keyEvents;
   }
 
-  /** What `CONFIG GET` shows of Redis's settings that have no effect. */
+  /** What `CONFIG GET` shows of Redis's settings that have no effect, and of the steps of scripts. */
   get shownSettings(): readonly (readonly [string, string])[] {
-    return shownSettings(this.state.settings);
+    const { scriptStepsMax, settings } = this.state;
+    return shownSettings(new Map([...settings, [SCRIPT_STEPS_SETTING, String(scriptStepsMax)]]));
   }
 
   /** The messages that this node still has to deliver to its subscribers. */

@@ -15,6 +15,8 @@ export interface ScriptLimits {
   /** A block costs a step for each name, constant and operation in it, each time that it runs. Functions
    *  with long arguments cost more. */
   readonly stepsMax: number;
+  /** What the error about too many steps adds. */
+  readonly stepsAdvice: string;
   /** Bytes that the script allocates for strings, tables and functions, including those that it no
    *  longer uses. JavaScript has no strings of 512 MiB or more, so this must be less. */
   readonly allocatedBytesMax: number;
@@ -36,6 +38,7 @@ const firstLimits: ScriptLimits = {
   sourceBytesMax: 64 * KIB,
   nestingMax: 200,
   stepsMax: 1_000_000,
+  stepsAdvice: '',
   allocatedBytesMax: 64 * MIB,
   memoryBytesMax: Number.POSITIVE_INFINITY,
   callDepthMax: 3000,
@@ -55,7 +58,13 @@ const secondLimits: ScriptLimits = {
 export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
   1: firstLimits,
   2: secondLimits,
-  3: { ...secondLimits, memoryBytesMax: 128 * MIB, countsAllWork: true },
+  3: {
+    ...secondLimits,
+    stepsMax: 40_000_000,
+    stepsAdvice: ' (CONFIG SET script-steps-max raises the limit)',
+    memoryBytesMax: 128 * MIB,
+    countsAllWork: true,
+  },
 };
 
 /** After this many steps, about 1 ms, the node gets a chance to send heartbeats. */

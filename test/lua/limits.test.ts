@@ -17,7 +17,7 @@ const endless: readonly [source: string, limits: Partial<ScriptLimits>, error: R
   ['for i = 1, 1/0 do end', { stepsMax: 1000 }, /more than 1000 steps/],
   ['while true do pcall(error) end', { stepsMax: 1000 }, /more than 1000 steps/],
   ["return ('a?'):rep(30):find(('a?'):rep(30) .. 'b')", { stepsMax: 10_000 }, /10000 steps/],
-  ["return ('a'):rep(100):find(('.-'):rep(20) .. 'b')", {}, /20000000 steps/],
+  ["return ('a'):rep(100):find(('.-'):rep(20) .. 'b')", { stepsMax: 20_000_000 }, /20000000 steps/],
   ["local s = ('x'):rep(1e6) while true do if s < s .. 'a' then end end", {}, /allocates|steps/],
   ["local s = 'x' while true do s = s .. s end", {}, /allocates more than 268435456 bytes/],
   ["return ('x'):rep(1e15)", {}, /allocates more than/],

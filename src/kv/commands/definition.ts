@@ -100,7 +100,8 @@ type Parsed<K, T> =
   | ({ readonly kind: 'delrev' } & DeleteAtRevision)
   | SetExpiring
   | ({ readonly kind: 'settings' } & Settings)
-  | ({ readonly kind: 'newersettings' } & SettingsV2);
+  | ({ readonly kind: 'newersettings' } & SettingsV2)
+  | ({ readonly kind: 'settingsv3' } & SettingsV2);
 
 interface EarlierForm {
   readonly kind: 'ttl';
@@ -128,7 +129,7 @@ export interface Settings {
 
 interface SettingsV2 extends Settings {
   readonly changesEvents: boolean;
-  /** Settings of Redis that have no effect (`encodeSettings`). */
+  /** The other settings (`encodeSettings`). */
   readonly others: Uint8Array;
 }
 

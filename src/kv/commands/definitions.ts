@@ -5,7 +5,7 @@ import * as blockingPops from './blocking/pops.ts';
 import type { Waiting } from './blocking/waiting.ts';
 import * as access from './cluster/access.ts';
 import * as publish from './cluster/publish.ts';
-import { configSet, settings, settingsV2 } from './cluster/settings.ts';
+import { configSet, settings, settingsV2, settingsV3 } from './cluster/settings.ts';
 import { stateCheck, tick } from './cluster/tick.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
@@ -266,6 +266,7 @@ const internalOperations = [
   values.delrev,
   settings,
   settingsV2,
+  settingsV3,
 ] as const;
 
 /** A command of the log. Its byte strings are slices of larger buffers: copy what you keep. */

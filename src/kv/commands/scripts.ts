@@ -61,6 +61,12 @@ function callOf({ isReadOnly, keyCount, words, ...limits }: CallFields): ScriptC
   return { isReadOnly, keys: texts.slice(0, keyCount), argv: texts.slice(keyCount), limits };
 }
 
+/** Runs a script of the cache. Below feature level 8, using a script doesn't delay its eviction. */
+function runStored(state: CommandContext, sha: string, source: string, call: CallFields): Reply {
+  if (state.featureLevel >= LEVEL_WITH.scriptCacheByUse) state.scripts.markUsed(sha);
+  return state.scriptEngine.run(source, callOf(call));
+}
+
 /** Parses EVALSHA. As in Redis, an argument that can't be a SHA-1 is refused before the number of keys is
  *  checked. */
 function parseShaCall(
@@ -82,7 +88,7 @@ const scripting = {
 } as const;
 const evalFlags = ['noscript', 'stale', 'movablekeys'] as const;
 const DIFFERENCES =
-  'A script that fails or is stopped changes nothing. It is stopped after twenty million steps, about a second at most.';
+  'A script that fails or is stopped changes nothing. It is stopped after `script-steps-max` steps, by default a few seconds at most.';
 
 export const evaluate = defineCommand({
   ...scripting,
@@ -107,7 +113,7 @@ export const evaluate = defineCommand({
     const sha = state.scriptEngine.check(source);
     if (typeof sha !== 'string') return sha;
     state.scripts.evaluate(sha, source);
-    return state.scriptEngine.run(source, callOf(command));
+    return runStored(state, sha, source, command);
   },
 });
 
@@ -127,8 +133,9 @@ export const evaluateSha = defineCommand({
   encoding: fields(callFields),
   parse: (args, limits) => parseShaCall(args, limits, false),
   apply(state, command) {
-    const source = state.scripts.sourceOf(byteString(command.script).toLowerCase());
-    return source === undefined ? noScript : state.scriptEngine.run(source, callOf(command));
+    const sha = byteString(command.script).toLowerCase();
+    const source = state.scripts.sourceOf(sha);
+    return source === undefined ? noScript : runStored(state, sha, source, command);
   },
 });
 
@@ -182,7 +189,7 @@ export const scriptLoad = defineCommand({
   flags: ['noscript', 'stale'],
   complexity: 'O(N) with N being the length in bytes of the script body.',
   remark:
-    'The cluster keeps up to 10,000 loaded scripts, in all 16 MiB, and the last 500 of EVAL. They ' +
+    'The cluster keeps up to 10,000 loaded scripts, in all 16 MiB, and the 500 of EVAL that were used last. They ' +
     'survive restarts.',
   opcode: 112,
   encoding: fields({ script: 'rest' }),

@@ -1,6 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { array, bulk, error, OK, PONG, type Reply } from '../../base/reply.ts';
+import type { CommandContext } from '../command-context.ts';
 import { databaseOutOfRange, wrongArity } from '../commands/errors.ts';
 
 const wrongCount = error('ERR Wrong number of args calling Redis command from script');
@@ -24,11 +25,11 @@ export const isNodeCommand = (name: Uint8Array): boolean => nodeCommands.has(nam
 
 /** Answers TIME, PING, ECHO and SELECT, which aren't replicated commands but are allowed in scripts.
  *  @returns null for any other command */
-export function plainCommand(args: readonly Uint8Array[], clockMs: number): Reply | null {
+export function plainCommand(args: readonly Uint8Array[], state: CommandContext): Reply | null {
   const operand = args[1] === undefined ? '' : byteString(args[1]);
   switch (nameOf(args[0]!)) {
     case 'time':
-      return args.length === 1 ? timeOf(clockMs) : wrongCount;
+      return args.length === 1 ? timeOf(state.takeScriptTime()) : wrongCount;
     case 'ping':
       if (args.length > 2) return wrongArity('ping');
       return args.length === 1 ? PONG : bulk(operand);
@@ -43,8 +44,6 @@ export function plainCommand(args: readonly Uint8Array[], clockMs: number): Repl
   }
 }
 
-/** The time of the log, as Redis's TIME returns it: seconds, and microseconds in that second. */
-function timeOf(clockMs: number): Reply {
-  const seconds = Math.floor(clockMs / 1000);
-  return array([bulk(String(seconds)), bulk(String((clockMs - seconds * 1000) * 1000))]);
-}
+/** A time as Redis's TIME returns it: seconds, and microseconds in that second. */
+const timeOf = (timeUs: bigint): Reply =>
+  array([bulk(String(timeUs / 1_000_000n)), bulk(String(timeUs % 1_000_000n))]);

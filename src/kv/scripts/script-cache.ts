@@ -5,7 +5,7 @@ import { mix, murmur3 } from '../murmur3.ts';
 
 /** The limits are part of the state machine: a node with others would come to another state. */
 export interface ScriptCacheLimits {
-  /** The limits for scripts from EVAL. Above them, the oldest script is evicted. */
+  /** The limits for scripts from EVAL. Above them, the least recently used script is evicted. */
   readonly countMax: number;
   readonly bytesMax: number;
   /** The limits for scripts from SCRIPT LOAD, which are never evicted. */
@@ -31,7 +31,7 @@ export class ScriptCache {
   private readonly limits: ScriptCacheLimits;
   private readonly loaded = new Map<string, string>();
   private loadedBytes = 0;
-  /** Oldest first. */
+  /** In the order of eviction. Snapshots keep it. */
   private readonly evaluated = new Map<string, string>();
   private evaluatedBytes = 0;
 
@@ -78,6 +78,15 @@ export class ScriptCache {
     }
   }
 
+  /** Makes a script the last one to be evicted. That changes the state, so a read that some nodes skip,
+   *  such as SCRIPT EXISTS, must not call it. */
+  markUsed(sha: string): void {
+    const source = this.evaluated.get(sha);
+    if (source === undefined) return;
+    this.evaluated.delete(sha);
+    this.evaluated.set(sha, source);
+  }
+
   private forget(sha: string): void {
     const source = this.evaluated.get(sha);
     if (source === undefined) return;
@@ -97,16 +106,16 @@ export class ScriptCache {
   /** Checks that each source in memory still has its SHA-1. */
   *reread(findings: RereadFindings): Reread {
     for (const scripts of [this.loaded, this.evaluated]) {
-      let left = scripts.size;
-      for (const [sha, source] of scripts) {
-        if (left-- === 0) break;
+      // Entries that are applied meanwhile change the order, so this walks over a copy.
+      for (const [sha, source] of [...scripts]) {
         findings.compare(shareOf(sha1Hex(bytesOf(source)), LOADED), shareOf(sha, LOADED));
         yield source.length;
       }
     }
   }
 
-  /** For a snapshot: flags u8 (1: loaded) · hash, 40 bytes · length u32 · source; the oldest first. */
+  /** For a snapshot: flags u8 (1: loaded) · hash, 40 bytes · length u32 · source; in the order of
+   *  eviction. */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.size * (SHA_CHARS + 5) + this.bytes);
     const write = (flags: number, scripts: ReadonlyMap<string, string>) => {

@@ -74,6 +74,8 @@ export class ScriptHost implements ScriptEngine {
   private readonly state: CommandContext;
   private runner: ScriptRunner;
   private edition: Edition = 1;
+  /** The steps that `runner` allows. */
+  private stepsMax = 0;
   private compiled = new CompiledScripts();
   private limits: CommandLimits | null = null;
   private isReadOnly = false;
@@ -97,10 +99,11 @@ export class ScriptHost implements ScriptEngine {
 
   private newRunner(): ScriptRunner {
     const { edition, state } = this;
+    this.stepsMax = state.scriptStepsMax;
     return new ScriptRunner(
       (args, machine) => this.execute(args, machine),
       edition,
-      scriptLimits[edition],
+      { ...scriptLimits[edition], stepsMax: this.stepsMax },
       () => state.whileBusy(),
     );
   }
@@ -153,6 +156,7 @@ export class ScriptHost implements ScriptEngine {
       this.runner = this.newRunner();
       this.compiled = new CompiledScripts();
     }
+    if (state.scriptStepsMax !== this.stepsMax) this.runner = this.newRunner();
     const known = entry.compiled.get(source);
     if (known !== undefined) return known;
     // A transaction with more scripts than a cache holds may have each of them compiled many times.
@@ -191,7 +195,7 @@ export class ScriptHost implements ScriptEngine {
     // Nodes of an older build don't know the command, and all have to come to the same result.
     if (spec === undefined || spec.featureLevel > state.featureLevel) {
       if (isNodeCommand(args[0]!)) return notAllowed;
-      return plainCommand(args, state.clockMs) ?? unknownCommand;
+      return plainCommand(args, state) ?? unknownCommand;
     }
     if (!arityFits(spec, args.length)) return wrongCount;
     if (spec.flags.includes('noscript')) return notAllowed;

@@ -6,6 +6,7 @@ import { EVENTS_MAX } from '../changes/key-events.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { type ChangedSettings, decodeSettings, encodeSettings } from '../redis-settings.ts';
 import { Removals } from '../removals.ts';
+import { decodeScriptTime, encodeScriptTime, NO_SCRIPT_TIME } from '../script-time.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { Sessions } from '../sessions/sessions.ts';
 import { MalformedState, type StatePart, UnknownState } from './state-stream.ts';
@@ -17,9 +18,11 @@ const SESSIONS = 20;
 const OWNERS = 25;
 const DATA_BYTES_MAX = 30;
 const SCRIPTS = 40;
+/** From feature level 8. */
+const SCRIPT_TIME = 45;
 const KEY_EVENTS = 50;
 const USERS = 60;
-/** Settings of Redis that have no effect. */
+/** Settings of Redis that have no effect, and from feature level 8 `script-steps-max`. */
 const SETTINGS = 70;
 const HISTORY = 100;
 
@@ -30,9 +33,11 @@ export interface StateParts {
   /** See `CommandContext.dataBytesMax`. */
   dataBytesMax: number;
   readonly scripts: ScriptCache;
+  /** The latest reply of TIME in a script (script-time.ts). */
+  scriptTimeUs: bigint;
   /** Which changes are published (changes/key-events.ts). */
   keyEvents: number;
-  /** Settings of Redis that have no effect, but that clients have set. */
+  /** The other settings that clients have set: `script-steps-max`, and those that have no effect. */
   settings: ChangedSettings;
   readonly users: Users;
   readonly history: History;
@@ -43,6 +48,7 @@ export const noParts = (): StateParts => ({
   sessions: new Sessions(),
   dataBytesMax: 0,
   scripts: new ScriptCache(),
+  scriptTimeUs: NO_SCRIPT_TIME,
   keyEvents: 0,
   settings: new Map(),
   users: new Users(),
@@ -52,12 +58,14 @@ export const noParts = (): StateParts => ({
 /** What the parts add to the digest of the state. Removals and the history are left out, because they
  *  follow from the changes of keys. */
 export function partsDigest(parts: StateParts): number {
-  const { sessions, dataBytesMax, scripts, keyEvents, settings, users } = parts;
+  const { sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } = parts;
+  const time =
+    scriptTimeUs === NO_SCRIPT_TIME ? 0 : murmur3(encodeScriptTime(scriptTimeUs), 0, 8, 4);
   const limit = dataBytesMax === 0 ? 0 : mix(1, dataBytesMax);
   const events = keyEvents === 0 ? 0 : mix(2, keyEvents);
   const texts = encodeSettings(settings);
   const others = texts.length === 0 ? 0 : murmur3(texts, 0, texts.length, 3);
-  return (sessions.digest + limit + scripts.digest + events + others + users.digest) | 0;
+  return (sessions.digest + limit + scripts.digest + time + events + others + users.digest) | 0;
 }
 
 /** Empty parts are left out. */
@@ -70,6 +78,9 @@ export function encodeParts(state: StateParts): readonly StatePart[] {
   if (owners.length > 0) parts.push({ tag: OWNERS, bytes: owners });
   if (dataBytesMax > 0) parts.push({ tag: DATA_BYTES_MAX, bytes: encodeU64(dataBytesMax) });
   if (scripts.size > 0) parts.push({ tag: SCRIPTS, bytes: scripts.encode() });
+  if (state.scriptTimeUs !== NO_SCRIPT_TIME) {
+    parts.push({ tag: SCRIPT_TIME, bytes: encodeScriptTime(state.scriptTimeUs) });
+  }
   if (keyEvents > 0) parts.push({ tag: KEY_EVENTS, bytes: encodeU64(keyEvents) });
   if (settings.size > 0) parts.push({ tag: SETTINGS, bytes: encodeSettings(settings) });
   if (users.changes > 0) parts.push({ tag: USERS, bytes: users.encode() });
@@ -94,7 +105,8 @@ export function partsWithHistoryFrom(
  *  lose data. */
 export function decodeParts(parts: readonly StatePart[]): StateParts {
   const state = noParts();
-  let { removals, sessions, dataBytesMax, scripts, keyEvents, settings, users } = state;
+  let { removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } =
+    state;
   const history: Uint8Array[] = [];
   const owners = parts.find(({ tag }) => tag === OWNERS)?.bytes;
   for (const { tag, bytes } of parts) {
@@ -103,6 +115,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     else if (tag === OWNERS) continue;
     else if (tag === DATA_BYTES_MAX) dataBytesMax = decodeU64(bytes) ?? malformed('limits');
     else if (tag === SCRIPTS) scripts = ScriptCache.decode(bytes) ?? malformed('scripts');
+    else if (tag === SCRIPT_TIME) scriptTimeUs = decodeScriptTime(bytes) ?? malformed('times');
     else if (tag === KEY_EVENTS) keyEvents = decodeU64(bytes, EVENTS_MAX) ?? malformed('events');
     else if (tag === SETTINGS) settings = decodeSettings(bytes);
     else if (tag === USERS) users = Users.decode(bytes) ?? malformed('users');
@@ -111,7 +124,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   }
   const changes = History.decode(history) ?? malformed('changes');
   return {
-    ...{ removals, sessions, dataBytesMax, scripts, keyEvents, settings, users },
+    ...{ removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users },
     history: changes,
   };
 }

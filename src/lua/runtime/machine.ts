@@ -84,7 +84,8 @@ export class Machine {
     this.stepsLeft -= count;
     if (this.stepsLeft >= 0) return;
     if (this.stepsLeft + this.laterSteps < 0) {
-      throw new LimitExceeded(`the script takes more than ${this.limits.stepsMax} steps`);
+      const { stepsAdvice, stepsMax } = this.limits;
+      throw new LimitExceeded(`the script takes more than ${stepsMax} steps${stepsAdvice}`);
     }
     this.beginSlice();
     this.whileBusy();

@@ -301,6 +301,10 @@ export function replyText(reply: Reply): ReplyText {
     case 'map':
     case 'pairs':
       return `[${reply.entries.flat().map(replyText).join(' ')}]`;
+    case 'blob':
+      return `$${byteString(reply.bytes)}`;
+    case 'verbatim':
+      return `$${reply.bytes}`;
     default:
       throw new Error(`no command of the reference machine returns the reply ${reply.kind}`);
   }

@@ -85,6 +85,8 @@ export class ReferenceMachine implements Store {
   private created = 0;
   private changed = false;
   private clockMs = 0;
+  /** The latest reply to TIME in a script. */
+  private timeUs = 0;
 
   /** The cluster's level has risen. */
   raiseFeatureLevel(level: FeatureLevel): void {
@@ -143,6 +145,12 @@ export class ReferenceMachine implements Store {
 
   get nowMs(): number {
     return this.clockMs;
+  }
+
+  takeTimeUs(): number {
+    if (this.featureLevel < LEVEL_WITH.risingScriptTime) return this.clockMs * 1000;
+    this.timeUs = Math.max(this.clockMs * 1000, this.timeUs + 1);
+    return this.timeUs;
   }
 
   /**

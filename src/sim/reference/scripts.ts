@@ -103,6 +103,19 @@ export const SCRIPTS = {
       return left % 3 === 0 ? '-BROKE' : job;
     },
   ),
+  /** KEYS: a key, which gets the time in µs. ARGV: "fail" if the script is to fail afterwards. */
+  stampTime: known(
+    "local t = redis.call('TIME') local us = t[1] .. string.format('%06d', t[2]) " +
+      "redis.call('SET', KEYS[1], us) " +
+      "if ARGV[1] == 'fail' then error({ err = 'BROKE as asked' }) end return us",
+    (store, [key], [wish]) => {
+      // A script that fails is undone, so it hasn't used up a time.
+      if (wish === 'fail') return '-BROKE';
+      const us = `${store.takeTimeUs!()}`.padStart(7, '0');
+      store.set(key!, us, null);
+      return bulk(us);
+    },
+  ),
   /** KEYS: any number. Returns the value of the last one, after it has deleted the others. */
   keepLast: known(
     "for i = 1, #KEYS - 1 do redis.call('DEL', KEYS[i]) end return redis.call('GET', KEYS[#KEYS])",
@@ -190,6 +203,10 @@ class Draft implements Store {
 
   get nowMs(): number {
     return this.store.nowMs;
+  }
+
+  takeTimeUs(): number {
+    return this.store.takeTimeUs!();
   }
 
   get(key: string): string | undefined {

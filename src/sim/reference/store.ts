@@ -7,6 +7,9 @@ import type { CollectionStore } from './collections.ts';
 export interface Store extends CollectionStore {
   /** The latest time in the log. */
   readonly nowMs: number;
+  /** The reply to TIME in a script, in µs. From feature level 8, each call gives a later one. Absent
+   *  in a model of single keys, because the reply depends on the scripts of all keys. */
+  takeTimeUs?(): number;
   /**
    * The key's value; undefined only if it doesn't exist. For a collection, the text is of no use to
    * clients.

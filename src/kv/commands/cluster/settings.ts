@@ -1,7 +1,9 @@
 import { byteString } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { type ErrorReply, error, OK } from '../../../base/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
 import { decodeSettings, encodeSettings, settingWithoutEffect } from '../../redis-settings.ts';
+import { parseScriptSteps, SCRIPT_STEPS_SETTING } from '../../script-steps.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand, defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
@@ -47,11 +49,11 @@ export const configSet = defineCommand({
   group: 'server',
   keys: NO_KEYS,
   remark:
-    'Sets `maxmemory` and `notify-keyspace-events`, for the whole cluster. Settings of how Redis stores ' +
+    'Sets `maxmemory`, `notify-keyspace-events` and `script-steps-max`, for the whole cluster. Settings of how Redis stores ' +
     'data and does its work, such as `hash-max-listpack-entries` and `hz`, are accepted without effect. ' +
     '`appendonly`, `save` and `maxmemory-policy` can only have the value that DKVS always has. The size of the data counts ' +
     'the lengths of keys and values and 64 bytes per key. Above `maxmemory`, as in 2gb, commands that ' +
-    'would add data return an OOM error; all others work, and nothing is evicted.',
+    'would add data return an OOM error; all others work, workers can take jobs, and nothing is evicted.',
   featureLevel: 2,
   opcode: 90,
   encoding: fields({ dataBytesMax: 'u64' }),
@@ -72,7 +74,7 @@ export const configSet = defineCommand({
         if (keyEvents === null) return failed('notify-keyspace-events', BAD_EVENTS);
       } else {
         const name = byteString(args[i]!.subarray(0, SHOWN_MAX)).toLowerCase();
-        const setting = settingWithoutEffect(name, text);
+        const setting = otherSetting(name, text);
         if (typeof setting === 'string') return failed(name, setting);
         if (others.has(setting.name)) return failed(name, 'duplicate parameter');
         others.set(setting.name, setting.value);
@@ -87,13 +89,23 @@ export const configSet = defineCommand({
     if (others.size === 0 && (changes.keyEvents & ~EARLIER_EVENTS) === 0) {
       return { kind: 'settings', ...changes };
     }
-    return { kind: 'newersettings', ...changes, changesEvents, others: encodeSettings(others) };
+    const all = { ...changes, changesEvents, others: encodeSettings(others) };
+    return others.has(SCRIPT_STEPS_SETTING)
+      ? { kind: 'settingsv3', ...all }
+      : { kind: 'newersettings', ...all };
   },
   apply(state, { dataBytesMax }) {
     state.dataBytesMax = dataBytesMax;
     return OK;
   },
 });
+
+/** @returns the name and value to store, or an explanation if the value isn't allowed */
+function otherSetting(name: string, text: string): ReturnType<typeof settingWithoutEffect> {
+  if (name !== SCRIPT_STEPS_SETTING) return settingWithoutEffect(name, text);
+  const steps = parseScriptSteps(text);
+  return typeof steps === 'string' ? steps : { name, value: String(steps) };
+}
 
 const BAD_EVENTS = "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.";
 
@@ -131,4 +143,16 @@ export const settingsV2 = defineOperation({
     if (others.length > 0) state.settings = new Map([...state.settings, ...decodeSettings(others)]);
     return OK;
   },
+});
+
+/** The log entry for a CONFIG SET with `script-steps-max`. Older builds would store that setting, but
+ *  ignore it. */
+export const settingsV3 = defineOperation({
+  name: 'settingsv3',
+  examples: ['config set script-steps-max 100000000'],
+  opcode: 93,
+  encoding: settingsV2.encoding,
+  featureLevel: LEVEL_WITH.scriptStepsSetting,
+  changesSettings: true,
+  apply: settingsV2.apply,
 });

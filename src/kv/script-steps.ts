@@ -1,0 +1,38 @@
+import { type FeatureLevel, LEVEL_WITH } from '../base/feature-level.ts';
+import { NEWEST_EDITION } from '../lua/edition.ts';
+import { scriptLimits } from '../lua/limits.ts';
+import type { ChangedSettings } from './redis-settings.ts';
+
+/*
+ * The setting `script-steps-max`: how many steps (lua/limits.ts) a script may take. A script must stop at
+ * the same step on all nodes, so the setting is a part of the state, and only CONFIG SET changes it.
+ */
+
+export const SCRIPT_STEPS_SETTING = 'script-steps-max';
+const DEFAULT_STEPS = scriptLimits[NEWEST_EDITION].stepsMax;
+const LOWEST_STEPS = 1000;
+const HIGHEST_STEPS = 2_000_000_000;
+
+/** @returns an explanation if CONFIG SET can't accept the text */
+export function parseScriptSteps(text: string): number | string {
+  if (!/^\d{1,18}$/.test(text)) return "argument couldn't be parsed into an integer";
+  const steps = Number(text);
+  return steps >= LOWEST_STEPS && steps <= HIGHEST_STEPS
+    ? steps
+    : `argument must be between ${LOWEST_STEPS} and ${HIGHEST_STEPS} inclusive`;
+}
+
+/** The steps that a script may take in a cluster with these settings. */
+export function scriptStepsOf(settings: ChangedSettings, level: FeatureLevel): number {
+  if (level < LEVEL_WITH.secondLuaEdition) return scriptLimits[1].stepsMax;
+  if (level < LEVEL_WITH.scriptStepsSetting) return scriptLimits[2].stepsMax;
+  const steps = parseScriptSteps(settings.get(SCRIPT_STEPS_SETTING) ?? '');
+  return typeof steps === 'number' ? steps : DEFAULT_STEPS;
+}
+
+/**
+ * The most work (work.ts) of one entry. The default holds a script with the default steps, so it grows in
+ * proportion to them. Otherwise the commands of a script would fail before its steps are used up.
+ */
+export const entryWorkFor = (stepsMax: number, entryWorkMax: number): number =>
+  Math.ceil(entryWorkMax * Math.max(1, stepsMax / DEFAULT_STEPS));
