@@ -11,9 +11,11 @@ export const redis = JSON.parse(
 const titles = {
   string: 'Strings',
   bitmap: 'Bitmaps',
+  hyperloglog: 'HyperLogLogs',
   hash: 'Hashes',
   set: 'Sets',
   'sorted-set': 'Sorted sets',
+  geo: 'Geospatial indexes',
   list: 'Lists',
   stream: 'Streams',
   generic: 'Keys',
@@ -31,7 +33,6 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 | status | meaning |
 | --- | --- |
 | supported | works as in Redis, except for the differences named |
-| planned | returns an error; will be added |
 | out of scope | returns \`ERR unknown command\` |
 
 ## Differences from Redis
@@ -68,40 +69,36 @@ Every node, leader or not, answers \`WAIT\` and the commands about connections, 
 - \`CONFIG GET\` knows many Redis settings, the default of \`--reads\`, and many limits of the node: \`CONFIG GET *-max\`. Which ones \`CONFIG SET\` changes is [below](#others).
 `;
 
-/** @param {{ name: string }[]} commands @param {{ name: string, lack: string }[]} planned */
-export function commandDocs(commands, planned) {
+/** @param {{ name: string }[]} commands */
+export function commandDocs(commands) {
   const known = new Map(commands.map((spec) => [spec.name, spec]));
-  const lacks = new Map(planned.map(({ name, lack }) => [name, lack]));
   const sections = Object.entries(titles).map(([group, title]) => {
     const own = commands.filter((spec) => spec.group === group).map(({ name }) => name);
     const names = [...new Set([...redis.groups[group], ...own])].sort();
-    return section(title, names, known, lacks);
+    return section(title, names, known);
   });
   const listed = new Set(Object.keys(titles).flatMap((group) => redis.groups[group]));
   const others = commands.filter(({ name, group }) => !(group in titles) && !listed.has(name));
-  const later = planned.map(({ name }) => name).filter((name) => !listed.has(name));
-  const names = [...others.map(({ name }) => name), ...later].sort();
-  return [intro, ...sections, section('Others', names, known, lacks)].join('\n');
+  const names = others.map(({ name }) => name).sort();
+  return [intro, ...sections, section('Others', names, known)].join('\n');
 }
 
-function section(title, names, known, lacks) {
-  const rows = names.map((name) => row(name, known.get(name), lacks.get(name)));
+function section(title, names, known) {
+  const rows = names.map((name) => row(name, known.get(name)));
   return `## ${title}\n\n| command | status | differences |\n| --- | --- | --- |\n${rows.join('\n')}\n`;
 }
 
-function row(name, spec, lack) {
+function row(name, spec) {
   const words = name.replace('|', ' ').toUpperCase();
   if (spec !== undefined) return cells(`\`${spec.syntax}\``, 'supported', spec.remark);
-  if (lack !== undefined) return cells(`\`${words}\``, 'planned', `${sentence(lack)}.`);
   if (name in redis.outOfScope) {
     return cells(`\`${words}\``, 'out of scope', redis.outOfScope[name]);
   }
   throw new Error(
-    `${name} is neither supported nor planned nor out of scope: add it to scripts/redis-commands.json`,
+    `${name} is neither supported nor out of scope: add it to scripts/redis-commands.json`,
   );
 }
 
-const sentence = (text) => text[0].toUpperCase() + text.slice(1);
 const cells = (...texts) => `| ${texts.map((text) => text.replaceAll('|', '\\|')).join(' | ')} |`;
 
 const LINE_CHARS_MAX = 96;

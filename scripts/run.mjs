@@ -123,9 +123,8 @@ async function bench() {
 async function docs() {
   const { clientLists, commandDocs } = await import('./command-docs.mjs');
   const { commands } = await import('../build/src/protocol/commands/command-table.js');
-  const { plannedCommands } = await import('../build/src/protocol/commands/planned.js');
   const page = join(checkout, 'docs', 'reference', 'commands.md');
-  writeFileSync(page, commandDocs(commands, plannedCommands));
+  writeFileSync(page, commandDocs(commands));
   writeFileSync(
     join(checkout, 'src', 'client', 'requests', 'command-lists.ts'),
     clientLists(commands),

@@ -1,7 +1,7 @@
 import { didYouMean } from '../host/settings/suggest.ts';
 import { redisNames } from '../kv/access/redis-names.ts';
 import { commands } from '../protocol/commands/command-table.ts';
-import { plannedCommands } from '../protocol/commands/planned.ts';
+import { whyLeftOut } from '../protocol/commands/left-out.ts';
 
 /** Whether this is a command of Redis that DKVS lacks. */
 const isForeign = (name: string): boolean =>
@@ -28,9 +28,8 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
  */
 export function commandHint(typed: string, known: readonly string[]): string {
   const name = typed.toLowerCase();
-  const planned = plannedCommands.find((command) => command.name === name);
-  if (planned !== undefined)
-    return `DKVS doesn't support ${name.toUpperCase()} yet: ${planned.lack}`;
+  const reason = whyLeftOut(name);
+  if (reason !== undefined) return reason;
   if (SUBSCRIBING.test(name)) return 'use `dkvs subscribe`, with --pattern for patterns';
   if (!known.includes(name) && commands.some((command) => command.name === name)) {
     return `it belongs to a connection: type it at the prompt, or \`echo ${name.toUpperCase()} | dkvs\``;

@@ -12,7 +12,6 @@ export {
   isWrongArity,
   noSuchKey,
   notAnInteger,
-  notSupportedYet,
   offsetOutOfRange,
   syntaxError,
   tooLong,
@@ -196,6 +195,10 @@ export function unknownCommand(args: readonly Uint8Array[]): ErrorReply {
   return error(`ERR unknown command '${name}', with args beginning with: ${shown}`);
 }
 
+/** It begins as Redis's error for an unknown command, by which clients detect a missing feature. */
+export const leftOutCommand = (name: string, reason: string): ErrorReply =>
+  error(`ERR unknown command '${name}': ${reason}`);
+
 /** Whether a node doesn't have the command, because it has an older build.
  *  @param name in capitals; absent: any command */
 export const isUnknownCommand = (text: string, name = ''): boolean =>
@@ -243,9 +246,14 @@ export const subcommandUsage = ([command, subcommand]: readonly Uint8Array[]): E
   );
 
 /** Redis has the subcommand, DKVS doesn't. */
-export const unsupportedSubcommand = (command: string, subcommand: Uint8Array): ErrorReply =>
+export const unsupportedSubcommand = (
+  command: string,
+  subcommand: Uint8Array,
+  reason = '',
+): ErrorReply =>
   error(
-    `ERR ${command.toUpperCase()} ${byteString(subcommand).toUpperCase()} is not supported by DKVS`,
+    `ERR ${command.toUpperCase()} ${byteString(subcommand).toUpperCase()} is not supported by DKVS` +
+      (reason && `: ${reason}`),
   );
 
 /** @param mode the command before it, as in "MULTI" @param remedy what to do next */

@@ -187,7 +187,7 @@ describe('every command of the table', () => {
     ['flushall', '-NOPERM not allowed\r\n', 7],
     ['expire k 5', zero, 4],
     ['getex k EX 5', '$-1\r\n', 3],
-    ['msetex 1 k v', '', 2],
+    ['dump k', '', 2],
     ['setrange k 0', '', 2],
   ];
   for (const [line, reply, expected] of cases) {

@@ -62,11 +62,8 @@ describe('a usage error', () => {
     [['gte', 'k'], /unknown command "gte"\n {2}did you mean `get`\?/],
     [['stauts'], /did you mean `status`\?/],
     [['cluser'], /did you mean `cluster`\?/],
-    [
-      ['msetex', '1', 'k', 'v'],
-      /unknown command "msetex"\n {2}DKVS doesn't support MSETEX yet: use SET/,
-    ],
-    [['pfadd', 'h', 'f'], /unknown command "pfadd"\n {2}DKVS doesn't support PFADD of Redis\n/],
+    [['fcall', 'f', '0'], /unknown command "fcall"\n {2}DKVS has no functions; use scripts/],
+    [['vadd', 'v'], /unknown command "vadd"\n {2}DKVS doesn't support VADD of Redis\n/],
     [['delete', 'k'], /did you mean `del`\?/],
     [['select', '0'], /unknown command "select"\n {2}it belongs to a connection: .* \| dkvs/],
     [['zzzzzz'], /unknown command "zzzzzz"\n {2}`dkvs --help` lists the commands/],

@@ -28,6 +28,8 @@ const lines = [
   ...['SORT list LIMIT 0 10', 'SORT list DESC GET # GET none', 'LPOS same x COUNT 0'],
   ...['LREM same 0 x', `SRANDMEMBER set ${COUNT}`, 'SINTERSTORE both set set'],
   ...['ZUNIONSTORE zset 1 set', 'ZRANGE zset 0 -1 WITHSCORES', 'ZINTERCARD 2 zset set'],
+  ...['GEOSEARCHSTORE near zset FROMMEMBER 0 BYRADIUS 500 KM DESC STOREDIST', 'DEL near'],
+  ...['GEORADIUSBYMEMBER zset 0 500 KM ASC WITHCOORD WITHDIST'],
   ...['ZRANDMEMBER zset -200000 WITHSCORES', `ZMPOP 1 zset MIN COUNT ${COUNT}`],
   ...['XRANGE stream - +', 'XGROUP CREATE stream g 0', 'XREADGROUP GROUP g c STREAMS stream >'],
   ...[`XPENDING stream g - + ${COUNT}`, 'XINFO STREAM stream FULL COUNT 0'],

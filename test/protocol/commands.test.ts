@@ -9,7 +9,6 @@ import {
   commands,
   resolveCommand,
 } from '../../src/protocol/commands/command-table.ts';
-import { plannedCommands } from '../../src/protocol/commands/planned.ts';
 import type { ErrorReply } from '../../src/protocol/errors.ts';
 import { fc } from '../properties.ts';
 import { bytes } from './chunks.ts';
@@ -122,11 +121,15 @@ test('a SET with a time or KEEPTTL is stored as SETEX', () => {
 });
 
 test('Redis commands that DKVS lacks get an error that says so', () => {
-  for (const { name, lack } of plannedCommands) {
-    const text = `ERR ${name.toUpperCase()} is not supported yet by DKVS: ${lack}`;
-    for (const line of [name, `${name} a`, `${name} a b c d`]) assert.equal(refused(line), text);
-    assert.ok(!commands.some((spec) => spec.name === name), name);
-  }
+  assert.match(
+    refused('FCALL f 0'),
+    /^ERR unknown command 'FCALL': DKVS has no functions; use scr/,
+  );
+  assert.match(refused('function load x'), /^ERR FUNCTION LOAD is not supported .* no functions/);
+  assert.match(refused('dump k'), /^ERR unknown command 'dump': .* use `dkvs export`/);
+  assert.match(refused('RESTORE k 0 x'), /^ERR unknown command 'RESTORE': .* `dkvs import`/);
+  assert.match(refused('MOVE k 1'), /^ERR unknown command 'MOVE': DKVS has only database 0/);
+  assert.match(refused('CLIENT CACHING yes'), /^ERR CLIENT CACHING is not supported by DKVS$/);
 });
 
 test('a digest has 16 characters in any case', () => {

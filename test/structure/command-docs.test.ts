@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { commands } from '../../src/protocol/commands/command-table.ts';
-import { type PlannedCommand, plannedCommands } from '../../src/protocol/commands/planned.ts';
 import { ROOT } from './sources.ts';
 
 interface CommandDocs {
@@ -11,7 +10,7 @@ interface CommandDocs {
     readonly groups: Record<string, readonly string[]>;
     readonly outOfScope: Record<string, string>;
   };
-  commandDocs(table: typeof commands, planned: readonly PlannedCommand[]): string;
+  commandDocs(table: typeof commands): string;
   clientLists(table: typeof commands): string;
 }
 
@@ -21,7 +20,7 @@ const { clientLists, commandDocs, redis }: CommandDocs = await import(
 
 test('the page about commands is up to date: `npm run docs` generates it', () => {
   const written = readFileSync(join(ROOT, 'docs', 'reference', 'commands.md'), 'utf8');
-  assert.equal(written, commandDocs(commands, plannedCommands));
+  assert.equal(written, commandDocs(commands));
 });
 
 test('the client has the lists of commands that `npm run docs` generates', () => {
@@ -29,17 +28,15 @@ test('the client has the lists of commands that `npm run docs` generates', () =>
   assert.equal(written, clientLists(commands));
 });
 
-test('a command is planned or out of scope once, and is one of Redis', () => {
+test('a command that is out of scope is one of Redis, and is missing', () => {
   const listed = new Set(Object.values(redis.groups).flat());
-  const planned = new Set(plannedCommands.map(({ name }) => name));
   for (const name of Object.keys(redis.outOfScope)) {
     assert.ok(listed.has(name), name);
-    assert.ok(!planned.has(name), `${name} is planned`);
     assert.ok(!commands.some((spec) => spec.name === name), `${name} is there`);
   }
 });
 
-test('a command that is neither there nor planned nor out of scope has to be decided on', () => {
+test('a command that is neither there nor out of scope has to be decided on', () => {
   const others = commands.filter(({ name }) => name !== 'append');
-  assert.throws(() => commandDocs(others, plannedCommands), /append is neither supported/);
+  assert.throws(() => commandDocs(others), /append is neither supported/);
 });

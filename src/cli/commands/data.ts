@@ -61,9 +61,11 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
 const TOPICS: Readonly<Record<CommandGroup, string>> = {
   string: 'strings',
   bitmap: 'bitmaps',
+  hyperloglog: 'HyperLogLogs',
   hash: 'hashes',
   set: 'sets',
   'sorted-set': 'sorted sets',
+  geo: 'places',
   list: 'lists',
   stream: 'streams',
   generic: 'keys',

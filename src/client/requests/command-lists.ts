@@ -2,25 +2,27 @@
 
 /** They only read keys, so they can be repeated. */
 export const READS = `
-get mget digest lcs strlen getrange substr getbit bitcount bitpos bitfield_ro hget hmget
-hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl hexpiretime hpexpiretime
-smembers sismember smismember scard srandmember sscan sinter sunion sdiff sintercard zscore
-zmscore zcard zrank zrevrank zrange zrevrange zrangebyscore zrevrangebyscore zrangebylex
-zrevrangebylex zcount zlexcount zrandmember zscan zunion zinter zdiff zintercard llen lrange
-lindex lpos xlen xrange xrevrange xread xpending exists touch type sort_ro keys scan randomkey
-ttl pttl expiretime pexpiretime dbsize getrev keyrev eval_ro evalsha_ro`;
+get mget digest lcs strlen getrange substr getbit bitcount bitpos bitfield_ro pfcount hget
+hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl hexpiretime
+hpexpiretime smembers sismember smismember scard srandmember sscan sinter sunion sdiff
+sintercard zscore zmscore zcard zrank zrevrank zrange zrevrange zrangebyscore zrevrangebyscore
+zrangebylex zrevrangebylex zcount zlexcount zrandmember zscan zunion zinter zdiff zintercard
+geopos geohash geodist geosearch georadius_ro georadiusbymember_ro llen lrange lindex lpos xlen
+xrange xrevrange xread xpending exists touch type sort_ro keys scan randomkey ttl pttl
+expiretime pexpiretime dbsize getrev keyrev eval_ro evalsha_ro`;
 
 /** They change keys or send messages, and can have a session. */
 export const WRITES = `
-set setnx getset getdel getex setex psetex mset msetnx delex delifeq incr decr incrby decrby
-incrbyfloat append setrange setbit bitop bitfield hset hmset hsetnx hincrby hincrbyfloat hdel
-hgetex hsetex hgetdel hexpire hpexpire hexpireat hpexpireat hpersist sadd srem spop smove
-sinterstore sunionstore sdiffstore zadd zincrby zrem zrangestore zremrangebyrank
+set setnx getset getdel getex setex psetex mset msetnx msetex delex delifeq incr decr incrby
+decrby incrbyfloat append setrange setbit bitop bitfield pfadd pfmerge hset hmset hsetnx hincrby
+hincrbyfloat hdel hgetex hsetex hgetdel hexpire hpexpire hexpireat hpexpireat hpersist sadd srem
+spop smove sinterstore sunionstore sdiffstore zadd zincrby zrem zrangestore zremrangebyrank
 zremrangebyscore zremrangebylex zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop zunionstore
-zinterstore zdiffstore lpush rpush lpushx rpushx lpop rpop lmpop lmove rpoplpush blpop brpop
-blmpop blmove brpoplpush lset linsert lrem ltrim xadd xdel xdelex xtrim xsetid xgroup xreadgroup
-xack xackdel xclaim xautoclaim del unlink rename renamenx copy sort expire pexpire expireat
-pexpireat persist flushall flushdb transaction eval evalsha publish spublish`;
+zinterstore zdiffstore geoadd geosearchstore georadius georadiusbymember lpush rpush lpushx
+rpushx lpop rpop lmpop lmove rpoplpush blpop brpop blmpop blmove brpoplpush lset linsert lrem
+ltrim xadd xdel xdelex xtrim xsetid xgroup xreadgroup xack xackdel xclaim xautoclaim del unlink
+rename renamenx copy sort expire pexpire expireat pexpireat persist flushall flushdb transaction
+eval evalsha publish spublish`;
 
 /** They can wait at their node. */
 export const BLOCKING = `
@@ -42,7 +44,7 @@ bzmpop blmpop eval evalsha eval_ro evalsha_ro`;
 
 /** The same of their first argument. */
 export const COUNTED_FIRST = `
-sintercard zmpop zunion zinter zdiff zintercard lmpop`;
+msetex sintercard zmpop zunion zinter zdiff zintercard lmpop`;
 
 /** Their first key is after a subcommand. */
 export const SUBCOMMANDS = `

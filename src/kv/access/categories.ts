@@ -1,7 +1,7 @@
 import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { CommandInfo } from '../commands/command-info.ts';
 
-/** All categories of Redis, in its order. Some have no command here. */
+/** All categories of Redis, in its order. */
 export const CATEGORIES: readonly string[] = (
   'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin ' +
   'fast slow blocking dangerous connection transaction scripting'
@@ -17,10 +17,9 @@ const ALSO_DANGEROUS = new Set(['info']);
 
 /** The categories of the commands for one type of value, by their group. */
 const TYPES: ReadonlyMap<string, string> = new Map(
-  ['string', 'bitmap', 'hash', 'set', 'list', 'stream', 'sorted-set'].map((group) => [
-    group,
-    group.replace('-', ''),
-  ]),
+  'string bitmap hyperloglog hash set sorted-set geo list stream'
+    .split(' ')
+    .map((group) => [group, group.replace('-', '')]),
 );
 
 /** The facts about a command that decide who may run it. */

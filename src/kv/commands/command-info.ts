@@ -58,9 +58,11 @@ export type Access =
 export type CommandGroup =
   | 'string'
   | 'bitmap'
+  | 'hyperloglog'
   | 'hash'
   | 'set'
   | 'sorted-set'
+  | 'geo'
   | 'list'
   | 'stream'
   | 'generic'
@@ -95,6 +97,8 @@ export interface KeyPositions {
   readonly step: number;
   /** The argument that says how many more keys follow it, if there is one. */
   readonly countAt?: number;
+  /** The distance between those keys: 2 if a value follows each. Absent: 1. */
+  readonly countedStep?: number;
   /** More keys follow this word. */
   readonly after?: WordBeforeKeys;
 }
@@ -117,7 +121,7 @@ export const hasKeys = ({ first, countAt, after }: KeyPositions): boolean =>
 /** Where the keys of a request are among its arguments. If there are too few arguments, the last place
  *  is after their end. */
 export function keyPlaces(
-  { first, last, step, countAt, after }: KeyPositions,
+  { first, last, step, countAt, countedStep = 1, after }: KeyPositions,
   args: readonly Uint8Array[],
 ): readonly number[] {
   const places: number[] = [];
@@ -130,8 +134,9 @@ export function keyPlaces(
   }
   if (countAt === undefined) return places;
   const count = Number(byteString(args[countAt] ?? EMPTY_BYTES));
-  const counted = Number.isInteger(count) ? countAt + count : countAt;
-  for (let at = countAt + 1; at <= Math.min(counted, args.length); at++) places.push(at);
+  const counted = Number.isInteger(count) ? countAt + count * countedStep : countAt;
+  for (let at = countAt + 1; at <= Math.min(counted, args.length); at += countedStep)
+    places.push(at);
   return places;
 }
 

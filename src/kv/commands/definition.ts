@@ -198,6 +198,7 @@ const TYPE_OF_GROUP: { readonly [Group in CommandGroup]?: ValueType } = {
   hash: ValueType.Hash,
   set: ValueType.Set,
   'sorted-set': ValueType.SortedSet,
+  geo: ValueType.SortedSet,
   list: ValueType.List,
   stream: ValueType.Stream,
 };

@@ -10,6 +10,8 @@ import { stateCheck, tick } from './cluster/tick.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
 import type { FieldTypes } from './encoding.ts';
+import * as places from './geo/places.ts';
+import * as geoSearch from './geo/search.ts';
 import * as hashContents from './hashes/contents.ts';
 import * as fieldExpiry from './hashes/field-expiry.ts';
 import * as hashFields from './hashes/fields.ts';
@@ -43,6 +45,7 @@ import * as streamInfo from './streams/info.ts';
 import * as streamReads from './streams/reads.ts';
 import * as bitFields from './strings/bit-fields.ts';
 import * as bits from './strings/bits.ts';
+import * as hyperLogLog from './strings/hyperloglog.ts';
 import { lcs } from './strings/lcs.ts';
 import * as numbers from './strings/numbers.ts';
 import * as set from './strings/set.ts';
@@ -63,6 +66,7 @@ const definitions = [
   severalKeys.mget,
   severalKeys.mset,
   severalKeys.msetnx,
+  severalKeys.msetex,
   values.delex,
   values.delifeq,
   values.digest,
@@ -84,6 +88,9 @@ const definitions = [
   bits.bitop,
   bitFields.bitfield,
   bitFields.bitfieldReadOnly,
+  hyperLogLog.pfadd,
+  hyperLogLog.pfcount,
+  hyperLogLog.pfmerge,
   hashFields.hset,
   hashFields.hmset,
   hashFields.hsetnx,
@@ -164,6 +171,16 @@ const definitions = [
   sortedAlgebra.zinterstore,
   sortedAlgebra.zdiffstore,
   sortedAlgebra.zintercard,
+  places.geoadd,
+  places.geopos,
+  places.geohash,
+  places.geodist,
+  geoSearch.geosearch,
+  geoSearch.geosearchstore,
+  geoSearch.georadius,
+  geoSearch.georadiusReadOnly,
+  geoSearch.georadiusbymember,
+  geoSearch.georadiusbymemberReadOnly,
   listEnds.lpush,
   listEnds.rpush,
   listEnds.lpushx,

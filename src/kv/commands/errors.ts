@@ -48,13 +48,7 @@ export const outOfMemory = error("OOM command not allowed when used memory > 'ma
 export const invalidExpireTime = (command: string): ErrorReply =>
   error(`ERR invalid expire time in '${command}' command`);
 
-/**
- * The error for a command of Redis that DKVS lacks so far.
- * @param lack the reason, such as "keys don't expire yet"
- */
-export const notSupportedYet = (command: string, lack: string): ErrorReply =>
-  error(`ERR ${command} is not supported yet by DKVS: ${lack}`);
-
+/** Whether an older build says that it lacks a command of Redis. */
 export const isNotSupportedYet = (text: string): boolean => text.includes(' is not supported yet ');
 
 export const emptyKey = (bytesMax: number): ErrorReply =>

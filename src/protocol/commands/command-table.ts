@@ -1,18 +1,18 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes.ts';
 import { knownCommands } from '../../kv/access/rules.ts';
 import { arityFits, keyPlaces } from '../../kv/commands/command-info.ts';
 import { type ReplicatedCommand, replicatedCommands } from '../../kv/commands/definitions.ts';
 import { keySlot } from '../../kv/hash-slot.ts';
 import {
   type ErrorReply,
-  notSupportedYet,
+  leftOutCommand,
   unknownCommand,
   unknownSubcommand,
   unsupportedSubcommand,
   wrongArity,
 } from '../errors.ts';
 import { type ConnectionCommand, connectionCommands, lacksSubcommand } from './connection.ts';
-import { type PlannedCommand, plannedCommands } from './planned.ts';
+import { whyLeftOut } from './left-out.ts';
 import { isWord, wordHash } from './word-hash.ts';
 
 export type CommandSpec = ReplicatedCommand | ConnectionCommand;
@@ -26,15 +26,12 @@ export const commands: readonly CommandSpec[] = [...replicatedCommands, ...conne
  */
 export function resolveCommand(args: readonly Uint8Array[]): CommandSpec | ErrorReply {
   const entry = lookup(index, args[0]!);
-  if (entry === null) return unknownCommand(args);
+  if (entry === null) return noSuchCommand(args);
   let spec = entry.spec;
   if (entry.subcommands !== null && args.length > 1) {
     const subcommand = lookup(entry.subcommands, args[1]!);
     if (subcommand === null) return noSuchSubcommand(entry.word, args[1]!);
     spec = subcommand.spec;
-  }
-  if (entry.planned !== null) {
-    return notSupportedYet(entry.word.toUpperCase(), entry.planned.lack);
   }
   if (spec === null) return wrongArity(entry.word);
   return arityFits(spec, args.length) ? spec : wrongArity(spec.name);
@@ -57,7 +54,20 @@ export function commandSlot(spec: CommandSpec, args: readonly Uint8Array[]): num
   return key === undefined ? 0 : keySlot(key);
 }
 
+/** Longer than the name of any command or subcommand. */
+const NAME_BYTES_MAX = 32;
+
+const nameIn = (word: Uint8Array): string => byteString(word.subarray(0, NAME_BYTES_MAX));
+
+function noSuchCommand(args: readonly Uint8Array[]): ErrorReply {
+  const name = nameIn(args[0]!);
+  const reason = whyLeftOut(name);
+  return reason === undefined ? unknownCommand(args) : leftOutCommand(name, reason);
+}
+
 function noSuchSubcommand(command: string, subcommand: Uint8Array): ErrorReply {
+  const reason = whyLeftOut(`${command}|${nameIn(subcommand)}`);
+  if (reason !== undefined) return unsupportedSubcommand(command, subcommand, reason);
   return lacksSubcommand(command, subcommand)
     ? unsupportedSubcommand(command, subcommand)
     : unknownSubcommand(command, subcommand);
@@ -68,7 +78,6 @@ interface IndexEntry {
   readonly word: string;
   spec: CommandSpec | null;
   subcommands: WordIndex | null;
-  planned: PlannedCommand | null;
 }
 
 /** The commands by the `wordHash` of their names. Names with the same hash share a list. */
@@ -83,14 +92,12 @@ for (const spec of commands) {
   else entryOf((entry.subcommands ??= new Map()), second).spec = spec;
 }
 
-for (const planned of plannedCommands) entryOf(index, planned.name).planned = planned;
-
 /** Finds the entry of a word, or creates it. */
 function entryOf(words: WordIndex, word: string): IndexEntry {
   const bytes = bytesOf(word);
   const found = lookup(words, bytes);
   if (found !== null) return found;
-  const entry: IndexEntry = { word, spec: null, subcommands: null, planned: null };
+  const entry: IndexEntry = { word, spec: null, subcommands: null };
   const hash = wordHash(bytes);
   words.set(hash, [...(words.get(hash) ?? []), entry]);
   return entry;

@@ -83,7 +83,7 @@ export function categoriesOf({ spec, subcommands }: CommandEntry): readonly stri
 /** The positions of the keys in Redis's newer format, which replaced first, last and step. */
 function keySpecs(spec: CommandSpec | null): readonly Reply[] {
   if (spec === null) return [];
-  const { first, last, step, countAt, after } = spec.keys;
+  const { first, last, step, countAt, countedStep = 1, after } = spec.keys;
   const access = spec.flags.includes('readonly') ? ['RO', 'access'] : ['RW', 'update'];
   const keySpec = (begin: Reply, type: string, found: Readonly<Record<string, number>>) =>
     named([
@@ -97,12 +97,15 @@ function keySpecs(spec: CommandSpec | null): readonly Reply[] {
   if (first > 0)
     specs.push(keySpec(atIndex(first), 'range', { lastkey: lastKey, keystep: step, limit: 0 }));
   if (countAt !== undefined) {
-    specs.push(keySpec(atIndex(countAt), 'keynum', { keynumidx: 0, firstkey: 1, keystep: 1 }));
+    specs.push(
+      keySpec(atIndex(countAt), 'keynum', { keynumidx: 0, firstkey: 1, keystep: countedStep }),
+    );
   }
   if (after !== undefined) {
     const keyword: [string, Reply] = ['keyword', bulk(after.word)];
     const begin = typed('keyword', [keyword, numbered(['startfrom', after.from])]);
-    specs.push(keySpec(begin, 'range', { lastkey: -1, keystep: 1, limit: 2 }));
+    const [lastkey, limit] = after.keys === undefined ? [-1, 2] : [after.keys - 1, 0];
+    specs.push(keySpec(begin, 'range', { lastkey, keystep: 1, limit }));
   }
   return specs;
 }

@@ -2,7 +2,8 @@ import type { CommandGroup } from '../../../src/kv/commands/command-info.ts';
 
 /* The keys that generated commands find: each type in several shapes. A key is named `type:shape`. */
 
-export const TYPES = ['string', 'hash', 'set', 'zset', 'list', 'stream'] as const;
+/** An `hll` is a string that holds a HyperLogLog. */
+export const TYPES = ['string', 'hash', 'set', 'zset', 'list', 'stream', 'hll'] as const;
 export type Type = (typeof TYPES)[number];
 
 /** `small` and `expiring` fit into a cell, and `many` takes several blocks. `fat` has long elements.
@@ -25,6 +26,8 @@ export const TYPE_OF_GROUP: { readonly [Group in CommandGroup]?: Type } = {
   hash: 'hash',
   set: 'set',
   'sorted-set': 'zset',
+  geo: 'zset',
+  hyperloglog: 'hll',
   list: 'list',
   stream: 'stream',
 };
@@ -57,6 +60,7 @@ function fill(type: Exclude<Type, 'string'>, key: string, shape: Shape): string[
   const [name, wordsOf] = {
     hash: ['HSET', (i: number) => [element(i, isFat && i % 2 === 0), element(i, isFat)]] as const,
     set: ['SADD', (i: number) => [element(i, isFat)]] as const,
+    hll: ['PFADD', (i: number) => [element(i, isFat)]] as const,
     zset: ['ZADD', (i: number) => [String(Math.floor(i / 2)), element(i, isFat)]] as const,
     list: ['RPUSH', (i: number) => [element(i % 200, isFat)]] as const,
   }[type];

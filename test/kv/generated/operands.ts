@@ -70,8 +70,12 @@ const BY_NAME: readonly (readonly [names: string, Values])[] = [
   ['stop end', lastIndex],
   ['increment decrement', values('1 -1 5 1000', [...INTEGERS, ...FLOATS])],
   ['score weight', score],
+  // Small scores stand for places in the south-western corner of the map.
+  ['longitude', values('-180 -179.999 0 13.4 180', FLOATS)],
+  ['latitude', values('-85.05112 -85.05 0 52.5 85.05112878', FLOATS)],
+  ['radius width height', values('0 1 10 500 1e5', FLOATS)],
   ['timeout', values('0 1 0.01', [...INTEGERS, ...FLOATS])],
-  ['field member element pivot value message argument arg', text],
+  ['field member member1 member2 element pivot value message argument arg', text],
   ['id last-id max-deleted-id', id],
   ['seconds', values(`1 100 ${START_MS / 1000 + 1} ${START_MS / 1000 + 100}`, INTEGERS)],
   ['ms milliseconds unix-ms', values(`1 50 9000 ${START_MS + 500} ${START_MS + 9000}`, INTEGERS)],

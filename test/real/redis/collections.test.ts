@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { after, describe, it } from 'node:test';
 import { byteString } from '../../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { RespReader, type RespValue } from '../../../src/protocol/resp/reply-reader.ts';
+import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { amount } from '../../amount.ts';
 import { missingTool } from '../../tools.ts';
 import { CollectionCommands } from './collection-commands.ts';
 import { InProcess } from './differences.ts';
 import type { Words } from './generated-commands.ts';
+import { redisVersion, valueIn } from './redis-replies.ts';
 import { RedisServer } from './redis-server.ts';
 
 /** For a long run: DKVS_REPLIES=1000000 DKVS_SEED=7 node --test real/redis/collections.test.js */
@@ -31,20 +31,6 @@ const OTHER_FACTS = /"(?:radix-tree-\w+|idmp-\w+|[ip]ids-\w+)",(?:\{[^}]*\}|null
  *  later. */
 const OTHER_FACTS_OF_7 =
   /"(?:consumers|entries-read|lag|radix-tree-keys|radix-tree-nodes)",(?:\{[^}]*\}|null)/g;
-
-/** As in 8.2. */
-function redisVersion(): number {
-  const text = execFileSync('redis-server', ['--version'], { encoding: 'utf8' });
-  return Number(/v=(\d+\.\d+)/.exec(text)![1]);
-}
-
-function valueIn(reply: Buffer): RespValue {
-  const reader = new RespReader();
-  reader.feed(new Uint8Array(reply));
-  const value = reader.next();
-  assert.ok(typeof value === 'object' && 'kind' in value);
-  return value;
-}
 
 /** Redis 7.0 writes 0.1 as 0.10000000000000001. */
 const FRACTION = /^-?\d+(?:\.\d+(?:e[-+]?\d+)?|e[-+]?\d+)$/;

@@ -28,7 +28,7 @@ const BATCH = 500;
 /** Other tests have these. */
 const NOT_GENERATED = [
   // test/kv/string-commands.test.ts compares them with the documentation, because Redis 7 lacks them.
-  ...['delex', 'delifeq', 'digest', 'config|set'],
+  ...['delex', 'delifeq', 'digest', 'msetex', 'config|set'],
   // access.test.ts
   ...['acl|setuser', 'acl|deluser', 'acl|getuser', 'acl|list', 'acl|users'],
   // Not in any Redis.
@@ -39,8 +39,15 @@ const NOT_GENERATED = [
   // collections.test.ts
   ...['sort', 'sort_ro'],
 ];
-/** collections.test.ts generates these. */
-const OTHER_GENERATOR: ReadonlySet<string> = new Set(['set', 'sorted-set', 'list', 'stream']);
+/** collections.test.ts, geo.test.ts and hyperloglog.test.ts generate these. */
+const OTHER_GENERATOR: ReadonlySet<string> = new Set([
+  'set',
+  'sorted-set',
+  'list',
+  'stream',
+  'geo',
+  'hyperloglog',
+]);
 /** How a value is stored differs: test/kv/hashes.test.ts. */
 const INSPECTION = ['object|encoding', 'object|refcount', 'memory|usage'];
 /** Redis 7 lacks them: test/kv/field-expiry.test.ts. */

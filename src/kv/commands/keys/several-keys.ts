@@ -1,8 +1,11 @@
+import { byteString } from '../../../base/bytes.ts';
+import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import {
   array,
   bulk,
   type ErrorReply,
+  error,
   integer,
   NULL,
   OK,
@@ -11,13 +14,15 @@ import {
 import { METADATA, READ, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { keysError } from '../checks.ts';
-import { ALL_KEYS, KEYS_AND_VALUES } from '../command-info.ts';
+import { ALL_KEYS, KEYS_AND_VALUES, NO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
-import { outOfMemory, wrongArity } from '../errors.ts';
+import { outOfMemory, syntaxError, wrongArity } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { anyKeys } from '../key-arguments.ts';
+import { isWord } from '../keywords.ts';
 import { REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
+import { deadlineAfter, type ExpiryFields, ExpiryOptions, NEVER } from './deadlines.ts';
 
 /** Commands that take any number of keys. */
 
@@ -112,6 +117,56 @@ export const msetnx = defineCommand({
   },
 });
 
+const INT_MAX = 2 ** 31 - 1;
+const badPairCount = error('ERR invalid numkeys value');
+const tooFewPairs = error('ERR wrong number of key-value pairs');
+
+export const msetex = defineCommand({
+  ...settingSeveral,
+  name: 'msetex',
+  syntax:
+    'MSETEX numkeys key value [key value ...] [NX | XX] ' +
+    '[EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL]',
+  summary: 'Sets several keys and their time to live atomically. Returns 1 or 0.',
+  examples: ['msetex 2 a 1 b 2 EX 3600'],
+  notes: ['NX: only if none of the keys exists. XX: only if all of them exist.'],
+  exits: [UNLESS_DONE],
+  flags: ['write', 'movablekeys'],
+  keys: { ...NO_KEYS, countAt: 1, countedStep: 2 },
+  featureLevel: 8,
+  opcode: 135,
+  encoding: fields({ condition: 'condition', expiry: 'expiry', ms: 'u64', pairs: 'pairs' }),
+  parse(args, limits) {
+    const count = parseInt64(byteString(args[1]!));
+    if (count === null || count < 1 || count > INT_MAX) return badPairCount;
+    const end = 2 + 2 * Number(count);
+    if (end > args.length) return tooFewPairs;
+    const expiry = new ExpiryOptions('msetex', 'keepttl');
+    let condition: 'none' | 'nx' | 'xx' = 'none';
+    for (let at = end; at < args.length; ) {
+      const wanted = (['nx', 'xx'] as const).find((word) => isWord(args[at]!, word));
+      const taken = wanted === undefined ? expiry.take(args, at) : 1;
+      const contradicts = wanted !== undefined && condition !== 'none' && condition !== wanted;
+      if (taken === 0 || contradicts) return syntaxError;
+      condition = wanted ?? condition;
+      at += taken;
+    }
+    const time = expiry.result(NEVER);
+    if ('kind' in time) return time;
+    const pairs = parsePairs('msetex', args.slice(1, end), limits);
+    return 'kind' in pairs ? pairs : { kind: 'msetex', condition, ...time, pairs };
+  },
+  apply(state, command) {
+    const { condition, pairs } = command;
+    const exists = ({ key }: Pair) => state.keyspace.has(key);
+    if (condition === 'nx' && pairs.some(exists)) return integer(0);
+    if (condition === 'xx' && !pairs.every(exists)) return integer(0);
+    const reply = setAll(state, pairs, command);
+    return reply === OK ? integer(1) : reply;
+  },
+});
+
+/** Parses the keys and values after the first argument. */
 function parsePairs(
   name: string,
   args: readonly Uint8Array[],
@@ -126,11 +181,11 @@ function parsePairs(
 }
 
 /** A key that is named twice gets its last value, as in Redis. */
-function setAll(state: CommandContext, pairs: readonly Pair[]): Reply {
+function setAll(state: CommandContext, pairs: readonly Pair[], time: ExpiryFields = NEVER): Reply {
   state.spend(WRITE_UNITS * pairs.length);
   for (const { key, value } of pairs) {
     if (state.keepsTooMuch) return outOfMemory;
-    state.set(key, value);
+    state.setExpiring(key, value, deadlineAfter(state, key, time));
   }
   return OK;
 }

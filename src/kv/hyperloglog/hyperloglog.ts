@@ -1,0 +1,131 @@
+import { bytesOf, concatBytes } from '../../base/bytes.ts';
+import { INT64_MAX, type Int64, readInt64 } from '../../base/int64.ts';
+import type { Work } from '../work.ts';
+import { DENSE_BYTES, fillDense, mergeDense, raiseDense } from './dense.ts';
+import { estimate, newHistogram, REGISTERS } from './registers.ts';
+import { EMPTY_RUNS, SparseRegisters } from './sparse.ts';
+
+/*
+ * A HyperLogLog is a string with the bytes that Redis uses:
+ *
+ *     "HYLL" · form u8 (0: dense, 1: sparse) · 3 unused bytes · cached count u64 · registers
+ *
+ * The highest bit of the cached count says that it is out of date. Every change sets that bit. In Redis,
+ * PFCOUNT then stores the new count. Here it doesn't, because a read must not change the state.
+ */
+
+const MAGIC = 'HYLL';
+const FORM_AT = 4;
+const [DENSE, SPARSE] = [0, 1] as const;
+const CACHE_AT = 8;
+const HEADER_BYTES = 16;
+const OUT_OF_DATE = 0x80;
+
+/** A longer sparse value becomes dense: the default of Redis's `hll-sparse-max-bytes`. */
+const SPARSE_BYTES_MAX = 3000;
+/** The work (kv/work.ts) of one pass over all registers. */
+const PASS_UNITS = 32;
+
+/** One byte for each register: the form in which HyperLogLogs are merged and counted. */
+export const newRanks = (): Uint8Array => new Uint8Array(REGISTERS);
+
+/** The estimated number of different elements. */
+export function countOf(ranks: Uint8Array, work: Work): Int64 {
+  work.measure(PASS_UNITS);
+  const histogram = newHistogram();
+  for (let i = 0; i < REGISTERS; i++) histogram[ranks[i]!]!++;
+  const count = estimate(histogram);
+  if (Number.isSafeInteger(count)) return count;
+  return count < Number(INT64_MAX) ? BigInt(count) : INT64_MAX;
+}
+
+/** A copy of a HyperLogLog. Its changes count only if `changedBytes` are stored. */
+export class HyperLogLog {
+  private readonly header: Uint8Array;
+  /** A plain array is the dense form. */
+  private registers: Uint8Array | SparseRegisters;
+  private readonly work: Work;
+
+  private constructor(header: Uint8Array, registers: Uint8Array, work: Work) {
+    this.header = header;
+    this.work = work;
+    this.registers =
+      header[FORM_AT] === DENSE
+        ? registers
+        : new SparseRegisters(registers, SPARSE_BYTES_MAX - HEADER_BYTES, work);
+  }
+
+  static empty(work: Work): HyperLogLog {
+    const header = new Uint8Array(HEADER_BYTES);
+    header.set(bytesOf(MAGIC));
+    header[FORM_AT] = SPARSE;
+    return new HyperLogLog(header, EMPTY_RUNS, work);
+  }
+
+  /** Checks only the header and the length. @returns null if the string isn't a HyperLogLog */
+  static parse(value: string, work: Work): HyperLogLog | null {
+    if (value.length < HEADER_BYTES || !value.startsWith(MAGIC)) return null;
+    const form = value.charCodeAt(FORM_AT);
+    const isDense = form === DENSE && value.length === HEADER_BYTES + DENSE_BYTES;
+    if (!isDense && form !== SPARSE) return null;
+    const bytes = bytesOf(value);
+    return new HyperLogLog(bytes.subarray(0, HEADER_BYTES), bytes.subarray(HEADER_BYTES), work);
+  }
+
+  get isDense(): boolean {
+    return this.registers instanceof Uint8Array;
+  }
+
+  /** The count that Redis has stored; null if it is out of date. */
+  get cachedCount(): Int64 | null {
+    const { header } = this;
+    return header[HEADER_BYTES - 1]! >= OUT_OF_DATE ? null : readInt64(header, CACHE_AT);
+  }
+
+  /** The value to store after a change. */
+  changedBytes(): Uint8Array {
+    const { header, registers } = this;
+    header[HEADER_BYTES - 1]! |= OUT_OF_DATE;
+    return concatBytes([header, registers instanceof Uint8Array ? registers : registers.bytes]);
+  }
+
+  /** Sets a register to `rank`, unless it is already as high. */
+  raise(register: number, rank: number): 'raised' | 'unchanged' | 'corrupt' {
+    const { registers } = this;
+    if (registers instanceof Uint8Array)
+      return raiseDense(registers, register, rank) ? 'raised' : 'unchanged';
+    const outcome = registers.raise(register, rank);
+    if (outcome !== 'too-large') return outcome;
+    const ranks = newRanks();
+    if (!registers.mergeInto(ranks)) return 'corrupt';
+    this.becomeDense(ranks);
+    return this.raise(register, rank);
+  }
+
+  /** Raises each of `ranks` to the value of its register. @returns false if the value is corrupt */
+  mergeInto(ranks: Uint8Array): boolean {
+    const { registers } = this;
+    if (!(registers instanceof Uint8Array)) return registers.mergeInto(ranks);
+    this.work.measure(PASS_UNITS);
+    mergeDense(registers, ranks);
+    return true;
+  }
+
+  /** Raises all registers, and stays sparse if possible. @param ranks include this value (`mergeInto`) */
+  raiseAll(ranks: Uint8Array): void {
+    this.work.measure(PASS_UNITS);
+    for (let register = 0; register < REGISTERS; register++) {
+      if (ranks[register] === 0) continue;
+      this.work.measure(1 / 16);
+      this.raise(register, ranks[register]!);
+    }
+  }
+
+  /** Replaces all registers. */
+  becomeDense(ranks: Uint8Array): void {
+    this.work.measure(PASS_UNITS);
+    this.header[FORM_AT] = DENSE;
+    this.registers = new Uint8Array(DENSE_BYTES);
+    fillDense(this.registers, ranks);
+  }
+}
