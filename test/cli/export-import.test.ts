@@ -228,6 +228,9 @@ describe('dkvs import', () => {
       const { out } = await dkvs(['export', '--from', file]);
       assert.match(out, /"hash64":\{"eg==":"MQ==","\/w==":"Mg=="\}/);
       assert.ok(out.split('"more":true').length > 2);
+      const withoutStart = out.replace(/^\{"key":"list".*\n/m, '');
+      const damaged = await dkvs(['import', '--dry-run'], withoutStart);
+      assert.match(damaged.err, /\d+ elements of key "list" should come before it, but 0 do/);
       to.run('HSET large old 1');
       const server = await serveTold(to);
       const ran = await dkvs(['import', '--connect', server.address], out);

@@ -2,48 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { Crc64 } from '../../src/cli/import/redis/crc64.ts';
-import { main } from '../../src/cli/main.ts';
-import type { TestMachine } from '../kv/test-machine.ts';
-import { FakeIo } from './fake-io.ts';
+import { dryRun, fileOf, importInto, latin1, text } from './importing.ts';
 import { contentOf } from './key-content.ts';
 import { dataCommands, fieldExpiryCommands, samples, streamCommands } from './rdb-samples.ts';
-import { newKv, serveTold } from './test-machine-server.ts';
-
-const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
-
-interface Ran {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
-async function run(file: Uint8Array, ...flags: readonly string[]): Promise<Ran> {
-  const io = new FakeIo();
-  io.stdin = Buffer.from(file);
-  const code = await main(['import', ...flags], io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
-const dryRun = (file: Uint8Array, ...flags: readonly string[]): Promise<Ran> =>
-  run(file, '--dry-run', ...flags);
-
-async function importInto(kv: TestMachine, file: Uint8Array, ...flags: string[]): Promise<Ran> {
-  const server = await serveTold(kv);
-  try {
-    return await run(file, '--connect', server.address, ...flags);
-  } finally {
-    await server.close();
-  }
-}
-
-/** Without a checksum. @param parts texts are byte strings */
-function fileOf(...parts: readonly (string | number)[]): Buffer {
-  const bytes = parts.map((part) => (typeof part === 'number' ? Buffer.of(part) : latin1(part)));
-  return Buffer.concat([latin1('REDIS0011'), ...bytes, Buffer.of(0xff), Buffer.alloc(8)]);
-}
-
-/** A text with its length in front. */
-const text = (value: string): string => String.fromCharCode(value.length) + value;
+import { newKv } from './test-machine-server.ts';
 
 describe('dkvs import of an RDB file', () => {
   for (const [server, base64] of Object.entries(samples)) {
@@ -80,7 +42,7 @@ describe('dkvs import of an RDB file', () => {
   it('reads the formats of old versions', async () => {
     const kv = newKv();
     const zipmap = '\x02\x01a\x02\x01xy?\x02bb\x00\x00\xff';
-    const ziplist = `${'\0'.repeat(10)}\x00\x02ab\x04\xc0\xff\xff\x04\xfe\x80\x03\xf3\x02\xf0\x00\x00\x80\xff`;
+    const ziplist = `\x1d${'\0'.repeat(7)}\x05\0\x00\x02ab\x04\xc0\xff\xff\x04\xfe\x80\x03\xf3\x02\xf0\x00\x00\x80\xff`;
     const file = Buffer.concat([
       latin1('REDIS0003\xfe\x00'),
       latin1(`\xfd\xff\xff\xff\x7f\x09${text('map')}${text(zipmap)}`),
@@ -125,8 +87,12 @@ describe('dkvs import of an RDB file', () => {
     assert.match(first.err, /^2 keys can be imported, 1 left out$/m);
     const kv = newKv();
     const { code, err } = await importInto(kv, file, '--db', '5');
-    assert.deepEqual([code, err], [0, '2 keys set\n']);
+    assert.deepEqual(
+      [code, err],
+      [0, 'warning: database 2 has keys, which --db 2 imports\n2 keys set\n'],
+    );
     assert.deepEqual(kv.plain('EXISTS c d a b'), 2);
+    assert.match((await dryRun(file, '--db', '1')).err, /^warning: database 1 has no keys$/m);
   });
 
   it('names functions, modules and unknown types', async () => {
@@ -173,7 +139,7 @@ describe('a damaged RDB file', () => {
       const bytes = Buffer.from(file);
       bytes[at]! ^= 1 << (at % 8);
       const { err } = await dryRun(bytes);
-      assert.match(err, /can't read the input at byte \d+: /, `${at}`);
+      assert.match(err, /can't read the input at byte \d+: |elements instead of/, `${at}`);
     }
   });
 

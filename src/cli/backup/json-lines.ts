@@ -13,18 +13,22 @@ export interface ExportedKey {
   readonly expiresAtMs: number | null;
 }
 
-export type Content =
-  | { readonly type: 'string'; readonly value: Uint8Array }
-  | {
-      readonly type: CollectionType;
-      /** One text for each element of a set or list; a hash has fields with their values, a sorted set
-       *  members with their scores, and a stream the commands that create it, without its key. */
-      readonly elements: readonly (readonly Uint8Array[])[];
-      /** The fields of a hash that expire. */
-      readonly deadlines: readonly FieldDeadline[];
-      /** The next line of this key has more elements of the collection. */
-      readonly hasMore: boolean;
-    };
+export type Content = { readonly type: 'string'; readonly value: Uint8Array } | Collection;
+
+/** The elements of a collection, or some of them. */
+export interface Collection {
+  readonly type: CollectionType;
+  /** One text for each element of a set or list; a hash has fields with their values, a sorted set
+   *  members with their scores, and a stream the commands that create it, without its key. */
+  readonly elements: readonly (readonly Uint8Array[])[];
+  /** The fields of a hash that expire. */
+  readonly deadlines: readonly FieldDeadline[];
+  /** The next line of this key has more elements of the collection. */
+  readonly hasMore: boolean;
+  /** How many elements the earlier lines of this key have. The first line doesn't say it, and neither do
+   *  the exports of older builds. */
+  readonly offset?: number;
+}
 
 export interface FieldDeadline {
   readonly field: Uint8Array;
@@ -54,7 +58,7 @@ export function encodeLine({ key, content, expiresAtMs }: ExportedKey): string {
 
 function encodeContent(content: Content): string {
   if (content.type === 'string') return encodeField('value', content.value);
-  const { type, elements, deadlines, hasMore } = content;
+  const { type, elements, deadlines, hasMore, offset } = content;
   const isText = elements.flat().every((bytes) => textOf(bytes) !== null);
   const show = (bytes: Uint8Array) => JSON.stringify(isText ? textOf(bytes) : base64(bytes));
   const shown = elements
@@ -66,7 +70,8 @@ function encodeContent(content: Content): string {
     .map(({ field, expiresAtMs }) => `${show(field)}:${expiresAtMs}`)
     .join(',');
   const expiry = times === '' ? '' : `,"${FIELDS_EXPIRE}":{${times}}`;
-  return `"${type}${isText ? '' : '64'}":${whole}${expiry}${hasMore ? ',"more":true' : ''}`;
+  const place = `${offset === undefined ? '' : `,"offset":${offset}`}${hasMore ? ',"more":true' : ''}`;
+  return `"${type}${isText ? '' : '64'}":${whole}${expiry}${place}`;
 }
 
 function encodeField(name: string, bytes: Uint8Array): string {
@@ -104,6 +109,19 @@ export function decodeLine(line: string): ExportedKey | string {
   return { key, content, expiresAtMs };
 }
 
+/** The field with the key. It is searched only at the start of a line. */
+const KEY_FIELD = /"key(?:64)?"\s*:\s*"(?:[^"\\]|\\.)*"/;
+const KEY_FIELD_CHARS_MAX = 64 * 1024;
+
+/** What can still be read of a line that `decodeLine` rejects; null if not even its key. */
+export function ownerOfLine(line: string): { key: Uint8Array; mayHaveMore: boolean } | null {
+  const [field] = KEY_FIELD.exec(line.slice(0, KEY_FIELD_CHARS_MAX)) ?? [''];
+  const found = decodeLine(`{${field},"value":""}`);
+  if (typeof found === 'string') return null;
+  const isCutOff = !line.trimEnd().endsWith('}');
+  return { key: found.key, mayHaveMore: isCutOff || /"more"\s*:(?!\s*false)/.test(line) };
+}
+
 function takeValue(fields: Map<string, unknown>): Content | string {
   const value = takeField(fields, 'value');
   return typeof value === 'string' ? value : { type: 'string', value };
@@ -114,8 +132,9 @@ function takeElements(fields: Map<string, unknown>, type: CollectionType): Conte
   const name = isBase64 ? `${type}64` : type;
   const given = fields.get(name);
   const hasMore = fields.get('more') ?? false;
-  fields.delete(name);
-  fields.delete('more');
+  const offset = fields.get('offset');
+  for (const taken of [name, 'more', 'offset']) fields.delete(taken);
+  if (offset !== undefined && !Number.isSafeInteger(offset)) return 'offset must be a number';
   if (typeof hasMore !== 'boolean') return 'more must be true or false';
   const hasPairs = arePairs(type);
   if (typeof given !== 'object' || given === null || Array.isArray(given) === hasPairs) {
@@ -138,7 +157,9 @@ function takeElements(fields: Map<string, unknown>, type: CollectionType): Conte
   }
   if (elements.length === 0) return `${name} has no ${type === 'hash' ? 'fields' : 'elements'}`;
   const deadlines = type === 'hash' ? takeDeadlines(fields, isBase64) : [];
-  return typeof deadlines === 'string' ? deadlines : { type, elements, deadlines, hasMore };
+  if (typeof deadlines === 'string') return deadlines;
+  const place = offset === undefined ? {} : { offset: Number(offset) };
+  return { type, elements, deadlines, hasMore, ...place };
 }
 
 function takeDeadlines(fields: Map<string, unknown>, isBase64: boolean): FieldDeadline[] | string {

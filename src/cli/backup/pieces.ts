@@ -21,6 +21,8 @@ export class Pieces {
   private readonly type: CollectionType;
   private elements: (readonly Uint8Array[])[] = [];
   private deadlines: FieldDeadline[] = [];
+  /** The number of elements in earlier pieces. */
+  private offset = 0;
   /** The length of all texts. */
   bytes = 0;
 
@@ -39,10 +41,11 @@ export class Pieces {
   }
 
   take(hasMore: boolean): Content {
-    const { type, elements, deadlines } = this;
+    const { type, elements, deadlines, offset } = this;
+    this.offset += elements.length;
     this.elements = [];
     this.deadlines = [];
     this.bytes = 0;
-    return { type, elements, deadlines, hasMore };
+    return { type, elements, deadlines, hasMore, ...(offset > 0 ? { offset } : {}) };
   }
 }

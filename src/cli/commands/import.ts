@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import { defaultLimits } from '../../base/limits.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, option } from '../../host/settings/options.ts';
@@ -7,15 +8,15 @@ import { systemText } from '../../host/system-error.ts';
 import { counted } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { clusterClock, type WallClock } from '../import/cluster-clock.ts';
+import { clusterClock } from '../import/cluster-clock.ts';
 import { DryRun } from '../import/dry-run.ts';
 import type { Source } from '../import/found.ts';
-import { foundInFile } from '../import/found-in-file.ts';
-import { type ImportCounts, Importer } from '../import/importer.ts';
+import { foundInFile, STANDARD_INPUT } from '../import/found-in-file.ts';
+import type { ImportCounts, ImportOptions, Target } from '../import/importer.ts';
 import { foundOnServer } from '../import/redis/found-on-server.ts';
-import { serverAddressOf } from '../import/redis/server-address.ts';
+import { serverAddressOf, serverOptions } from '../import/redis/server-address.ts';
 import { runImport, summaryOf } from '../import/run-import.ts';
-import { limitsOf, type SizeLimits, usualLimits } from '../import/size-limits.ts';
+import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../import/size-limits.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
 
@@ -34,7 +35,8 @@ export const command: CliCommand = {
     'Keys that change meanwhile arrive as they were when they were read. REDISCLI_AUTH can hold the',
     'password.',
     'It stops at the first key that DKVS cannot store exactly, and prints how many keys were set. With',
-    '--skip it names such keys and continues. --dry-run names them beforehand, without a cluster.',
+    '--skip it names such keys and continues. --dry-run names them beforehand. It needs no cluster, but',
+    'takes the size limits from the one that --connect names.',
     'If a reply is lost, the key is set again, which is safe unless another client writes the same key in',
     'between.',
   ],
@@ -43,17 +45,13 @@ export const command: CliCommand = {
     'dkvs import all.jsonl --nx',
     'dkvs import dump.rdb --dry-run',
     'dkvs import --from redis://copier@10.0.0.5:6379/0',
+    'dkvs import --from rediss://10.0.0.5 --from-tls-ca ca.pem',
+    'redis-cli --rdb - | dkvs import',
     'dkvs export | dkvs import',
   ],
   options: [
     ...nodeOptions,
-    {
-      ...option(
-        'from URL',
-        'copy from redis://USER:PASSWORD@HOST:PORT/DATABASE; rediss:// uses TLS',
-      ),
-      flagOnly: true,
-    },
+    ...serverOptions,
     flag('nx', 'keep the values of existing keys'),
     flag('skip', 'leave out what cannot be imported, and name it'),
     flag('dry-run', 'only read, and name what cannot be imported'),
@@ -66,15 +64,21 @@ export const command: CliCommand = {
     if (settings.has('from') && (file !== undefined || settings.has('db'))) {
       throw usageError("--from can't be combined with a file or --db");
     }
+    const other = serverOptions.find(({ name }) => settings.has(name));
+    if (other !== undefined && !settings.has('from'))
+      throw usageError(`--${other.name} needs --from`);
     installNodeNative();
     if (settings.flag('dry-run')) return await dryRun(file, settings, io);
     return await withClient(settings, io, async (client) => {
       const [limits, now] = await Promise.all([limitsOf(client), clusterClock(client)]);
-      const source = openSource(file, limits, now, settings, io);
-      const importer = new Importer(client, settings.flag('nx'), now);
-      const options = { limits, skips: settings.flag('skip') };
-      const refused = await runImport(source.found, importer, options, io).finally(source.close);
-      report(importer.counts, refused, summaryOf(importer.counts), settings, io);
+      const options = {
+        limits: limits ?? UNKNOWN_LIMITS,
+        now,
+        keepsExisting: settings.flag('nx'),
+        skips: settings.flag('skip'),
+      };
+      const counts = await importInto(client, file, options, settings, io);
+      report(counts, summaryOf(counts), settings, io);
       return ExitCode.Ok;
     });
   },
@@ -82,37 +86,53 @@ export const command: CliCommand = {
 
 /** @returns an exit code that tells whether everything can be imported */
 async function dryRun(file: string | undefined, settings: Settings, io: Io): Promise<ExitCode> {
-  const limits = usualLimits;
-  const source = openSource(file, limits, Date.now, settings, io);
-  const sink = new DryRun();
-  const options = { limits, skips: true };
-  const refused = await runImport(source.found, sink, options, io).finally(source.close);
-  const { set, expired } = sink.counts;
+  const limits = await dryRunLimits(settings, io);
+  const options = { limits, now: Date.now, keepsExisting: false, skips: true };
+  const counts = await importInto(new DryRun(limits), file, options, settings, io);
+  const { set, expired, refused } = counts;
   const summary = `${counted(set, 'key')} can be imported${expired > 0 ? `, ${expired} expired` : ''}`;
-  report(sink.counts, refused, summary, settings, io);
+  report(counts, summary, settings, io);
   return refused === 0 ? ExitCode.Ok : ExitCode.Other;
 }
 
-/** @param now the time of the cluster */
-function openSource(
-  file = '-',
-  limits: SizeLimits,
-  now: WallClock,
+/** The limits of the cluster if the user has named one, and otherwise the default ones. */
+async function dryRunLimits(settings: Settings, io: Io): Promise<SizeLimits> {
+  const usual = nodeOptions.find(({ name }) => name === 'connect')!.fallback;
+  if (!settings.isTyped('connect') && settings.text('connect') === usual) return defaultLimits;
+  const limits = await withClient(settings, io, limitsOf);
+  if (limits !== null) return limits;
+  io.stderr.write("warning: can't read the size limits of the cluster; assuming the defaults\n");
+  return defaultLimits;
+}
+
+async function importInto(
+  target: Target,
+  file: string | undefined,
+  options: ImportOptions,
   settings: Settings,
   io: Io,
-): Source {
+): Promise<ImportCounts> {
+  const source = await openSource(file, options, settings, io);
+  return await runImport(source.found, target, options, io).finally(source.close);
+}
+
+async function openSource(
+  file = '-',
+  { limits, now }: ImportOptions,
+  settings: Settings,
+  io: Io,
+): Promise<Source> {
   if (settings.has('from')) {
-    return foundOnServer(serverAddressOf(settings.text('from'), io.env), limits, now);
+    return foundOnServer(await serverAddressOf(settings, io.env), limits, now);
   }
   const chunks = file === '-' ? io.input.chunks() : chunksOf(file);
-  const name = file === '-' ? 'the input' : file;
+  const name = file === '-' ? STANDARD_INPUT : file;
   const database = settings.has('db') ? settings.count('db', 0, DATABASE_MAX) : null;
   return { found: foundInFile(chunks, name, { database, limits }), close: () => {} };
 }
 
 function report(
-  { set, kept, unsure, expired }: ImportCounts,
-  refused: number,
+  { set, kept, unsure, expired, refused }: ImportCounts,
   summary: string,
   settings: Settings,
   io: Io,

@@ -1,56 +1,192 @@
-/** The commands that add elements to a collection, by its type in an export. */
-export const ADDING = {
-  hash: 'HSET',
-  set: 'SADD',
-  zset: 'ZADD',
-  list: 'RPUSH',
-  stream: 'XADD',
+import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
+import { sha1Hex } from '../../base/sha1.ts';
+import type { Argument } from '../../client/client.ts';
+import type { Collection } from '../backup/json-lines.ts';
+
+/*
+ * The scripts that build a collection. Each compares the length of the collection with the number of
+ * elements that the source has, so an element that is lost on its way ends the import. DKVS undoes a
+ * script that fails. Both scripts may be retried.
+ */
+
+/** The commands that add elements and count them, by the type in an export. */
+const COMMANDS = {
+  hash: ['HSET', 'HLEN'],
+  set: ['SADD', 'SCARD'],
+  zset: ['ZADD', 'ZCARD'],
+  list: ['RPUSH', 'LLEN'],
+  stream: ['XADD', 'XLEN'],
 } as const;
 
+/** One command has at most this many bytes and texts, unless a single element has more. */
+const PART_BYTES = 256 * 1024;
+const PART_TEXTS = 8192;
+
+const UNFINISHED = ':unfinished-import';
+
+/** Matches the error of a script that has found another number of elements than the source has. */
+export const WRONG_LENGTH = /it has \d+ elements instead of \d+/;
+
+const PROLOGUE = `
+local key, keeps, expiresAt = KEYS[1], ARGV[1] == '1', ARGV[2]
+local counting, least, most = ARGV[3], tonumber(ARGV[4]), tonumber(ARGV[5])
+local function checkLength(name)
+  local length = redis.call(counting, name)
+  if length < least or length > most then
+    error('it has ' .. length .. ' elements instead of ' .. most)
+  end
+end`;
+
 /**
- * Adds elements to a key. The arguments are the command, whether an existing key is kept, how many
- * elements were added before, when the key expires, the number of fields that expire, these with their
- * times, and the elements. It can be retried: a list that has become longer already has them.
+ * Further arguments: the command that adds, whether these are the first elements, the number of fields
+ * that expire, these with their times, and the elements. Returns false if the key was kept, and otherwise
+ * how many pending entries it couldn't create, because the stream doesn't have them.
  */
-export const ADD_ELEMENTS = `
-local key, command, keeps, before, expiresAt = KEYS[1], ARGV[1], ARGV[2] == '1', ARGV[3], ARGV[4]
-local first = 6 + 2 * ARGV[5]
-if before == '0' then
+const ADD_ELEMENTS = `${PROLOGUE}
+local command, isFirst, first, forgotten = ARGV[6], ARGV[7] == '1', 9 + 2 * ARGV[8], 0
+if isFirst then
   if keeps and redis.call('EXISTS', key) == 1 then return false end
   redis.call('DEL', key)
-elseif command == 'RPUSH' and redis.call('LLEN', key) ~= tonumber(before) then
-  return redis.status_reply('OK')
+elseif command == 'RPUSH' and redis.call('LLEN', key) == most then
+  return 0
 end
 -- Each element of a stream is a command: the number of its words, and the words without the key.
 local at = first
 while command == 'XADD' and at <= #ARGV do
   local last = at + ARGV[at]
-  local words = {unpack(ARGV, at + 1, last)}
-  table.insert(words, words[1] == 'XGROUP' and 3 or 2, key)
+  local words = {ARGV[at + 1], key}
+  for from = at + 2, last do words[#words + 1] = ARGV[from] end
+  if words[1] == 'XGROUP' and words[3] then words[2], words[3] = words[3], key end
   local reply = redis.pcall(unpack(words))
-  local text = type(reply) == 'table' and reply.err or ''
-  local isRepeated = string.find(text, 'equal or smaller') or string.find(text, 'BUSYGROUP')
-  if text ~= '' and not isRepeated then return reply end
+  local text = type(reply) == 'table' and reply.err
+  if text then
+    local isRetry = string.find(text, 'equal or smaller') or string.find(text, 'BUSYGROUP')
+    isRetry = isRetry or string.find(text, 'exhausted')
+    if isFirst or not isRetry then redis.call(unpack(words)) end
+  elseif words[1] == 'XCLAIM' and #reply == 0 then
+    forgotten = forgotten + 1
+  end
   at = last + 1
 end
 for from = command == 'XADD' and #ARGV + 1 or first, #ARGV, 1000 do
   redis.call(command, key, unpack(ARGV, from, math.min(from + 999, #ARGV)))
 end
-for at = 6, first - 1, 2 do
+checkLength(key)
+for at = 9, first - 1, 2 do
   redis.call('HPEXPIREAT', key, ARGV[at], 'FIELDS', 1, ARGV[at + 1])
 end
 if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
-return redis.status_reply('OK')`;
+return forgotten`;
 
-/** Renames a complete collection from its temporary key to its real one. A retry notices that this is
- *  already done. */
-export const FINISH = `
-local unfinished, key, keeps, expiresAt = KEYS[1], KEYS[2], ARGV[1] == '1', ARGV[2]
-if redis.call('EXISTS', unfinished) == 0 then return redis.status_reply('OK') end
+/** Renames a complete collection. Returns false if the key was kept, and 0 if there is nothing to
+ *  rename. */
+const FINISH = `${PROLOGUE}
+local unfinished = KEYS[2]
+if redis.call('EXISTS', unfinished) == 0 then return 0 end
+checkLength(unfinished)
 if keeps and redis.call('EXISTS', key) == 1 then
   redis.call('DEL', unfinished)
   return false
 end
 redis.call('RENAME', unfinished, key)
 if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
-return redis.status_reply('OK')`;
+return 1`;
+
+/** The range in which the length of a collection must be. The two ends differ if fields can expire
+ *  meanwhile, or if the commands of a stream trim it. */
+export interface Length {
+  readonly least: number;
+  readonly most: number;
+}
+
+export const EMPTY: Length = { least: 0, most: 0 };
+
+export function lengthAfter(before: Length, { type, elements, deadlines }: Collection): Length {
+  let { least, most } = before;
+  for (const [name, id] of elements) {
+    if (type === 'stream' && byteString(name!) !== 'XADD') continue;
+    const hasOptions = type === 'stream' && /^[a-z]/i.test(id === undefined ? '' : byteString(id));
+    least = hasOptions ? 0 : least + 1;
+    most++;
+  }
+  return { least: least - deadlines.length, most };
+}
+
+/** Splits a piece into parts that each fit into one command. There is at least one. */
+export function partsOf({ type, elements, deadlines }: Collection): readonly Collection[] {
+  const newPart = () => ({
+    type,
+    elements: [] as Collection['elements'][number][],
+    deadlines: [] as Collection['deadlines'][number][],
+    hasMore: false,
+  });
+  const parts = [newPart()];
+  let [bytes, texts] = [0, 0];
+  const partFor = (added: readonly Uint8Array[]) => {
+    const addedBytes = added.reduce((sum, { length }) => sum + length, 0);
+    if (texts > 0 && (bytes + addedBytes > PART_BYTES || texts + added.length >= PART_TEXTS)) {
+      parts.push(newPart());
+      [bytes, texts] = [0, 0];
+    }
+    bytes += addedBytes;
+    texts += added.length + 1;
+    return parts.at(-1)!;
+  };
+  for (const element of elements) partFor(element).elements.push(element);
+  for (const deadline of deadlines) partFor([deadline.field]).deadlines.push(deadline);
+  return parts;
+}
+
+/** The temporary key under which a large collection grows. A long name is shortened. It keeps its start,
+ *  on which permissions depend. */
+export function unfinishedKey(key: Uint8Array, keyBytesMax: number): Uint8Array {
+  const fits = key.length + UNFINISHED.length <= keyBytesMax;
+  const end = fits ? UNFINISHED : `:${sha1Hex(key)}${UNFINISHED}`;
+  return concatBytes([key.subarray(0, Math.max(0, keyBytesMax - end.length)), bytesOf(end)]);
+}
+
+export interface ScriptOptions {
+  readonly keepsExisting: boolean;
+  readonly expiresAtMs: number | null;
+  /** The length after the command. */
+  readonly length: Length;
+}
+
+const prologueArguments = (
+  type: Collection['type'],
+  { keepsExisting, expiresAtMs, length }: ScriptOptions,
+): readonly string[] => [
+  keepsExisting ? '1' : '0',
+  `${expiresAtMs ?? ''}`,
+  COMMANDS[type][1],
+  `${length.least}`,
+  `${length.most}`,
+];
+
+/** @param isFirst the elements replace the key */
+export function addCommand(
+  key: Uint8Array,
+  { type, elements, deadlines }: Collection,
+  isFirst: boolean,
+  options: ScriptOptions,
+): readonly Argument[] {
+  const args: Argument[] = ['EVAL', ADD_ELEMENTS, '1', key, ...prologueArguments(type, options)];
+  args.push(COMMANDS[type][0], isFirst ? '1' : '0', String(deadlines.length));
+  for (const { field, expiresAtMs } of deadlines) args.push(String(expiresAtMs), field);
+  for (const element of elements) {
+    if (type === 'stream') args.push(String(element.length));
+    // ZADD takes the score first.
+    for (const text of type === 'zset' ? element.toReversed() : element) args.push(text);
+  }
+  return args;
+}
+
+export const finishCommand = (
+  key: Uint8Array,
+  unfinished: Uint8Array,
+  type: Collection['type'],
+  options: ScriptOptions,
+): readonly Argument[] => [
+  ...['EVAL', FINISH, '2', key, unfinished],
+  ...prologueArguments(type, options),
+];

@@ -1,30 +1,53 @@
-import { byteString } from '../../base/bytes.ts';
-import type { FoundKey } from './found.ts';
-import { type ImportCounts, newCounts } from './importer.ts';
-import type { KeySink } from './run-import.ts';
+import { bytesOf } from '../../base/bytes.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../base/entry.ts';
+import { encodeFeatureLevel, FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { index, term } from '../../base/ids.ts';
+import { defaultLimits, type Limits } from '../../base/limits.ts';
+import type { Reply } from '../../base/reply.ts';
+import type { Argument } from '../../client/client.ts';
+import { ReplyError } from '../../client/errors.ts';
+import { encodeCommand, stampTime } from '../../kv/commands/command.ts';
+import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { StateMachine } from '../../kv/state-machine.ts';
+import { findCommand } from '../../protocol/commands/command-table.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import type { Target } from './importer.ts';
+import type { SizeLimits } from './size-limits.ts';
 
-/** Counts the keys that could be imported, by the clock of this machine. */
-export class DryRun implements KeySink {
-  readonly counts: ImportCounts = newCounts();
-  /** The large collection of which more elements follow. */
-  private open: string | null = null;
+/**
+ * The target of a dry run: a state machine in this process. It runs the same commands as a cluster would,
+ * so it refuses the same keys. It deletes each key when that is complete.
+ */
+export class DryRun implements Target {
+  private readonly machine = new StateMachine();
+  private readonly limits: Limits;
 
-  async take({ key: { key, content, expiresAtMs } }: FoundKey): Promise<void> {
-    const name = byteString(key);
-    const isNew = this.open !== name;
-    this.open = content.type !== 'string' && content.hasMore ? name : null;
-    if (!isNew) return;
-    if (expiresAtMs !== null && expiresAtMs <= Date.now()) this.counts.expired++;
-    else this.counts.set++;
+  constructor(limits: SizeLimits) {
+    this.limits = { ...defaultLimits, ...limits };
+    this.apply(EntryType.FeatureLevel, unsealedRecord(encodeFeatureLevel(FEATURE_LEVEL)));
   }
 
-  async drop(key: Uint8Array): Promise<void> {
-    if (this.open !== byteString(key)) return;
-    this.counts.set--;
-    this.open = null;
+  async command(words: readonly Argument[]): Promise<RespValue> {
+    const reply = this.run(words);
+    if (reply.kind === 'error') throw new ReplyError(reply.text);
+    return reply.kind === 'simple' || reply.kind === 'integer' ? reply : { kind: 'null' };
   }
 
-  async end(): Promise<void> {}
+  completed(key: Uint8Array): void {
+    this.run(['DEL', key]);
+  }
 
-  async abandon(): Promise<void> {}
+  private run(words: readonly Argument[]): Reply {
+    const args = words.map((word) => (word instanceof Uint8Array ? word : bytesOf(String(word))));
+    const command = (findCommand(args[0]!) as ReplicatedCommand).parse(args, this.limits);
+    if (command.kind === 'error') return command;
+    const record = encodeCommand(command, undefined, FEATURE_LEVEL);
+    stampTime(record, Date.now());
+    return this.apply(EntryType.Command, record);
+  }
+
+  private apply(type: EntryType, record: Uint8Array): Reply {
+    const { machine } = this;
+    return machine.apply(sealEntry(record, type, term(1), index(machine.lastApplied + 1)));
+  }
 }

@@ -1,12 +1,31 @@
 import { byteString } from '../../base/bytes.ts';
 import { usageError } from '../../host/exit.ts';
+import { shellWord } from '../../host/quoting.ts';
 import { decompressed, peek } from '../arguments/compressed-input.ts';
-import { decodeLine, linesOf } from '../backup/json-lines.ts';
+import { decodeLine, type ExportedKey, linesOf, ownerOfLine } from '../backup/json-lines.ts';
 import type { Found } from './found.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES, type RdbOptions } from './redis/rdb-file.ts';
 
-/** A file of commands in the Redis protocol. */
-const APPEND_ONLY = /^\*\d+\r\n\$/;
+/** What messages call the input `-`. */
+export const STANDARD_INPUT = 'the input';
+
+const SAVE = 'run SAVE in Redis, and import its RDB file; or use --from';
+const UNPACK = 'unpack it, and import the RDB file or the export in it';
+
+/** Files that people take for an RDB file or an export: how they start, what they are, and what to do. */
+const OTHER_FILES: readonly (readonly [RegExp, string, (name: string) => string])[] = [
+  [/^(#TS:\d+\r\n)?\*\d+\r\n\$/, 'an append-only file of Redis', () => SAVE],
+  [/^file \S+ seq \d+ type /, 'the manifest of an append-only directory of Redis', () => SAVE],
+  [/^PK..[^"]/s, 'a zip file', () => UNPACK],
+  [/^[^{].{256}ustar/s, 'a tar file', () => UNPACK],
+  [
+    /^DKVSSNAP/,
+    'a backup of DKVS',
+    (name) => `use dkvs restore, or: dkvs export --from ${name} | dkvs import`,
+  ],
+];
+/** These patterns need this many bytes. */
+const START_BYTES = 262;
 
 /**
  * Finds the keys in JSON lines or in an RDB file, each of which may be compressed with gzip.
@@ -18,15 +37,18 @@ export async function* foundInFile(
   name: string,
   options: RdbOptions,
 ): AsyncGenerator<Found, void> {
-  const { start, all } = await peek(decompressed(chunks, name, 'dkvs import -'), MAGIC_BYTES);
-  const text = byteString(start);
-  if (isRdbFile(start)) yield* foundInRdb(all, name, options);
-  else if (APPEND_ONLY.test(text)) {
-    throw usageError(
-      `${name} is an append-only file of Redis`,
-      'run SAVE in Redis, and import its RDB file',
-    );
-  } else yield* foundInLines(all);
+  const first = await peek(decompressed(chunks, name, 'dkvs import -'), MAGIC_BYTES);
+  if (isRdbFile(first.start)) return yield* foundInRdb(first.all, name, options);
+  // A program that has failed at the start of a pipe leaves an empty input.
+  if (first.start.length === 0) return yield { warning: `${name} is empty` };
+  // A line of JSON is imported without waiting for more input.
+  const isJson = byteString(first.start).includes('{');
+  const { start, all } = isJson ? first : await peek(first.all, START_BYTES);
+  for (const [pattern, what, hint] of OTHER_FILES) {
+    if (!pattern.test(byteString(start))) continue;
+    throw usageError(`${name} is ${what}`, hint(name === STANDARD_INPUT ? '-' : shellWord(name)));
+  }
+  yield* foundInLines(all);
 }
 
 async function* foundInLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Found, void> {
@@ -34,8 +56,20 @@ async function* foundInLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<
     if (text.trim() === '') continue;
     const place = `line ${number}`;
     const key = decodeLine(text);
-    yield typeof key === 'string'
-      ? { place, why: key, refusedKey: null }
-      : { place, key, bytes: text.length };
+    if (typeof key !== 'string') yield { place, key: withoutDuplicates(key), bytes: text.length };
+    else {
+      const owner = ownerOfLine(text);
+      yield owner === null
+        ? { place, why: key, refusedKey: null, isUnreadable: true }
+        : { place, why: key, refusedKey: owner.key, hasMore: owner.mayHaveMore };
+    }
   }
+}
+
+/** A line may name a member of a set twice, but the set counts it once. */
+function withoutDuplicates(line: ExportedKey): ExportedKey {
+  const { content } = line;
+  if (content.type !== 'set') return line;
+  const members = new Map(content.elements.map((element) => [byteString(element[0]!), element]));
+  return { ...line, content: { ...content, elements: [...members.values()] } };
 }

@@ -1,23 +1,48 @@
-import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
-import type { Argument, Client } from '../../client/client.ts';
-import { UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
+import { byteString } from '../../base/bytes.ts';
+import type { Argument } from '../../client/client.ts';
+import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import type { Content, ExportedKey } from '../backup/json-lines.ts';
+import type { Collection, ExportedKey } from '../backup/json-lines.ts';
 import { asCliError } from '../client-errors.ts';
-import { ADD_ELEMENTS, ADDING, FINISH } from './add-elements.ts';
+import {
+  addCommand,
+  EMPTY,
+  finishCommand,
+  type Length,
+  lengthAfter,
+  partsOf,
+  unfinishedKey,
+  WRONG_LENGTH,
+} from './add-elements.ts';
 import type { WallClock } from './cluster-clock.ts';
-import { type FoundKey, placeOfKey } from './found.ts';
-import type { KeySink } from './run-import.ts';
+import type { FoundKey } from './found.ts';
+import type { SizeLimits } from './size-limits.ts';
 
 /** Maximum number of lines in flight, and their size. */
 const WINDOW_LINES = 256;
 const WINDOW_BYTES = 4 * 1024 * 1024;
 /** How often a command is sent if its outcome is unknown or no node was available. */
 const ATTEMPTS_MAX = 10;
-/** A large collection is built under a temporary key with this suffix, and renamed when it is
- *  complete. */
-const UNFINISHED = bytesOf(':unfinished-import');
+/** The end of the error of a script, which says where in the script it happened. */
+const PLACE_IN_SCRIPT = / script: [0-9a-f]{40}, on .*$/;
+
+/** Runs the commands of an import: a cluster, or `DryRun`. */
+export interface Target {
+  /** @throws the errors of the client library */
+  command(args: readonly Argument[]): Promise<RespValue>;
+  /** Called when the import is done with a key. */
+  completed?(key: Uint8Array): void;
+}
+
+export interface ImportOptions {
+  readonly limits: SizeLimits;
+  readonly keepsExisting: boolean;
+  /** Whether to report what can't be imported and continue, instead of stopping there. */
+  readonly skips: boolean;
+  /** The time of the cluster. */
+  readonly now: WallClock;
+}
 
 export interface ImportCounts {
   /** Keys whose write was acknowledged. */
@@ -28,19 +53,18 @@ export interface ImportCounts {
   unsure: number;
   /** Keys that had expired. */
   expired: number;
+  /** Keys and other things that were left out. */
+  refused: number;
 }
-
-export const newCounts = (): ImportCounts => ({ set: 0, kept: 0, unsure: 0, expired: 0 });
-
-type Collection = Exclude<Content, { readonly type: 'string' }>;
 
 /** A collection of which some elements have been found. */
 interface OpenCollection {
-  readonly key: Uint8Array;
-  /** In the states `kept` and `expired`, the collection's remaining elements are ignored. */
-  readonly state: 'growing' | 'kept' | 'expired';
-  /** The elements that were sent. */
-  count: number;
+  /** Its temporary key. */
+  readonly unfinished: Uint8Array;
+  /** The remaining elements of a collection that was kept, has expired or was refused are ignored. */
+  state: 'new' | 'growing' | 'ignored';
+  /** Its length after the elements that were sent. */
+  length: Length;
 }
 
 interface Outcome {
@@ -57,11 +81,13 @@ interface Outcome {
  * key in between. The client library never retries a write by itself, because most commands aren't
  * idempotent.
  */
-export class Importer implements KeySink {
-  readonly counts: ImportCounts = newCounts();
-  private readonly client: Client;
-  private readonly keepsExisting: boolean;
-  private readonly now: WallClock;
+export class Importer {
+  readonly counts: ImportCounts = { set: 0, kept: 0, unsure: 0, expired: 0, refused: 0 };
+  /** Pending entries of streams that couldn't be created, because their entries were deleted. */
+  forgottenPending = 0;
+  private readonly target: Target;
+  private readonly options: ImportOptions;
+  private readonly leaveOut: (place: string, why: string) => void;
   /** The keys whose writes are in flight, as byte strings. */
   private readonly inFlight = new Map<string, Promise<void>>();
   private inFlightBytes = 0;
@@ -70,11 +96,11 @@ export class Importer implements KeySink {
   /** Called when a line is finished. */
   private wake = () => {};
 
-  /** @param now the time of the cluster */
-  constructor(client: Client, keepsExisting: boolean, now: WallClock) {
-    this.client = client;
-    this.keepsExisting = keepsExisting;
-    this.now = now;
+  /** @param leaveOut reports a key that the target refuses, if the import skips such keys */
+  constructor(target: Target, options: ImportOptions, leaveOut: Importer['leaveOut']) {
+    this.target = target;
+    this.options = options;
+    this.leaveOut = leaveOut;
   }
 
   /**
@@ -95,10 +121,13 @@ export class Importer implements KeySink {
     if (this.failure !== null) throw this.failure;
     this.inFlightBytes += bytes;
     const storing = this.store(found, name)
-      .catch((error) => {
-        this.failure ??= atPlace(found.place, asCliError(error));
-      })
+      .catch((error) => this.failed(found, name, error))
       .finally(() => {
+        const { content, key } = found.key;
+        if (content.type === 'string' || !content.hasMore) {
+          if (this.open.get(name)?.state !== 'growing') this.open.delete(name);
+          this.target.completed?.(key);
+        }
         this.inFlight.delete(name);
         this.inFlightBytes -= bytes;
         this.wake();
@@ -110,27 +139,42 @@ export class Importer implements KeySink {
   async end(): Promise<void> {
     await this.settle();
     if (this.failure !== null) throw this.failure;
-    const [unfinished] = this.open.values();
-    if (unfinished === undefined) return;
-    const place = placeOfKey(unfinished.key);
-    throw new CliError(ExitCode.Other, `${place} is incomplete: its last elements are missing`);
   }
 
   /** Waits for everything in flight, whatever its outcome, and deletes unfinished collections. */
   async abandon(): Promise<void> {
     await this.settle();
-    for (const { key } of [...this.open.values()]) await this.drop(key);
+    for (const open of this.open.values()) await this.discard(open);
   }
 
   /** Abandons a collection whose remaining elements can't be stored. The key keeps its old value. */
   async drop(key: Uint8Array): Promise<void> {
     const name = byteString(key);
     await this.inFlight.get(name);
-    if (this.open.get(name)?.state === 'growing') {
-      // If this fails, the temporary key stays until the next import of this key overwrites it.
-      await this.client.command(['DEL', unfinished(key)]).catch(() => {});
-    }
+    await this.discard(this.open.get(name));
     this.open.delete(name);
+  }
+
+  private async discard(open: OpenCollection | undefined): Promise<void> {
+    if (open === undefined) return;
+    // If this fails, the temporary key stays until the next import of this key overwrites it.
+    if (open.state === 'growing') await this.send(['DEL', open.unfinished]).catch(() => {});
+    open.state = 'ignored';
+  }
+
+  private async failed({ place }: FoundKey, name: string, error: unknown): Promise<void> {
+    if (error instanceof ReplyError) {
+      const [wrongLength] = WRONG_LENGTH.exec(error.message) ?? [];
+      const why = error.message.includes('too many results to unpack')
+        ? 'an entry has thousands of fields, which is more than a script can add'
+        : error.message.replace(PLACE_IN_SCRIPT, '');
+      if (wrongLength === undefined && this.options.skips && isAboutValue(error)) {
+        this.leaveOut(place, why);
+        return await this.discard(this.open.get(name));
+      }
+      this.failure ??= atPlace(place, asCliError(new ReplyError(wrongLength ?? why)));
+    }
+    this.failure ??= atPlace(place, asCliError(error));
   }
 
   private async settle(): Promise<void> {
@@ -138,54 +182,80 @@ export class Importer implements KeySink {
   }
 
   private async store({ key: line }: FoundKey, name: string): Promise<void> {
-    const { content, expiresAtMs } = line;
-    const open = this.open.get(name);
-    if (open === undefined && expiresAtMs !== null && expiresAtMs <= this.now()) {
+    const { keepsExisting, now } = this.options;
+    const { key, content, expiresAtMs } = line;
+    let open = this.open.get(name);
+    if (open === undefined && expiresAtMs !== null && expiresAtMs <= now()) {
       // A command with a time that has passed would delete the key.
       this.counts.expired++;
-      if (content.type !== 'string' && content.hasMore) this.begin(name, line.key, 'expired');
-    } else if (content.type === 'string') {
-      this.count(await this.send(setCommand(line, content.value, this.keepsExisting)));
-    } else if (open === undefined && !content.hasMore) {
-      const options = { keepsExisting: this.keepsExisting, before: 0, expiresAtMs };
-      this.count(await this.send(addCommand(line.key, content, options)));
-    } else {
-      await this.grow(line, content, open ?? (await this.openFor(line.key, name)));
-      if (!content.hasMore) this.open.delete(name);
+      this.begin(name, key).state = 'ignored';
+      return;
     }
+    if (content.type === 'string') {
+      this.count(await this.send(setCommand(line, content.value, keepsExisting)));
+      return;
+    }
+    const parts = partsOf(content);
+    if (open === undefined && !content.hasMore && parts.length === 1) {
+      const options = { keepsExisting, expiresAtMs, length: lengthAfter(EMPTY, content) };
+      this.count(await this.add(addCommand(key, content, true, options)));
+      return;
+    }
+    if (open === undefined) {
+      open = this.begin(name, key);
+      if (keepsExisting && integerIn((await this.send(['EXISTS', key])).reply) === 1) {
+        this.counts.kept++;
+        open.state = 'ignored';
+      }
+    }
+    if (open.state === 'ignored') return;
+    for (const part of parts) await this.grow(open, part);
+    if (!content.hasMore) await this.finish(line, content, open);
   }
 
-  private begin(name: string, key: Uint8Array, state: OpenCollection['state']): OpenCollection {
-    const open = { key, state, count: 0 };
+  private begin(name: string, key: Uint8Array): OpenCollection {
+    const unfinished = unfinishedKey(key, this.options.limits.keyBytesMax);
+    const open: OpenCollection = { unfinished, state: 'new', length: EMPTY };
     this.open.set(name, open);
     return open;
   }
 
-  private async openFor(key: Uint8Array, name: string): Promise<OpenCollection> {
-    const isKept = this.keepsExisting && isOne((await this.send(['EXISTS', key])).reply);
-    if (isKept) this.counts.kept++;
-    return this.begin(name, key, isKept ? 'kept' : 'growing');
+  /** Adds elements to a large collection under its temporary key. */
+  private async grow(open: OpenCollection, part: Collection): Promise<void> {
+    const isFirst = open.state === 'new';
+    open.state = 'growing';
+    open.length = lengthAfter(open.length, part);
+    const options = { keepsExisting: false, expiresAtMs: null, length: open.length };
+    await this.add(addCommand(open.unfinished, part, isFirst, options));
   }
 
-  /** Adds elements to a large collection. After the last ones, it replaces the key. */
-  private async grow(
+  private async add(command: readonly Argument[]): Promise<Outcome> {
+    const outcome = await this.send(command);
+    this.forgottenPending += integerIn(outcome.reply) ?? 0;
+    return outcome;
+  }
+
+  /** Replaces the key by the complete collection. */
+  private async finish(
     { key, expiresAtMs }: ExportedKey,
-    content: Collection,
+    { type }: Collection,
     open: OpenCollection,
   ): Promise<void> {
-    if (open.state !== 'growing') return;
-    const options = { keepsExisting: false, before: open.count, expiresAtMs: null };
-    await this.send(addCommand(unfinished(key), content, options));
-    open.count += content.elements.length;
-    if (content.hasMore) return;
-    const keeps = this.keepsExisting ? '1' : '0';
-    const finish = ['EVAL', FINISH, '2', unfinished(key), key, keeps, `${expiresAtMs ?? ''}`];
-    this.count(await this.send(finish));
+    const { length, unfinished } = open;
+    const options = { keepsExisting: this.options.keepsExisting, expiresAtMs, length };
+    const outcome = await this.send(finishCommand(key, unfinished, type, options));
+    open.state = 'ignored';
+    const isGone = integerIn(outcome.reply) === 0;
+    if (isGone && !outcome.isRepeated && length.least > 0) {
+      throw new CliError(ExitCode.Other, `it has 0 elements instead of ${length.most}`);
+    }
+    if (isGone && !outcome.isRepeated) this.counts.expired++;
+    else this.count(outcome);
   }
 
   /** @param outcome the reply is null if the key existed and was kept. */
   private count({ reply, isRepeated }: Outcome): void {
-    if (reply.kind === 'simple') this.counts.set++;
+    if (reply.kind !== 'null') this.counts.set++;
     else if (isRepeated) this.counts.unsure++;
     else this.counts.kept++;
   }
@@ -195,7 +265,7 @@ export class Importer implements KeySink {
     let isRepeated = false;
     for (let attempt = 1; ; attempt++) {
       try {
-        return { reply: await this.client.command(args), isRepeated };
+        return { reply: await this.target.command(args), isRepeated };
       } catch (error) {
         const isUnknown = error instanceof UnknownOutcomeError;
         const mayRepeat = isUnknown || error instanceof UnavailableError;
@@ -206,36 +276,19 @@ export class Importer implements KeySink {
   }
 }
 
-const unfinished = (key: Uint8Array): Uint8Array => concatBytes([key, UNFINISHED]);
+const integerIn = (reply: RespValue): number | null =>
+  reply.kind === 'integer' ? Number(reply.value) : null;
 
-const isOne = (reply: RespValue): boolean => reply.kind === 'integer' && reply.value === 1;
+/** Whether the target refuses only this value, and may take others. A lack of memory or of permissions
+ *  has another code. */
+const isAboutValue = ({ replyCode, message }: ReplyError): boolean =>
+  ['ERR', 'NOGROUP'].includes(replyCode) &&
+  (PLACE_IN_SCRIPT.test(message) || message.includes('; the limit is '));
 
 function setCommand({ key, expiresAtMs }: ExportedKey, value: Uint8Array, keeps: boolean) {
   const args: Argument[] = ['SET', key, value];
   if (keeps) args.push('NX');
   if (expiresAtMs !== null) args.push('PXAT', String(expiresAtMs));
-  return args;
-}
-
-interface AddOptions {
-  readonly keepsExisting: boolean;
-  /** How many elements were added before. With 0, the command replaces the key. */
-  readonly before: number;
-  readonly expiresAtMs: number | null;
-}
-
-function addCommand(key: Uint8Array, content: Collection, options: AddOptions): Argument[] {
-  const { type, elements, deadlines } = content;
-  const keeps = options.keepsExisting ? '1' : '0';
-  const expiry = `${options.expiresAtMs ?? ''}`;
-  const args: Argument[] = ['EVAL', ADD_ELEMENTS, '1', key, ADDING[type], keeps];
-  args.push(String(options.before), expiry, String(deadlines.length));
-  for (const { field, expiresAtMs } of deadlines) args.push(String(expiresAtMs), field);
-  // ZADD takes the score first.
-  for (const element of elements) {
-    if (type === 'stream') args.push(String(element.length));
-    args.push(...(type === 'zset' ? element.toReversed() : element));
-  }
   return args;
 }
 

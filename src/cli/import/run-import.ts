@@ -3,39 +3,51 @@ import { counted } from '../../host/texts.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
-import type { Found, FoundKey } from './found.ts';
-import type { ImportCounts } from './importer.ts';
-import { type SizeLimits, whyTooLong } from './size-limits.ts';
+import type { Found, FoundKey, Refusal } from './found.ts';
+import { type ImportCounts, Importer, type ImportOptions, type Target } from './importer.ts';
+import { OpenCollections } from './open-collections.ts';
+import { whyTooLong } from './size-limits.ts';
 
-/** Takes the keys of an import. */
-export interface KeySink {
-  readonly counts: ImportCounts;
-  /** @throws CliError */
-  take(found: FoundKey): Promise<void>;
-  /** Called if the rest of a key's elements can't be imported. */
-  drop(key: Uint8Array): Promise<void>;
-  /** Called after the last key. @throws CliError */
-  end(): Promise<void>;
-  /** Called instead of `end` if the import has failed. */
-  abandon(): Promise<void>;
-}
-
-export interface RunOptions {
-  readonly limits: SizeLimits;
-  /** Whether to report what can't be imported and continue, instead of stopping there. */
-  readonly skips: boolean;
-}
-
-/** @returns how many keys and other things can't be imported. @throws CliError */
+/** Brings what a source has into the target. @throws CliError */
 export async function runImport(
   found: AsyncGenerator<Found, void>,
-  sink: KeySink,
-  { limits, skips }: RunOptions,
+  target: Target,
+  options: ImportOptions,
   io: Io,
-): Promise<number> {
+): Promise<ImportCounts> {
   const progress = new ProgressLine(io);
   const interruption = new Interruption(io);
-  let refused = 0;
+  const collections = new OpenCollections();
+  const importer = new Importer(target, options, leaveOut);
+  const { counts } = importer;
+
+  function print(line: string): void {
+    progress.clear();
+    io.stderr.write(`${line}\n`);
+  }
+
+  function leaveOut(place: string, why: string): void {
+    print(`left out: ${place}: ${why}`);
+    counts.refused++;
+  }
+
+  async function refuse(refusal: Refusal): Promise<void> {
+    const { place, why, refusedKey } = refusal;
+    collections.refuse(refusal);
+    if (refusedKey !== null) await importer.drop(refusedKey);
+    if (!options.skips) throw refusalError(place, why);
+    leaveOut(place, why);
+  }
+
+  async function take(piece: FoundKey): Promise<void> {
+    if (collections.skips(piece)) return;
+    const why = whyTooLong(piece.key, options.limits) ?? collections.add(piece);
+    if (why === null) return await importer.take(piece);
+    const { key, content } = piece.key;
+    const hasMore = content.type !== 'string' && content.hasMore;
+    await refuse({ place: piece.place, why, refusedKey: key, hasMore });
+  }
+
   try {
     for (let last = 'the start'; ; ) {
       // The next line of standard input may never come.
@@ -43,29 +55,30 @@ export async function runImport(
       if (next === null) throw new CliError(ExitCode.Other, `interrupted after ${last}`);
       if (next.done === true) break;
       const { value } = next;
-      last = value.place;
-      const why = 'why' in value ? value.why : whyTooLong(value.key, limits);
-      if (why === null) await sink.take(value as FoundKey);
+      if ('warning' in value) print(`warning: ${value.warning}`);
       else {
-        const key = 'why' in value ? value.refusedKey : value.key.key;
-        if (key !== null) await sink.drop(key);
-        if (!skips) throw refusalError(value.place, why);
-        progress.clear();
-        io.stderr.write(`left out: ${value.place}: ${why}\n`);
-        refused++;
+        last = value.place;
+        await ('why' in value ? refuse(value) : take(value));
       }
-      progress.show(`${total(sink.counts)} keys`);
+      progress.show(`${total(counts)} keys`);
     }
-    await sink.end();
+    await importer.end();
+    collections.end();
+    if (importer.forgottenPending > 0) print(forgottenText(importer.forgottenPending));
   } catch (error) {
-    await sink.abandon();
-    throw withCounts(error, sink.counts);
+    await importer.abandon();
+    // A dry run has set nothing.
+    throw target.completed === undefined ? withCounts(error, counts) : error;
   } finally {
     progress.clear();
     interruption.release();
   }
-  return refused;
+  return counts;
 }
+
+const forgottenText = (count: number): string =>
+  `warning: forgot ${counted(count, 'pending entry', 'pending entries')} that the source had deleted ` +
+  'from the stream';
 
 const refusalError = (place: string, why: string): CliError =>
   new CliError(ExitCode.Other, `${place}: ${why}`, 'nothing after it was sent; see --skip');

@@ -1,31 +1,37 @@
 import { byteString } from '../../base/bytes.ts';
-import { defaultLimits } from '../../base/limits.ts';
+import type { Limits } from '../../base/limits.ts';
 import type { Client } from '../../client/client.ts';
 import type { ExportedKey } from '../backup/json-lines.ts';
 
-/** What the nodes of a cluster accept (base/limits.ts). */
-export interface SizeLimits {
-  readonly keyBytesMax: number;
-  readonly valueBytesMax: number;
-}
+/** The limits of a cluster that concern an import, and their names in CONFIG GET. */
+const NAMES = {
+  keyBytesMax: 'key-bytes-max',
+  valueBytesMax: 'value-bytes-max',
+  entryBytesMax: 'entry-bytes-max',
+} as const;
 
-export const usualLimits: SizeLimits = defaultLimits;
-/** Used if the user may not read the limits. The cluster then refuses what is too long. */
-const UNKNOWN: SizeLimits = {
+export type SizeLimits = Pick<Limits, keyof typeof NAMES>;
+
+/** Used if the user may not read the limits, or the target is Redis. The target then refuses what is too
+ *  long. Only the longest value that Redis has by default limits the memory of the import. */
+export const UNKNOWN_LIMITS: SizeLimits = {
   keyBytesMax: Number.POSITIVE_INFINITY,
-  valueBytesMax: 16 * 1024 * 1024,
+  valueBytesMax: 512 * 1024 * 1024,
+  entryBytesMax: Number.POSITIVE_INFINITY,
 };
 
-/** The limits of a node, which are the same on all nodes of most clusters. */
-export async function limitsOf(client: Client): Promise<SizeLimits> {
-  const names = ['key-bytes-max', 'value-bytes-max'];
-  const reply = await client.command(['CONFIG', 'GET', ...names]).catch(() => null);
+/** The limits of a node, which are the same on all nodes of most clusters; null if it doesn't tell. */
+export async function limitsOf(client: Client): Promise<SizeLimits | null> {
+  const reply = await client.command(['CONFIG', 'GET', ...Object.values(NAMES)]).catch(() => null);
   const texts = reply?.kind === 'array' ? reply.items : [];
   const found = texts.map((text) => (text.kind === 'bulk' ? byteString(text.bytes) : ''));
-  const [keyBytesMax, valueBytesMax] = names.map((name) => Number(found[found.indexOf(name) + 1]));
-  return keyBytesMax! > 0 && valueBytesMax! > 0
-    ? { keyBytesMax: keyBytesMax!, valueBytesMax: valueBytesMax! }
-    : UNKNOWN;
+  const numberOf = (name: string) => Number(found[found.indexOf(name) + 1]);
+  const limits = {
+    keyBytesMax: numberOf(NAMES.keyBytesMax),
+    valueBytesMax: numberOf(NAMES.valueBytesMax),
+    entryBytesMax: numberOf(NAMES.entryBytesMax),
+  };
+  return Object.values(limits).every((bytes) => bytes > 0) ? limits : null;
 }
 
 export const longKey = (bytes: number, { keyBytesMax }: SizeLimits): string =>

@@ -48,8 +48,9 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
   it('copies all keys with their times', async () => {
     const [expected, kv] = [newKv(), newKv()];
     for (const words of [...dataCommands, ...streamCommands]) expected.runWords(words);
-    const { code, err } = await copy(kv, ['', '']);
-    assert.deepEqual([code, err], [0, '19 keys set\n']);
+    const { code, err } = await copy(kv, ['', '/0']);
+    const other = 'warning: database 3 has keys, which /3 at the end of --from imports\n';
+    assert.deepEqual([code, err], [0, `${other}19 keys set\n`]);
     // The clock of this cluster is near 1970, and keys keep the time that they have left.
     const [content, wanted] = [contentOf(kv), contentOf(expected)].map((found) =>
       [...found].map(([key, { type, value, expiresAtMs }]) => [
@@ -66,7 +67,7 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     const kv = newKv();
     const login = `copier:${encodeURIComponent(PASSWORD)}@`;
     const { code, err } = await copy(kv, [login, '/3']);
-    assert.deepEqual([code, err], [0, '1 key set\n']);
+    assert.deepEqual([code, err.split('\n').at(-2)], [0, '1 key set']);
     assert.equal(kv.plain('GET other'), 'database');
     const refused = await copy(kv, ['copier:wrong@', '/3']);
     assert.equal(refused.code, 1);
@@ -76,7 +77,7 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
 
   it('tells beforehand, without a cluster', async () => {
     const io = new FakeIo();
-    const from = `redis://127.0.0.1:${ports.first}`;
+    const from = `valkey://127.0.0.1:${ports.first}/0`;
     assert.equal(await main(['import', '--from', from, '--dry-run', '--json'], io), 0);
     assert.equal(io.stdout.text, '{"set":19,"kept":0,"unsure":0,"expired":0,"refused":0}\n');
   });
@@ -87,7 +88,7 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     const elements = Array.from({ length: 3000 }, (_, i) => `${i}`);
     await redis.ask([['SELECT', '2'], ...many, ['RPUSH', 'large', ...elements], ['SELECT', '0']]);
     const { err } = await copy(kv, ['', '/2']);
-    assert.equal(err, '1501 keys set\n');
+    assert.match(err, /^1501 keys set$/m);
     assert.deepEqual(kv.plain('LRANGE large 0 -1'), elements);
     assert.equal(kv.plain('GET key:1499'), '1499');
   });

@@ -56,12 +56,14 @@ it('the page "Migrating" brings data from Redis, and back', {
     assert.equal(await shell.ended(), 0, shell.output);
   };
 
-  await redis.ask([...WRITES, ...words(['SAVE', 'ACL SETUSER copier on >PASSWORD ~* +@all'])]);
+  await redis.ask([
+    ...WRITES,
+    ...words(['SAVE', 'ACL SETUSER copier on >PASSWORD ~* +@read +@transaction +@connection']),
+  ]);
   const before = await redis.ask(READS);
   await follow('From a running server');
   const exists = await cluster.client.command(['EXISTS', ...READS.map(([, key]) => key!)]);
   assert.deepEqual(exists, { kind: 'integer', value: READS.length });
-  // A server tells the time that is left. Only a file has the expiry times exactly.
   await cluster.client.command(['FLUSHALL']);
   await follow('From a file');
   await redis.ask([['FLUSHALL']]);

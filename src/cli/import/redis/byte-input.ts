@@ -18,6 +18,12 @@ export class MalformedInput extends Error {
   override readonly name = 'MalformedInput';
 }
 
+/** Compares what was read with the count that the input states. @throws MalformedInput */
+export function checkCount(what: string, items: string, found: number, stated: number): void {
+  if (found === stated) return;
+  throw new MalformedInput(`${what} has ${found} ${items}, but says that it has ${stated}`);
+}
+
 /** Bytes that arrive in chunks. */
 export class ByteInput {
   private chunk: Uint8Array = EMPTY_BYTES;

@@ -1,69 +1,115 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type Address, formatAddress } from '../../../client/address.ts';
+import { formatAddress } from '../../../client/address.ts';
 import { CliError, ExitCode } from '../../../host/exit.ts';
-import type { RequestWords } from '../../../protocol/resp/request-writer.ts';
+import { tlsDetail, tlsTroubleOf } from '../../../host/tls/trouble.ts';
+import type { WallClock } from '../cluster-clock.ts';
 import type { Found, Source } from '../found.ts';
 import type { SizeLimits } from '../size-limits.ts';
-import { ByteInput, MalformedInput } from './byte-input.ts';
+import { MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';
+import { accepted, Conversation } from './conversation.ts';
 import type { ServerAddress } from './server-address.ts';
 import { ServerKeys } from './server-keys.ts';
+import { checkSlots, leftBehind, type Survey, survey } from './server-survey.ts';
 
 /** A server that says nothing for this long has failed. Reading a large value takes it some seconds. */
 const SILENCE_MS = 60_000;
 
 /** The keys of a running server, or of all masters of a Redis Cluster.
  *  @param now the time of the cluster that gets the keys */
-export function foundOnServer(
-  address: ServerAddress,
-  limits: SizeLimits,
-  now: () => number,
-): Source {
+export function foundOnServer(address: ServerAddress, limits: SizeLimits, now: WallClock): Source {
   let socket: Socket | null = null;
-  /** @returns the other masters of its cluster */
-  async function* readOne(one: ServerAddress): AsyncGenerator<Found, readonly Address[]> {
+  /** What the server at `address` has said about itself. */
+  let first: Survey | undefined;
+
+  function* read(talk: Conversation, one: ServerAddress): ReadingEach<Found> {
+    yield* logIn(talk, one);
+    const found = yield* survey(talk);
+    const isFirst = first === undefined;
+    first ??= found;
+    const { cluster } = first;
+    // A replica has only the keys of one master, and may lag, so all masters are read instead.
+    if (isFirst && cluster?.isMaster === false) return;
+    yield* leftBehind(talk, found, one.database);
+    // A server with only one database may refuse SELECT.
+    const selected = yield* talk.ask('SELECT', String(one.database ?? 0));
+    if (one.database) accepted(selected);
+    yield* new ServerKeys(talk, found.isValkey, limits, now).found();
+    if (cluster !== null) yield* checkSlots(talk, cluster.slots);
+  }
+
+  async function* readOne(one: ServerAddress): AsyncGenerator<Found, void> {
     const connected = connectTo(one);
     socket = connected;
-    const input = new ByteInput();
-    const send = (bytes: Uint8Array) => connected.write(bytes);
-    const keys = new ServerKeys({ input, limits, now, send });
+    const talk = new Conversation((bytes) => connected.write(bytes));
     try {
-      yield* input.each(keys.found(loginTo(one)), chunksOf(connected));
-      return keys.otherMasters;
+      yield* talk.input.each(read(talk, one), chunksOf(connected));
     } catch (error) {
-      throw explained(error, `the Redis server ${formatAddress(one)}`);
+      throw explained(error, one, talk.input.position === 0);
     } finally {
       connected.destroy();
     }
   }
+
   async function* readAll(): AsyncGenerator<Found, void> {
-    for (const { host, port } of yield* readOne(address))
+    yield* readOne(address);
+    for (const { host, port } of first?.cluster?.otherMasters ?? [])
       yield* readOne({ ...address, host: host || address.host, port });
   }
-  return { found: readAll(), close: () => socket?.destroy() };
+  return { found: withoutRepeats(readAll()), close: () => socket?.destroy() };
 }
 
-function connectTo({ host, port, isTls }: ServerAddress): Socket {
-  if (!isTls) return connect({ host, port });
-  return connectTls({ host, port, ...(isIP(host) === 0 ? { servername: host } : {}) });
+/** All masters of a cluster have the same functions and warnings. Each is reported once. */
+async function* withoutRepeats(all: AsyncGenerator<Found, void>): AsyncGenerator<Found, void> {
+  const said = new Set<string>();
+  for await (const found of all) {
+    if ('warning' in found || ('why' in found && found.refusedKey === null)) {
+      const text = 'warning' in found ? found.warning : found.place;
+      if (said.has(text)) continue;
+      said.add(text);
+    }
+    yield found;
+  }
 }
 
-function explained(error: unknown, name: string): unknown {
+function connectTo({ host, port, tls }: ServerAddress): Socket {
+  if (tls === null) return connect({ host, port });
+  const name = isIP(host) === 0 ? { servername: host } : {};
+  return connectTls({ host, port, secureContext: tls, ...name });
+}
+
+function* logIn(talk: Conversation, { user, password }: ServerAddress): Reading<void> {
+  if (password.length === 0) return;
+  accepted(yield* talk.ask('AUTH', ...(user === '' ? [] : [user]), password));
+}
+
+/** @param isSilent the server hasn't sent a byte */
+function explained(error: unknown, server: ServerAddress, isSilent: boolean): unknown {
   if (error instanceof CliError) return error;
-  if (error instanceof MalformedInput) {
+  const name = `the Redis server ${formatAddress(server)}`;
+  const failure = error as NodeJS.ErrnoException;
+  const isMalformed = error instanceof MalformedInput;
+  if (isMalformed && !isSilent) {
     return new CliError(ExitCode.Other, `can't read the reply of ${name}: ${error.message}`);
   }
-  const { code, message } = error as NodeJS.ErrnoException;
-  if (code === undefined) return error;
-  return new CliError(ExitCode.Unavailable, `can't read from ${name}: ${message}`);
+  if (!isMalformed && failure.code === undefined) return error;
+  const reason = isMalformed ? 'it has closed the connection' : tlsDetail(failure);
+  const hint = isSilent ? hintFor(failure, server.tls !== null) : '';
+  return new CliError(ExitCode.Unavailable, `can't read from ${name}: ${reason}`, hint);
 }
 
-function loginTo({ user, password, database }: ServerAddress): readonly RequestWords[] {
-  const requests: RequestWords[] = [];
-  if (password.length > 0)
-    requests.push(user === '' ? ['AUTH', password] : ['AUTH', user, password]);
-  if (database > 0) requests.push(['SELECT', String(database)]);
-  return requests;
+/** What to do if a connection ends before the first reply. */
+function hintFor(failure: NodeJS.ErrnoException, isTls: boolean): string {
+  const { code = 'ECONNRESET', message } = failure;
+  const hasHungUp = code === 'ECONNRESET' || code === 'EPIPE';
+  if (!isTls) return hasHungUp ? 'if it uses TLS, write rediss://' : '';
+  const trouble = tlsTroubleOf(failure);
+  if (trouble === 'unknown-authority') return 'name its authority with --from-tls-ca FILE';
+  if (trouble === 'wrong-host') return 'use a name or address that is in its certificate';
+  if (hasHungUp || message.includes('alert')) {
+    return 'it may need a client certificate that it trusts: --from-tls-cert FILE --from-tls-key FILE';
+  }
+  return trouble === 'not-tls' || code === 'ETIMEDOUT' ? 'if it has no TLS, write redis://' : '';
 }
 
 async function* chunksOf(socket: Socket): AsyncGenerator<Uint8Array, void> {

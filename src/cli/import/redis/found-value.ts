@@ -16,10 +16,12 @@ export function* foundValue(
   reader: RdbReader,
   code: number,
   isValkey: boolean,
-  { key, expiresAtMs }: ValueOwner,
+  { key, ...owner }: ValueOwner,
   limits: SizeLimits,
 ): ReadingEach<Found> {
   const place = placeOfKey(key);
+  // DKVS stores a later time as this one, which is in the year 287,396.
+  const expiresAtMs = owner.expiresAtMs && Math.min(owner.expiresAtMs, Number.MAX_SAFE_INTEGER);
   let isRefused = false;
   reader.tooLongBytes = 0;
   for (const content of readValue(reader, code, isValkey)) {

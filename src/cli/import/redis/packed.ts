@@ -1,6 +1,6 @@
 import { bytesOf, readU32 } from '../../../base/bytes.ts';
 import { formatInt64, readInt64 } from '../../../base/int64.ts';
-import { MalformedInput } from './byte-input.ts';
+import { checkCount, MalformedInput } from './byte-input.ts';
 
 /*
  * The formats in which Redis packs a small collection into one value. Each function returns the texts in
@@ -13,20 +13,29 @@ const ZIPLIST_HEADER_BYTES = 10;
 const INTSET_HEADER_BYTES = 8;
 const ZIPLIST_LONG_STEP = 0xfe;
 const ZIPMAP_LONG = 0xfe;
+/** The header of a listpack or ziplist has this count if the real one doesn't fit. */
+const COUNT_UNKNOWN = 0xffff;
+/** A zipmap with this many pairs or more doesn't count them. */
+const ZIPMAP_COUNT_UNKNOWN = 254;
 
 class Cursor {
   readonly bytes: Uint8Array;
-  at: number;
+  at = 0;
 
-  constructor(bytes: Uint8Array, at: number) {
+  constructor(bytes: Uint8Array) {
     this.bytes = bytes;
-    this.at = at;
   }
 
   /** Whether the byte that ends the value has been reached. */
   isAtEnd(): boolean {
     if (this.at >= this.bytes.length) throw corrupt();
     return this.bytes[this.at] === END;
+  }
+
+  /** Called at the end. @param stated the number of elements in the header; null: it has none */
+  checkEnd(found: number, stated: number | null): void {
+    if (stated !== null) checkCount('a packed collection', 'elements', found, stated);
+    if (this.at !== this.bytes.length - 1) throw corrupt();
   }
 
   /** Skips bytes, and returns the position before them. */
@@ -66,13 +75,24 @@ const corrupt = () => new MalformedInput('a packed collection is corrupt');
 const signed = (value: number, bits: number): Uint8Array =>
   bytesOf(String(value >= 2 ** (bits - 1) ? value - 2 ** bits : value));
 
+/** Reads the header of a listpack or ziplist, which starts with its size and ends with its count. */
+function statedCount(cursor: Cursor, headerBytes: number): number | null {
+  if (cursor.u32() !== cursor.bytes.length) throw corrupt();
+  cursor.pass(headerBytes - 6);
+  const count = cursor.byte() + 256 * cursor.byte();
+  return count === COUNT_UNKNOWN ? null : count;
+}
+
 export function* listpackTexts(bytes: Uint8Array): Generator<Uint8Array, void> {
-  const cursor = new Cursor(bytes, LISTPACK_HEADER_BYTES);
-  while (!cursor.isAtEnd()) {
+  const cursor = new Cursor(bytes);
+  const stated = statedCount(cursor, LISTPACK_HEADER_BYTES);
+  let found = 0;
+  for (; !cursor.isAtEnd(); found++) {
     const from = cursor.at;
     yield listpackText(cursor);
-    cursor.pass(stepBytes(cursor.at - from));
+    skipBackLength(cursor, cursor.at - from);
   }
+  cursor.checkEnd(found, stated);
 }
 
 function listpackText(cursor: Cursor): Uint8Array {
@@ -87,20 +107,27 @@ function listpackText(cursor: Cursor): Uint8Array {
   return cursor.digits(numberBytes);
 }
 
-/** The size of the length field that follows each entry. That field has 7 bits in each byte. */
-function stepBytes(entryBytes: number): number {
-  let length = 1;
-  for (let rest = entryBytes; rest > 0x7f; rest = Math.floor(rest / 128)) length++;
-  return length;
+/**
+ * Skips the length that follows each entry. It has 7 bits in each byte, the highest ones first. Its size
+ * doesn't follow from its value: until May 2026, Redis and Valkey put a zero before 16,383, 2,097,151 and
+ * 268,435,455.
+ */
+function skipBackLength(cursor: Cursor, entryBytes: number): void {
+  let length = cursor.byte();
+  while (length < entryBytes) length = 128 * length + (cursor.byte() & 0x7f);
+  if (length !== entryBytes) throw corrupt();
 }
 
 export function* ziplistTexts(bytes: Uint8Array): Generator<Uint8Array, void> {
-  const cursor = new Cursor(bytes, ZIPLIST_HEADER_BYTES);
-  while (!cursor.isAtEnd()) {
+  const cursor = new Cursor(bytes);
+  const stated = statedCount(cursor, ZIPLIST_HEADER_BYTES);
+  let found = 0;
+  for (; !cursor.isAtEnd(); found++) {
     // Each entry begins with the length of the previous one, which is skipped.
     if (cursor.byte() === ZIPLIST_LONG_STEP) cursor.pass(4);
     yield ziplistText(cursor);
   }
+  cursor.checkEnd(found, stated);
 }
 
 function ziplistText(cursor: Cursor): Uint8Array {
@@ -125,7 +152,7 @@ function ziplistText(cursor: Cursor): Uint8Array {
 
 export function* intsetTexts(bytes: Uint8Array): Generator<Uint8Array, void> {
   if (bytes.length < INTSET_HEADER_BYTES) throw corrupt();
-  const cursor = new Cursor(bytes, 0);
+  const cursor = new Cursor(bytes);
   const numberBytes = cursor.u32();
   const count = cursor.u32();
   const isValid = [2, 4, 8].includes(numberBytes);
@@ -134,16 +161,19 @@ export function* intsetTexts(bytes: Uint8Array): Generator<Uint8Array, void> {
 }
 
 export function* zipmapTexts(bytes: Uint8Array): Generator<Uint8Array, void> {
-  const cursor = new Cursor(bytes, 1);
+  const cursor = new Cursor(bytes);
+  const stated = cursor.byte();
   const length = () => {
     const head = cursor.byte();
     return head === ZIPMAP_LONG ? cursor.u32() : head;
   };
-  while (!cursor.isAtEnd()) {
+  let found = 0;
+  for (; !cursor.isAtEnd(); found++) {
     yield cursor.text(length());
     const valueBytes = length();
     const unused = cursor.byte();
     yield cursor.text(valueBytes);
     cursor.pass(unused);
   }
+  cursor.checkEnd(found, stated < ZIPMAP_COUNT_UNKNOWN ? stated : null);
 }

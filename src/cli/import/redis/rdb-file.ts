@@ -1,10 +1,11 @@
 import { byteString, readU32 } from '../../../base/bytes.ts';
+import { defaultLimits } from '../../../base/limits.ts';
 import { CliError, ExitCode } from '../../../host/exit.ts';
-import { quoteStart } from '../../../host/quoting.ts';
-import type { Found, Refusal } from '../found.ts';
-import type { SizeLimits } from '../size-limits.ts';
+import type { Found, Refusal, Warning } from '../found.ts';
+import { longKey, type SizeLimits } from '../size-limits.ts';
 import { ByteInput, MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { foundValue } from './found-value.ts';
+import { otherDatabase, refusedFunctions } from './left-behind.ts';
 import { RdbReader } from './rdb-reader.ts';
 import {
   KEY_METADATA,
@@ -39,6 +40,22 @@ const Mark = {
 
 const FUNCTIONS_NAME = /^#!\S+\s.*?name=(\S+)/;
 
+/** A server that sends its data without a file ends it with a mark, which `redis-cli --rdb -` passes on. */
+const END_OF_TRANSFER = /^[0-9a-f]{40}$/;
+const END_OF_TRANSFER_BYTES = 40;
+
+/** Redis gives this name to the snapshot in an append-only directory. */
+const BASE_NAME = /\.\d+\.base\.rdb(\.gz)?$/;
+const INSTEAD = 'import the file of a new SAVE instead, or use --from';
+const laterChanges = (why: string): Refusal => ({ place: 'later changes', why, refusedKey: null });
+const AFTER_BASE = laterChanges(
+  `this is the base file of an append-only directory, and they are in its other files; ${INSTEAD}`,
+);
+const AFTER_END = laterChanges(`they follow the snapshot in an append-only file; ${INSTEAD}`);
+const ONE_SHARD: Warning = {
+  warning: 'the file is from one node of a Redis Cluster; each other master has its own keys',
+};
+
 /** Whether a file that starts with these bytes is an RDB file. */
 export const isRdbFile = (start: Uint8Array): boolean =>
   MAGIC.test(byteString(start.subarray(0, MAGIC_BYTES)));
@@ -59,7 +76,7 @@ export async function* foundInRdb(
 ): AsyncGenerator<Found, void> {
   const input = new ByteInput();
   try {
-    yield* input.each(new RdbFile(input, options).found(), chunks);
+    yield* input.each(new RdbFile(input, options).found(BASE_NAME.test(name)), chunks);
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     throw new CliError(
@@ -76,7 +93,10 @@ class RdbFile {
   private readonly isDatabaseChosen: boolean;
   /** The database that is imported. */
   private wanted: number | null;
-  private readonly refusedDatabases = new Set<number>();
+  /** The databases in which keys were found. */
+  private readonly databases = new Set<number>();
+  /** What has been said about the whole file. */
+  private readonly said = new Set<Found>();
   private database = 0;
   private isValkey = false;
   /** When the next key expires. */
@@ -90,8 +110,9 @@ class RdbFile {
     this.isDatabaseChosen = database !== null;
   }
 
-  *found(): ReadingEach<Found> {
+  *found(hasBaseName: boolean): ReadingEach<Found> {
     const { input } = this;
+    if (hasBaseName) yield* this.once(AFTER_BASE);
     const magic = byteString(yield* input.take(MAGIC_BYTES));
     this.isValkey = magic.startsWith('VALKEY');
     for (;;) {
@@ -99,15 +120,25 @@ class RdbFile {
       if (mark === Mark.End) break;
       if (mark < Mark.KeyMetadata) yield* this.key(mark);
       else {
-        const refusal = yield* this.read(mark);
-        if (refusal !== null) yield refusal;
+        const found = yield* this.read(mark);
+        if (found !== null) yield* this.once(found);
       }
     }
     if (Number(magic.slice(-3)) >= VERSION_WITH_CHECKSUM) yield* this.check();
-    if (yield* input.isAtEnd()) return;
-    const why =
-      'they follow the snapshot in an append-only file; import the file of a new SAVE instead';
-    yield { place: 'later changes', why, refusedKey: null };
+    if (this.isDatabaseChosen && !this.databases.has(this.wanted!)) {
+      yield { warning: `database ${this.wanted} has no keys` };
+    }
+    let rest = '';
+    while (rest.length <= END_OF_TRANSFER_BYTES && !(yield* input.isAtEnd()))
+      rest += String.fromCharCode(yield* input.byte());
+    if (MAGIC.test(rest.slice(0, MAGIC_BYTES))) {
+      yield { place: 'a second RDB file', why: 'import each file by itself', refusedKey: null };
+    } else if (rest !== '' && !END_OF_TRANSFER.test(rest)) yield AFTER_END;
+  }
+
+  private *once(found: Found): ReadingEach<Found> {
+    if (!this.said.has(found)) yield found;
+    this.said.add(found);
   }
 
   /** @param code the number of its value's format */
@@ -115,18 +146,24 @@ class RdbFile {
     const { reader, database, expiresAtMs, isValkey, limits } = this;
     this.expiresAtMs = null;
     this.wanted ??= database;
-    const key = yield* reader.text();
     const isWanted = database === this.wanted;
+    if (!isWanted && !this.databases.has(database)) {
+      yield otherDatabase(database, this.wanted, this.isDatabaseChosen, `--db ${database}`);
+    }
+    this.databases.add(database);
+    reader.tooLongBytes = 0;
+    const key = yield* reader.text(Math.max(limits.valueBytesMax, defaultLimits.valueBytesMax));
+    const isRead = reader.tooLongBytes === 0;
+    if (isWanted && !isRead) {
+      const place = `the key before byte ${this.input.position}`;
+      yield { place, why: longKey(reader.tooLongBytes, limits), refusedKey: null };
+    }
     for (const found of foundValue(reader, code, isValkey, { key, expiresAtMs }, limits))
-      if (isWanted || found === MORE) yield found;
-    if (isWanted || this.isDatabaseChosen || this.refusedDatabases.has(database)) return;
-    this.refusedDatabases.add(database);
-    const why = `DKVS has one database, and that of the file's database ${this.wanted} came first; --db ${database} imports this one`;
-    yield { place: `database ${database}`, why, refusedKey: null };
+      if ((isWanted && isRead) || found === MORE) yield found;
   }
 
-  /** Reads something that isn't a key. @returns what can't be imported */
-  private *read(mark: number): Reading<Refusal | null> {
+  /** Reads something that isn't a key. @returns what there is to say about it */
+  private *read(mark: number): Reading<Refusal | Warning | null> {
     const { reader, input } = this;
     switch (mark) {
       case Mark.Database:
@@ -139,7 +176,14 @@ class RdbFile {
         this.expiresAtMs = 1000 * readU32(yield* input.take(4), 0);
         return null;
       case Mark.Functions:
-        return refusedFunctions(yield* reader.text());
+        return refusedFunctions(FUNCTIONS_NAME.exec(byteString(yield* reader.text()))?.[1] ?? '');
+      case Mark.Information: {
+        const [name, value] = [yield* reader.text(), yield* reader.text()];
+        return `${byteString(name)} ${byteString(value)}` === 'aof-base 1' ? AFTER_BASE : null;
+      }
+      case Mark.Slot:
+        yield* reader.skipLengths(3);
+        return ONE_SHARD;
       case Mark.Module: {
         const place = `data of the module ${yield* moduleName(reader)}`;
         yield* skipModuleParts(reader);
@@ -156,11 +200,7 @@ class RdbFile {
     if (mark === Mark.Frequency) yield* input.skip(1);
     else if (mark === Mark.IdleTime) yield* reader.skipLengths(1);
     else if (mark === Mark.Sizes) yield* reader.skipLengths(2);
-    else if (mark === Mark.Slot) yield* reader.skipLengths(3);
-    else if (mark === Mark.Information) {
-      yield* reader.skipText();
-      yield* reader.skipText();
-    } else if (mark !== Mark.KeyMetadata) {
+    else if (mark !== Mark.KeyMetadata) {
       throw new MalformedInput(`it has the unknown mark ${mark}`);
     } else if (this.isValkey) {
       yield* reader.skipText();
@@ -179,10 +219,4 @@ class RdbFile {
       throw new MalformedInput('its checksum is wrong, so some of its keys may be, too');
     }
   }
-}
-
-function refusedFunctions(source: Uint8Array): Refusal {
-  const name = FUNCTIONS_NAME.exec(byteString(source))?.[1] ?? '';
-  const place = `function library ${quoteStart(Buffer.from(name, 'latin1'), 100)}`;
-  return { place, why: 'functions are not supported; use scripts with EVAL', refusedKey: null };
 }

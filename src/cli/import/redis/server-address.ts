@@ -1,17 +1,24 @@
+import type { SecureContext } from 'node:tls';
 import { usageError } from '../../../host/exit.ts';
 import type { Environment } from '../../../host/settings/environment.ts';
+import { type OptionSpec, option } from '../../../host/settings/options.ts';
 import { inVariable } from '../../../host/settings/password.ts';
+import type { Settings } from '../../../host/settings/settings.ts';
+import { Credentials } from '../../../host/tls/credentials.ts';
+import { readPemFiles } from '../../../host/tls/pem-files.ts';
 
 /** A running server, from `redis://user:password@host:port/database`. */
 export interface ServerAddress {
   readonly host: string;
   readonly port: number;
-  readonly isTls: boolean;
+  /** Null: without TLS. */
+  readonly tls: SecureContext | null;
   /** Empty: the default user. */
   readonly user: string;
   /** Empty: no login. */
   readonly password: Uint8Array | string;
-  readonly database: number;
+  /** Null: the address names none, so it is 0. */
+  readonly database: number | null;
 }
 
 const FORM = 'redis://USER:PASSWORD@HOST:PORT/DATABASE';
@@ -19,27 +26,54 @@ const FORM = 'redis://USER:PASSWORD@HOST:PORT/DATABASE';
 const VARIABLE = 'REDISCLI_AUTH';
 const USUAL_PORT = 6379;
 
-/** @throws CliError. It doesn't show the text, which can contain a password. */
-export function serverAddressOf(text: string, env: Environment): ServerAddress {
+const SCHEME = /^(?:redis|valkey)(s?):$/;
+const PEM_FILES = ['ca', 'cert', 'key'] as const;
+
+export const serverOptions: readonly OptionSpec[] = [
+  option('from URL', `copy from ${FORM} or valkey://…; rediss:// and valkeys:// use TLS`),
+  option('from-tls-ca FILE', 'authority of that server (default: those that Node.js trusts)'),
+  option('from-tls-cert FILE', 'client certificate for that server'),
+  option('from-tls-key FILE', 'private key of --from-tls-cert'),
+].map((spec) => ({ ...spec, flagOnly: true }));
+
+/** @throws CliError. It doesn't show the address, which can contain a password. */
+export async function serverAddressOf(
+  settings: Settings,
+  env: Environment,
+): Promise<ServerAddress> {
+  const text = settings.text('from');
   const url = URL.canParse(text) ? new URL(text) : null;
-  const isTls = url?.protocol === 'rediss:';
-  const database = /^\/?(\d{0,9})$/.exec(url?.pathname ?? '-');
-  if (
-    url === null ||
-    database === null ||
-    url.hostname === '' ||
-    (!isTls && url.protocol !== 'redis:')
-  )
+  const scheme = SCHEME.exec(url?.protocol ?? '');
+  const path = /^\/?(\d{0,9})\/?$/.exec(url?.pathname ?? '-');
+  if (url === null || scheme === null || path === null || url.hostname === '') {
     throw usageError(`--from must be like ${FORM}`, 'rediss:// connects with TLS');
+  }
+  // Some client libraries take the database from the query.
+  const database = path[1] || (url.searchParams.get('db') ?? '');
+  if (!/^\d{0,9}$/.test(database)) throw usageError('the database in --from must be a number');
   const [user, password] = [url.username, url.password].map(decoded) as [string, string];
   return {
     host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
     port: url.port === '' ? USUAL_PORT : Number(url.port),
-    isTls,
+    tls: await tlsOf(settings, scheme[1] === 's'),
     user,
     password: password === '' ? (inVariable(VARIABLE, env) ?? '') : password,
-    database: Number(database[1]),
+    database: database === '' ? null : Number(database),
   };
+}
+
+async function tlsOf(settings: Settings, isTls: boolean): Promise<SecureContext | null> {
+  const given = PEM_FILES.filter((name) => settings.has(`from-tls-${name}`));
+  if (!isTls && given.length > 0) {
+    throw usageError(`--from-tls-${given[0]} needs an address with rediss:// or valkeys://`);
+  }
+  if (!isTls) return null;
+  const files = Object.fromEntries(given.map((name) => [name, settings.text(`from-tls-${name}`)]));
+  try {
+    return new Credentials(await readPemFiles(files)).secureContext;
+  } catch (error) {
+    throw usageError(`can't use TLS for --from: ${(error as Error).message}`);
+  }
 }
 
 function decoded(part: string): string {

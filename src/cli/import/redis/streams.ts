@@ -1,7 +1,14 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { formatId, idOf, type StreamId } from '../../../kv/collections/streams/stream-id.ts';
-import { type Element, plainElement } from '../../backup/pieces.ts';
-import { MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';
+import { INT64_MAX } from '../../../base/int64.ts';
+import {
+  formatId,
+  idOf,
+  msOf,
+  type StreamId,
+  sequenceOf,
+} from '../../../kv/collections/streams/stream-id.ts';
+import type { Element } from '../../backup/pieces.ts';
+import { checkCount, MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';
 import { type Format, packedTexts } from './elements.ts';
 import { listpackTexts } from './packed.ts';
 import type { RdbReader } from './rdb-reader.ts';
@@ -10,6 +17,9 @@ const ID_BYTES = 16;
 /** Flags of an entry. */
 const DELETED = 1;
 const SAME_FIELDS = 2;
+
+/** Gets the pending entries that were released with XNACK. Redis shows them under this name, too. */
+const NO_CONSUMER = '';
 
 /** The versions of the format, by their numbers. */
 const VERSIONS: ReadonlyMap<number, number> = new Map([
@@ -34,26 +44,29 @@ export function streamFormatOf(code: number): Format | undefined {
 }
 
 /** A command that creates part of a stream, without its key, as in an export. */
-const command = (...words: readonly (string | Uint8Array)[]): Element =>
-  plainElement(...words.map((word) => (typeof word === 'string' ? bytesOf(word) : word)));
+const command = (...words: readonly (string | Uint8Array)[]): Element => ({
+  texts: words.map((word) => (typeof word === 'string' ? bytesOf(word) : word)),
+  expiresAtMs: 0,
+});
 
 function* readStream(reader: RdbReader, version: number): ReadingEach<Element> {
   let found = 0;
   for (let left = yield* reader.length(); left > 0; left--) {
-    const firstId = idIn(yield* reader.text());
+    const firstId = idIn(yield* reader.text(ID_BYTES));
     for (const entry of entriesIn(yield* packedTexts(reader, listpackTexts), firstId)) {
       found++;
       yield entry;
     }
   }
-  yield* reader.skipLengths(1);
+  const length = yield* reader.length();
+  if (reader.tooLongBytes === 0) checkCount('a stream', 'entries', found, length);
   const lastId = yield* readId(reader);
   let deletedId = idOf(0, 0);
-  let added = found;
+  let added: number | bigint = found;
   if (version >= WITH_COUNTS) {
     yield* readId(reader);
     deletedId = yield* readId(reader);
-    added = yield* reader.length();
+    added = yield* readCounter(reader);
   }
   // An empty stream is created by adding an entry that MAXLEN 0 removes at once.
   if (found === 0) yield command('XADD', 'MAXLEN', '0', '0-1', 'no', 'entry');
@@ -65,6 +78,13 @@ function* readStream(reader: RdbReader, version: number): ReadingEach<Element> {
 
 function* readId(reader: RdbReader): Reading<StreamId> {
   return idOf(yield* reader.wideLength(), yield* reader.wideLength());
+}
+
+/** Reads a counter of 64 bits. Commands take none above INT64_MAX. */
+function* readCounter(reader: RdbReader): Reading<number | bigint> {
+  const count = yield* reader.wideLength();
+  if (count > INT64_MAX) return INT64_MAX;
+  return count;
 }
 
 function idIn(bytes: Uint8Array): StreamId {
@@ -86,17 +106,25 @@ function* entriesIn(texts: Iterable<Uint8Array>, firstId: StreamId): Generator<E
   };
   const number = (bytes = text()) => Number(byteString(bytes));
   const several = (count: number) => Array.from({ length: count }, () => text());
+  // Each half of an ID is stored as a signed difference, which can overflow.
+  const half = (base: bigint) => {
+    const digits = byteString(text());
+    if (!/^-?\d+$/.test(digits)) throw new MalformedInput('a stream is corrupt');
+    return BigInt.asUintN(64, base + BigInt(digits));
+  };
   const count = number(first.value) + number();
   const names = several(number());
   text();
   for (let left = count; left > 0; left--) {
     const flags = number();
-    const id = firstId + idOf(BigInt(byteString(text())), 0) + BigInt(byteString(text()));
+    const id = idOf(half(msOf(firstId)), half(sequenceOf(firstId)));
     const hasSameFields = (flags & SAME_FIELDS) !== 0;
     const fields = hasSameFields ? names.flatMap((name) => [name, text()]) : several(2 * number());
     text();
-    if ((flags & DELETED) === 0) yield command('XADD', formatId(id), ...fields);
+    if ((flags & DELETED) !== 0) continue;
+    yield { texts: command('XADD', formatId(id)).texts.concat(fields), expiresAtMs: 0 };
   }
+  if (iterator.next().done !== true) throw new MalformedInput('a stream is corrupt');
 }
 
 function* readGroup(reader: RdbReader, version: number): ReadingEach<Element> {
@@ -111,21 +139,28 @@ function* readGroup(reader: RdbReader, version: number): ReadingEach<Element> {
   for (let left = yield* reader.length(); left > 0; left--) {
     const id = idIn(yield* input.take(ID_BYTES));
     const deliveredMs = yield* reader.time();
-    deliveries.set(id, ['TIME', `${deliveredMs}`, 'RETRYCOUNT', `${yield* reader.length()}`]);
+    const count = yield* readCounter(reader);
+    deliveries.set(id, ['TIME', `${deliveredMs}`, 'RETRYCOUNT', `${count}`]);
+  }
+  const stated = deliveries.size;
+  function* readPendingOf(consumer: string | Uint8Array): ReadingEach<Element> {
+    for (let left = yield* reader.length(); left > 0; left--) {
+      const id = idIn(yield* input.take(ID_BYTES));
+      const delivery = deliveries.get(id);
+      if (delivery === undefined) throw new MalformedInput('a stream is corrupt');
+      deliveries.delete(id);
+      yield command('XCLAIM', group, consumer, '0', formatId(id), ...delivery, 'FORCE', 'JUSTID');
+    }
   }
   for (let left = yield* reader.length(); left > 0; left--) {
     const consumer = yield* reader.text();
     yield* input.skip(version >= WITH_ACTIVE_TIMES ? 16 : 8);
     yield command('XGROUP', 'CREATECONSUMER', group, consumer);
-    for (let held = yield* reader.length(); held > 0; held--) {
-      const id = idIn(yield* input.take(ID_BYTES));
-      const delivery = deliveries.get(id);
-      if (delivery === undefined) throw new MalformedInput('a stream is corrupt');
-      const options = [...delivery, 'FORCE', 'JUSTID'];
-      yield command('XCLAIM', group, consumer, '0', formatId(id), ...options);
-    }
+    yield* readPendingOf(consumer);
   }
-  if (version >= WITH_RELEASED) yield* input.skip(ID_BYTES * (yield* reader.length()));
+  // Their delivery time is 0, so any consumer can claim them at once.
+  if (version >= WITH_RELEASED) yield* readPendingOf(NO_CONSUMER);
+  checkCount('a group of a stream', 'pending entries', stated - deliveries.size, stated);
 }
 
 /** What Redis 8.6 and later remember to recognize repeated entries. */
