@@ -40,7 +40,8 @@ const Mark = {
 
 const FUNCTIONS_NAME = /^#!\S+\s.*?name=(\S+)/;
 
-/** A server that sends its data without a file ends it with a mark, which `redis-cli --rdb -` passes on. */
+/** A server that sends its data without a file ends it with a mark, which `redis-cli --rdb -` passes
+ *  on. */
 const END_OF_TRANSFER = /^[0-9a-f]{40}$/;
 const END_OF_TRANSFER_BYTES = 40;
 
