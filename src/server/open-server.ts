@@ -50,7 +50,7 @@ type Given = Pick<
 type Optional = Pick<
   NodeOptions,
   | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits')
-  | ('raftTiming' | 'reads' | 'requestTiming' | 'trace')
+  | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'trace')
 >;
 
 /** The settings of `openServer`. */

@@ -42,6 +42,8 @@ export interface ServeSettings extends PeerSecrets {
   readonly limits: Limits;
   readonly timing: ServeTiming;
   readonly follower: FollowerMode;
+  /** The master names that SENTINEL MASTERS lists. */
+  readonly sentinelMasters: readonly string[];
   readonly reads: ReadLevel;
   /** Another `dkvs` runs this node, and may cut it off from the others. */
   readonly isSupervised: boolean;

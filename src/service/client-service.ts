@@ -126,6 +126,7 @@ export class ClientService implements Service {
   leaderMayHaveChanged(): void {
     this.router.leaderMayHaveChanged();
     this.connections.waiting.leaderMayHaveChanged();
+    this.connections.sentinel?.leaderMayHaveChanged();
   }
 
   heard(message: Message, nowMs: number): void {

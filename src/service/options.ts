@@ -8,9 +8,11 @@ import type { Request } from './requests/request.ts';
 /**
  * `redirect`: answers with the address of the leader, and forwards only commands without a key.
  * `proxy`: forwards all commands to the leader, for clients that understand neither MOVED nor
- * REDIRECT. Clients that have sent `CLIENT CAPA redirect` are always redirected in both modes.
+ * REDIRECT.
+ * `sentinel`: forwards as `proxy` does, and the node acts as a Redis Sentinel (sentinel/sentinel.ts).
+ * Clients that have sent `CLIENT CAPA redirect` are always redirected in all modes.
  */
-export type FollowerMode = 'redirect' | 'proxy';
+export type FollowerMode = 'redirect' | 'proxy' | 'sentinel';
 
 /** How long a request waits at most, in ms. */
 export interface RequestTiming {
@@ -59,8 +61,14 @@ export interface NodeOptions extends ReplicaOptions {
   readonly requestTiming: RequestTiming;
   /** What this node does with replicated commands while it doesn't lead. Default: redirect. */
   readonly follower?: FollowerMode;
+  /** The master names that SENTINEL MASTERS lists. Default: mymaster. */
+  readonly sentinelMasters?: readonly string[];
   /** How the reads of clients are answered that don't ask for a level. Default: log. */
   readonly reads?: ReadLevel;
   /** The simulator's observer; null on a real node. */
   readonly probe: NodeProbe | null;
 }
+
+/** Whether a follower forwards commands with keys, too. */
+export const forwardsAll = ({ follower }: NodeOptions): boolean =>
+  follower === 'proxy' || follower === 'sentinel';

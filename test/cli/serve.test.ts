@@ -339,6 +339,7 @@ describe('dkvs serve', () => {
     for (const [flags, expected] of [
       [[], 'redirect'],
       [['--follower', 'proxy'], 'proxy'],
+      [['--follower', 'sentinel'], 'sentinel'],
     ] as const) {
       const { io, replica, code } = serve(...LINE, ...flags);
       await isReady(io);

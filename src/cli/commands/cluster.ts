@@ -17,6 +17,8 @@ import {
   followerOption,
   readLevelOf,
   readsOption,
+  sentinelMastersOf,
+  sentinelMastersOption,
 } from '../../server/settings/serve-settings.ts';
 import { isAccessError } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
@@ -59,6 +61,7 @@ export const clusterOptions: readonly OptionSpec[] = [
   ),
   option('data DIR', 'data directory; a later start continues with the same data', './dkvs-data'),
   followerOption,
+  sentinelMastersOption,
   readsOption,
   { ...flag('tls', 'use TLS, with certificates in the data directory'), flagOnly: true },
   {
@@ -76,7 +79,7 @@ const clusterCommand: CliCommand = {
   group: 'cluster',
   summary: 'Runs a local cluster in one terminal, with one process per node.',
   usage:
-    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--follower redirect|proxy] [--reads log|index|stale] [--tls] [--http]',
+    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--follower redirect|proxy|sentinel] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
     'ends, the others continue. Ctrl-C stops all nodes and keeps the data.',
@@ -93,6 +96,7 @@ const clusterCommand: CliCommand = {
       directory: settings.text('data'),
       flags: [
         `--${followerOption.name}=${followerModeOf(settings)}`,
+        `--${sentinelMastersOption.name}=${sentinelMastersOf(settings).join()}`,
         `--${readsOption.name}=${readLevelOf(settings)}`,
       ],
       isTls: settings.flag('tls'),

@@ -11,6 +11,7 @@ import { onceCommands } from './once.ts';
 import { pubsubCommands } from './pubsub.ts';
 import { readCommands } from './reads.ts';
 import { scriptCommands } from './scripts.ts';
+import { sentinelCommands } from './sentinel.ts';
 import { serverCommands } from './server.ts';
 import { sessionCommands } from './session.ts';
 import { transactionCommands } from './transactions.ts';
@@ -22,6 +23,7 @@ const definitions = [
   ...readCommands,
   ...pubsubCommands,
   ...clusterCommands,
+  ...sentinelCommands,
   ...memberCommands,
   ...forwardingCommands,
   ...serverCommands,
@@ -49,6 +51,13 @@ const lacking: ReadonlyMap<string, readonly string[]> = new Map([
       'addslots addslotsrange bumpepoch count-failure-reports delslots delslotsrange failover ' +
         'flushslots forget getkeysinslot links meet migration myshardid replicas replicate reset ' +
         'saveconfig set-config-epoch setslot slaves slot-stats',
+    ),
+  ],
+  [
+    'sentinel',
+    words(
+      'config debug failover flushconfig info-cache is-master-down-by-addr monitor ' +
+        'pending-scripts remove reset set simulate-failure',
     ),
   ],
   ['command', words('getkeysandflags')],

@@ -6,7 +6,11 @@ const subscribing = {
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
   inOrder: true,
 } as const;
-const asking = { group: 'pubsub', flags: ['pubsub', 'loading', 'stale'] } as const;
+const asking = {
+  group: 'pubsub',
+  flags: ['pubsub', 'loading', 'stale'],
+  remark: 'With [`--follower sentinel`](../from-redis/sentinel.md), it describes all nodes.',
+} as const;
 
 /** Subscriptions to the messages of PUBLISH and SPUBLISH, on any node. */
 export const pubsubCommands = defineConnectionCommands([
@@ -69,8 +73,8 @@ export const pubsubCommands = defineConnectionCommands([
     syntax: 'PUBSUB CHANNELS [pattern]',
   },
   {
-    ...asking,
     ...helpAbout('pubsub'),
+    group: 'pubsub',
     flags: ['loading', 'stale'],
   },
   {

@@ -9,6 +9,7 @@ import { tlsFilesOf, tlsOptions } from '../../host/settings/tls-options.ts';
 import type { Log } from '../../platform/log.ts';
 import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import type { FollowerMode } from '../../service/options.ts';
+import { DEFAULT_MASTER_NAME, isMasterName } from '../../service/sentinel/sentinel.ts';
 import { isUnused } from '../directory/new-directory.ts';
 import { isRestored } from '../directory/restored-mark.ts';
 import type { JoinSettings } from '../joining/join-cluster.ts';
@@ -29,13 +30,19 @@ import { peerSecretOptions, peerSecretsOf } from './peer-secret.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-const FOLLOWER_MODES = ['redirect', 'proxy'] as const satisfies readonly FollowerMode[];
+const FOLLOWER_MODES = ['redirect', 'proxy', 'sentinel'] as const satisfies readonly FollowerMode[];
 
 /** For `dkvs serve`, and for all nodes of `dkvs cluster`. */
 export const followerOption: OptionSpec = option(
   `follower ${FOLLOWER_MODES.join('|')}`,
-  "redirect clients to the leader, or forward their commands if they can't follow redirects",
+  'redirect clients to the leader, forward their commands, or forward and act as a Redis Sentinel',
   'redirect',
+);
+
+export const sentinelMastersOption: OptionSpec = option(
+  'sentinel-masters NAME,…',
+  'with --follower sentinel: the master names that clients look for in a list, as redis-py does',
+  DEFAULT_MASTER_NAME,
 );
 
 export const readsOption: OptionSpec = option(
@@ -66,6 +73,7 @@ export const serveOptions: readonly OptionSpec[] = [
     'serve the live page, metrics and health checks here; without a host, only to this machine',
   ),
   followerOption,
+  sentinelMastersOption,
   readsOption,
   ...peerSecretOptions,
   adminPasswordOption,
@@ -99,6 +107,17 @@ export const serveOptions: readonly OptionSpec[] = [
 
 export const followerModeOf = (settings: Settings): FollowerMode =>
   settings.word(followerOption.name, FOLLOWER_MODES);
+
+/** @throws CliError */
+export function sentinelMastersOf(settings: Settings): readonly string[] {
+  const text = settings.text(sentinelMastersOption.name);
+  const names = [...new Set(listItems(text))];
+  if (names.length > 0 && names.every(isMasterName)) return names;
+  throw usageError(
+    `--sentinel-masters must be a list of names, not ${JSON.stringify(text)}`,
+    'a name has up to 256 ASCII characters, and no spaces',
+  );
+}
 
 export const readLevelOf = (settings: Settings): ReadLevel =>
   settings.word(readsOption.name, READ_LEVELS);
@@ -158,6 +177,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     },
     timing: { heartbeatMs, electionTimeoutMs },
     follower: followerModeOf(settings),
+    sentinelMasters: sentinelMastersOf(settings),
     reads: readLevelOf(settings),
     isSupervised: settings.flag('supervised'),
   };

@@ -37,6 +37,7 @@ export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _ser
     if (isWord(word, 'ordered')) connection.capabilities.ordered = true;
     if (isWord(word, 'pairs')) connection.output.writer.keepsPairs = true;
     if (isWord(word, 'nowait')) connection.capabilities.nowait = true;
+    if (isWord(word, 'local')) connection.capabilities.local = true;
   }
   return OK;
 };

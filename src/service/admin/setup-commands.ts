@@ -75,6 +75,7 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   output.repliesToSkip = 0;
   connection.capabilities.redirect = false;
   connection.capabilities.ordered = false;
+  connection.capabilities.local = false;
   connection.rejectedModes.clear();
   connection.transaction.end();
   services.subscriptions.leave(connection);

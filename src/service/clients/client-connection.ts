@@ -36,8 +36,17 @@ import { ReplyQueue } from './reply-queue.ts';
 const ARGUMENTS_PER_COMMAND = 16;
 /** A connection that uses less memory than this isn't counted against the limit of all clients. */
 const CHARGED_BYTES_MIN = 4096;
-/** The input of a blocked client is still read, up to this size, so that a disconnect is noticed. */
+/** While a reply takes a short time, the commands after it are read up to this size. */
 const BLOCKED_INPUT_MAX = 64 * 1024;
+/**
+ * The end of a connection arrives after all its bytes. So while a command may wait for ever, all input is
+ * read: otherwise BLPOP would take an element for a client that is gone. Above this size, the wait ends.
+ */
+const WAITING_INPUT_MAX = 16 * 1024 * 1024;
+const tooMuchInput = error(
+  `UNBLOCKED more than ${WAITING_INPUT_MAX} bytes were sent while this command waited: give blocking ` +
+    'commands a connection of their own',
+);
 /** A connection that a follower's clients share (`nowait`) never drops a reply of up to this size. */
 const SHORT_REPLY_BYTES = 4096;
 const noRoomForReply = unknownOutcome('too many long replies were on their way to another node');
@@ -51,7 +60,12 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   // What the client's commands have set up (client.ts).
   readonly identity: Identity;
   readonly profile: ClientProfile = newProfile();
-  readonly capabilities: Capabilities = { redirect: false, ordered: false, nowait: false };
+  readonly capabilities: Capabilities = {
+    redirect: false,
+    ordered: false,
+    nowait: false,
+    local: false,
+  };
   readonly rejectedModes = new RejectedModes();
   readonly transaction = new Transaction();
   readonly subscribed = new Subscribed();
@@ -86,6 +100,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private flushing = false;
   private waitingForTurn = false;
   private hasSpoken = false;
+  /** A reply was left out (`hangUp`), so no later one may follow. */
+  private hasHungUp = false;
 
   constructor(stream: Stream, clients: Clients, id: number, remote: Address) {
     this.stream = stream;
@@ -134,6 +150,16 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return postponed !== null && this.owesReplies;
   }
 
+  /** Whether a command waits that takes an element, or has no timeout. */
+  private get mustNoticeEnd(): boolean {
+    const { deferred } = this;
+    return (
+      deferred?.isBlocking === true &&
+      deferred.wakeAtMs === Number.POSITIVE_INFINITY &&
+      deferred.isFirstTry !== true
+    );
+  }
+
   onOpen(): void {}
 
   onBytes(chunk: Uint8Array): void {
@@ -154,17 +180,16 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.process();
   }
 
-  private endWait(): void {
+  private endWait(instead?: ErrorReply): void {
     if (this.deferred === null) return;
-    this.deferred.endWait();
+    this.deferred.endWait(instead);
     this.flushLater();
   }
 
   /** Ends its wait. @returns false if it wasn't waiting */
   unblock(withError: boolean): boolean {
     if (this.deferred?.isBlocking !== true) return false;
-    this.deferred.endWait(withError ? unblockedByClient : undefined);
-    this.flushLater();
+    this.endWait(withError ? unblockedByClient : undefined);
     return true;
   }
 
@@ -208,7 +233,9 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
       }
       this.dispatcher.dispatch(item.args, item.inline);
     }
-    if (this.deferred?.endsWithInput === true && this.parser.unread > 0) this.endWait();
+    const { unread } = this.parser;
+    if (this.deferred?.endsWithInput === true && unread > 0) this.endWait();
+    else if (unread > WAITING_INPUT_MAX && this.mustNoticeEnd) this.endWait(tooMuchInput);
     this.pauseOrResume();
   }
 
@@ -224,7 +251,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** The reply to a request for which this node knows of no leader. */
   detourOf(request: Request, refusal: ErrorReply): ErrorReply {
-    if (request.route === 'proxy') return refusal;
+    if (request.route === 'proxy' || this.isFatal(refusal)) return refusal;
     return this.detour.replyTo(request, refusal, this.clients.now(), this.activeMs);
   }
 
@@ -232,14 +259,38 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   answered(request: Request): void {
     this.clients.router.answered(request);
     this.dispatcher.answered(request);
-    if (this.replies.isNext(request)) this.writeReady();
+    const reply = request.reply!;
+    if (reply.kind === 'error' && !request.isWithdrawn && this.isFatal(reply)) {
+      this.replies.withdrawFrom(request);
+      this.hangUp(reply);
+    } else if (this.replies.isNext(request)) this.writeReady();
+  }
+
+  /** Whether this client must not get the error (sentinel/sentinel.ts). */
+  private isFatal(reply: ErrorReply): boolean {
+    return !this.capabilities.redirect && this.clients.sentinel?.endsConnection(reply) === true;
+  }
+
+  /** Ends the connection in place of an error. Earlier commands get their replies; later ones get none,
+   *  and don't run unless they are in the log already. */
+  private hangUp(instead: ErrorReply): void {
+    if (this.state === 'closed') return;
+    if (!this.hasHungUp) this.clients.sentinel!.connectionEnded(instead);
+    this.hasHungUp = true;
+    this.deferred?.abandon?.();
+    this.deferred = null;
+    this.finish();
+    this.flushLater();
   }
 
   /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
   proceed(nowMs: number): boolean {
     if (this.state === 'closed' || this.deferred === null) return true;
     const reply = this.deferred.proceed(nowMs);
-    if (reply === null) return false;
+    if (reply === null) {
+      if (this.paused) this.pauseOrResume();
+      return false;
+    }
     this.deferred = null;
     this.reply(reply);
     this.process();
@@ -266,6 +317,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   finish(): void {
     if (this.state !== 'open') return;
     this.state = 'ending';
+    this.pauseOrResume();
     this.flushLater();
   }
 
@@ -319,7 +371,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
       return;
     }
     if (this.deferred !== null) this.violated('a command ran while a reply was deferred');
-    if (this.isClosed) {
+    if (this.isClosed || this.hasHungUp) {
       answer.abandon?.();
       return;
     }
@@ -329,6 +381,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** Writes the reply, after those to all earlier commands. */
   reply(reply: Reply): void {
+    if (reply.kind === 'error' && this.isFatal(reply)) this.hangUp(reply);
+    if (this.hasHungUp) return;
     if (this.replies.length > 0) {
       this.replies.push({ reply, bytes: 0 });
       return;
@@ -400,12 +454,21 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   }
 
   private pauseOrResume(): void {
-    const blockedFull = this.isBlocked && this.parser.unread > BLOCKED_INPUT_MAX;
-    if (this.isFull() || blockedFull) this.pause();
-    else if (this.paused && !this.waitingForTurn) {
+    if (this.mustPause()) this.pause();
+    else if (this.paused && (!this.waitingForTurn || this.state === 'ending')) {
       this.paused = false;
       this.stream.resume();
     }
+  }
+
+  private mustPause(): boolean {
+    // Input is read and dropped, because closing a socket with unread bytes resets the connection, and
+    // the client may lose its last replies.
+    if (this.state === 'ending') return false;
+    if (!this.isBlocked) return this.isFull();
+    const { unread } = this.parser;
+    if (this.mustNoticeEnd) return unread > WAITING_INPUT_MAX;
+    return this.isFull() || unread > BLOCKED_INPUT_MAX;
   }
 
   private pause(): void {

@@ -18,9 +18,11 @@ import type { Logins } from '../access/logins.ts';
 import type { Members } from '../admin/member-changes.ts';
 import type { Backups } from '../backups/backups.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
+import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import type { Router } from '../requests/router.ts';
+import type { Sentinel } from '../sentinel/sentinel.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
@@ -65,6 +67,8 @@ export interface Capabilities {
    * and no long reply closes it.
    */
   nowait: boolean;
+  /** It adds up the replies of all nodes to PUBSUB itself (messages/pubsub-counts.ts). */
+  local: boolean;
 }
 
 /**
@@ -176,6 +180,10 @@ export interface NodeParts {
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
   readonly subscriptions: Subscriptions;
+  /** Null unless the node runs with `--follower sentinel`. */
+  readonly sentinel: Sentinel | null;
+  /** Asks for the subscribers of the other members; null if PUBSUB describes only this node. */
+  readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;
   readonly traces: Traces;
   readonly random: Prng;

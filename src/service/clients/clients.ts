@@ -13,8 +13,10 @@ import { Logins } from '../access/logins.ts';
 import { Members } from '../admin/member-changes.ts';
 import { Backups } from '../backups/backups.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
+import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
 import type { Router } from '../requests/router.ts';
+import { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
@@ -57,6 +59,8 @@ export class Clients implements NodeParts {
   };
   readonly machine: StateMachine;
   readonly subscriptions: Subscriptions;
+  readonly sentinel: Sentinel | null;
+  readonly otherNodes: OtherNodes | null;
   readonly random: Prng;
   readonly passwords: Passwords;
   readonly peerAuth: PeerAuth | null;
@@ -87,6 +91,9 @@ export class Clients implements NodeParts {
     this.changeReaders = new ChangeReaders(context.machine);
     this.waiting = new WaitingCommands(context);
     this.subscriptions = context.subscriptions;
+    const isSentinel = options.follower === 'sentinel';
+    this.sentinel = isSentinel ? new Sentinel(context) : null;
+    this.otherNodes = isSentinel ? new OtherNodes(context) : null;
     this.random = options.random;
     this.passwords = options.passwords;
     this.peerAuth = options.peerAuth;
@@ -143,6 +150,7 @@ export class Clients implements NodeParts {
     for (const connection of this.connections) connection.finish();
     this.flush();
     this.memory.close();
+    this.otherNodes?.close();
   }
 
   // The methods that run in each turn, which is one pass of the node's event loop.

@@ -15,7 +15,9 @@ import { wait } from '../admin/wait.ts';
 import * as backup from '../backups/backup-commands.ts';
 import { changes } from '../changes/changes.ts';
 import * as pubsub from '../messages/pubsub.ts';
+import * as counts from '../messages/pubsub-counts.ts';
 import { reads } from '../requests/reads-command.ts';
+import * as sentinel from '../sentinel/sentinel-commands.ts';
 import { explain } from '../timing/explain.ts';
 import { once } from '../transactions/once.ts';
 import * as transaction from '../transactions/transaction-commands.ts';
@@ -60,12 +62,12 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   unsubscribe: pubsub.unsubscribe,
   punsubscribe: pubsub.punsubscribe,
   sunsubscribe: pubsub.sunsubscribe,
-  'pubsub|channels': pubsub.channels,
+  'pubsub|channels': counts.channels,
   'pubsub|help': help('pubsub'),
-  'pubsub|numpat': pubsub.patternCount,
-  'pubsub|numsub': pubsub.subscriberCounts,
-  'pubsub|shardchannels': pubsub.shardChannels,
-  'pubsub|shardnumsub': pubsub.shardSubscriberCounts,
+  'pubsub|numpat': counts.patternCount,
+  'pubsub|numsub': counts.subscriberCounts,
+  'pubsub|shardchannels': counts.shardChannels,
+  'pubsub|shardnumsub': counts.shardSubscriberCounts,
   'client|capa': client.capa,
   'client|getname': client.getName,
   'client|help': help('client'),
@@ -88,6 +90,15 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   'cluster|nodes': cluster.nodes,
   'cluster|shards': cluster.shards,
   'cluster|slots': cluster.slots,
+  'sentinel|ckquorum': sentinel.checkQuorum,
+  'sentinel|get-master-addr-by-name': sentinel.masterAddress,
+  'sentinel|help': help('sentinel'),
+  'sentinel|master': sentinel.master,
+  'sentinel|masters': sentinel.masters,
+  'sentinel|myid': sentinel.myId,
+  'sentinel|replicas': sentinel.replicas,
+  'sentinel|sentinels': sentinel.sentinels,
+  'sentinel|slaves': sentinel.replicas,
   'member|add': member.change,
   'member|check': member.check,
   'member|help': help('member'),

@@ -8,6 +8,8 @@ export interface PendingReply {
   reply: Reply | null;
   /** The memory that the command uses until it is answered. */
   readonly bytes: number;
+  /** Set when the reply is no longer wanted. The command must not be appended after that. */
+  isWithdrawn?: boolean;
 }
 
 const FIRST_WINDOW = 8;
@@ -63,6 +65,15 @@ export class ReplyQueue {
     this.pending.shift();
     this.pendingBytes -= head.bytes;
     return head.reply;
+  }
+
+  /** Removes a place and all after it, and withdraws their commands. It must be in the queue. */
+  withdrawFrom(first: PendingReply): void {
+    for (let last = this.pending.pop(); last !== undefined; last = this.pending.pop()) {
+      last.isWithdrawn = true;
+      this.pendingBytes -= last.bytes;
+      if (last === first) return;
+    }
   }
 
   /** Must be called with the length of each reply written. */

@@ -1,13 +1,11 @@
 import { byteString } from '../../base/bytes.ts';
-import { array, bulk, error, integer, NULL, push, type Reply } from '../../base/reply.ts';
+import { bulk, integer, NULL, push, type Reply } from '../../base/reply.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
-import { subcommandUsage } from '../../protocol/errors.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { ConnectedClient, ConnectionHandler } from '../clients/client.ts';
-import { ChannelPattern } from './channel-pattern.ts';
 import type { SubscriptionKind } from './subscribed.ts';
 
-// The handlers of the pub/sub commands. Messages are delivered by service/messages/subscriptions.ts.
+// The commands that subscribe and unsubscribe. Messages are delivered by subscriptions.ts.
 
 /** The number of subscriptions in a reply. Redis adds up channels and patterns, and counts shard channels
  *  separately. */
@@ -69,36 +67,3 @@ export const ssubscribe = subscribing('ssubscribe', 'shard');
 export const unsubscribe = unsubscribing('unsubscribe', 'channel');
 export const punsubscribe = unsubscribing('punsubscribe', 'pattern');
 export const sunsubscribe = unsubscribing('sunsubscribe', 'shard');
-
-const listing =
-  (kind: SubscriptionKind): ConnectionHandler<'subscriptions'> =>
-  ({ rights }, { subscriptions }, args) => {
-    if (args.length > 3) return subcommandUsage(args);
-    const pattern = args[2] === undefined ? null : new ChannelPattern(byteString(args[2]));
-    const found: Reply[] = [];
-    for (const name of subscriptions.names(kind)) {
-      const isMatch = pattern?.matches(name) ?? true;
-      if (isMatch === 'too costly') return error('ERR the pattern takes too long to match');
-      if (isMatch && rights?.mayUseChannel(name) === true) found.push(bulk(name));
-    }
-    return array(found);
-  };
-
-export const channels = listing('channel');
-export const shardChannels = listing('shard');
-
-const counting =
-  (kind: 'channel' | 'shard'): ConnectionHandler<'subscriptions'> =>
-  (_connection, { subscriptions }, args) =>
-    array(
-      args.slice(2).flatMap((arg) => {
-        const name = byteString(arg);
-        return [bulk(name), integer(subscriptions.audience(kind, name))];
-      }),
-    );
-
-export const subscriberCounts = counting('channel');
-export const shardSubscriberCounts = counting('shard');
-
-export const patternCount: ConnectionHandler<'subscriptions'> = (_connection, { subscriptions }) =>
-  integer(subscriptions.count('pattern'));

@@ -45,6 +45,8 @@ export class Subscriptions {
   private readonly machine: StateMachine;
   /** The value of `Users.changes` when the permissions of all subscribers were last checked. */
   private checkedAt = 0;
+  /** The channels on which only this node publishes. */
+  private reserved: ReadonlySet<string> = new Set();
   /** The subscribers of each channel or pattern. No entry is empty. */
   private readonly audiences: Readonly<Record<SubscriptionKind, Map<string, Audience>>> = {
     channel: new Map(),
@@ -139,8 +141,22 @@ export class Subscriptions {
     if (publications.count === 0) return 0;
     const messages = publications.take();
     if (!this.start.isBefore(index)) return 0;
-    const counts = messages.map((message) => this.deliver(message));
+    const counts = messages.map((message) => this.deliverPublished(message));
     return counts[0]!;
+  }
+
+  private deliverPublished(message: Publication): number {
+    return !message.isSharded && this.reserved.has(message.channel) ? 0 : this.deliver(message);
+  }
+
+  /** Keeps the messages of PUBLISH off these channels, so that no client can forge an announcement. */
+  reserve(channels: readonly string[]): void {
+    this.reserved = new Set(channels);
+  }
+
+  /** Sends a message of this node to its own subscribers, without a log entry. */
+  announce(channel: string, text: string): void {
+    this.deliver({ channel, isSharded: false, text });
   }
 
   /** As in Redis, a client gets the message once for its channel and once for each pattern. */

@@ -15,7 +15,7 @@ import {
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
-import type { NodeOptions } from '../options.ts';
+import { forwardsAll, type NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { LeaderConnection } from './leader-connection.ts';
 import type { LocalReads } from './local-reads.ts';
@@ -387,7 +387,7 @@ export class Forwarder {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return this.proposals.refusal();
     // The client is redirected, because it may be able to reach a leader that this node can't.
-    if (this.options.follower !== 'proxy') return moved(hashSlot, leader.host, leader.port);
+    if (!forwardsAll(this.options)) return moved(hashSlot, leader.host, leader.port);
     return clusterDown(`${self.name} got no answer from the leader, ${leader.name}`);
   }
 }

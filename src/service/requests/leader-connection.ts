@@ -1,16 +1,10 @@
-import { bytesOf, concatBytes } from '../../base/bytes.ts';
+import { concatBytes } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
-import { forwardProofs } from '../../protocol/forwarding.ts';
-import {
-  CommandConnection,
-  type ConnectionTrouble,
-} from '../../protocol/resp/command-connection.ts';
-import { ForwardedReplyReader } from '../../protocol/resp/forwarded-reply-reader.ts';
-import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { ConnectionTrouble } from '../../protocol/resp/command-connection.ts';
 import type { Member } from '../../raft/configuration.ts';
-import { connectMsOf } from '../../replica/peers/connect-time.ts';
 import type { NodeOptions } from '../options.ts';
 import type { Forwarder } from './forwarder.ts';
+import { MemberConnection } from './member-connection.ts';
 import type { Request } from './request.ts';
 
 /**
@@ -21,35 +15,17 @@ import type { Request } from './request.ts';
  * never forwarded twice. `nowait` lets no blocking command of one client delay the others, and no long
  * reply end the connection. `pairs` and `results` keep what RESP would lose of a reply.
  */
-export class LeaderConnection extends CommandConnection<Request, Reply> {
-  readonly member: Member;
-  readonly dialedAtMs: number;
+export class LeaderConnection extends MemberConnection<Request> {
   /** The size of the unanswered commands. */
   unansweredBytes = 0;
   /** When a part of an incomplete reply last arrived. */
   private partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
-  /**
-   * This node's nonce for the proof of membership, until the leader has sent its own; null if no
-   * proof is needed.
-   */
-  private nonce: Uint8Array | null;
-  private readonly options: NodeOptions;
-
   /** @param hasUsers whether the cluster can have users. Then this node proves that it is a member. */
   constructor(options: NodeOptions, member: Member, forwarder: Forwarder, hasUsers = false) {
-    const nonce = (hasUsers && options.peerAuth?.nonce()) || null;
-    const { clock, name, network } = options;
-    const greeting = nonce === null ? greetingOf(name) : [encodeRequest(['FORWARD', nonce])];
-    const address = { host: member.host, port: member.port };
-    const replies = new ForwardedReplyReader();
-    super(network, clock, address, () => greeting, connectMsOf(options.raftTiming), replies);
-    this.nonce = nonce;
-    this.options = options;
-    this.member = member;
+    super(options, member, hasUsers, ['redirect', 'pairs', 'nowait', 'results']);
     this.forwarder = forwarder;
-    this.dialedAtMs = clock.now();
   }
 
   /** When the oldest unanswered command arrived at this node; Infinity if there is none. */
@@ -72,20 +48,6 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
   send(request: Request): void {
     this.enqueue(request);
     this.unansweredBytes += request.forwardedBytes!.length;
-  }
-
-  /**
-   * Checks a reply to the greeting. Only CLIENT CAPA must succeed: without it, the node wouldn't
-   * redirect.
-   */
-  protected override greeted(reply: Reply, isLast: boolean): boolean {
-    const { nonce, options } = this;
-    if (nonce === null) return !isLast || reply.kind === 'simple';
-    this.nonce = null;
-    if (reply.kind !== 'bulk') return false;
-    const proofs = forwardProofs(options.peerAuth!, nonce, bytesOf(reply.bytes), this.member.name);
-    this.greetAlso([encodeRequest(['FORWARD', nonce, ...proofs]), ...greetingOf(options.name)]);
-    return true;
   }
 
   protected override opened(): void {
@@ -118,11 +80,3 @@ export class LeaderConnection extends CommandConnection<Request, Reply> {
 
 const bytesFor = ({ forwardedBytes, sessionSlot }: Request): Uint8Array =>
   sessionSlot?.addTo(forwardedBytes!) ?? forwardedBytes!;
-
-const greetingOf = (name: string): readonly Uint8Array[] => [
-  // Replies in RESP3 lose nothing on the way to a client that speaks it.
-  encodeRequest(['HELLO', '3']),
-  // Shown by CLIENT LIST on the leader.
-  encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', `dkvs-follower-${name}`]),
-  encodeRequest(['CLIENT', 'CAPA', 'redirect', 'pairs', 'nowait', 'results']),
-];

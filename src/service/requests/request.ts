@@ -24,7 +24,7 @@ export type RedirectForm = 'redirect' | 'moved';
  * for each request. On the leader, every route ends in its own log.
  *
  * - `redirect`: the client is told the leader's address.
- * - `proxy`: this node forwards the command (`--follower proxy`), and never redirects the client.
+ * - `proxy`: this node forwards the command (`--follower proxy` or `sentinel`), and never redirects.
  * - `keyless`: this node forwards the command, although it redirects the client's commands with keys.
  *   Redis runs commands without a key at every node, so cluster clients send them to any node, or to all.
  */

@@ -7,7 +7,7 @@ import { clusterDown, type ErrorReply, moved, redirect, tryAgain } from '../../p
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
-import type { RequestTiming } from '../options.ts';
+import { forwardsAll, type RequestTiming } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
 import { Forwarder } from './forwarder.ts';
@@ -37,7 +37,7 @@ export class Router {
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   private readonly forwarder: Forwarder;
-  /** The node runs with `--follower proxy` (route.ts). */
+  /** The node runs with `--follower proxy` or `sentinel` (route.ts). */
   readonly isProxy: boolean;
   /** The requests that wait for a leader or for room in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
@@ -60,7 +60,7 @@ export class Router {
     this.reads = new LocalReads(context, (request) => this.toLog(request));
     this.readLevel = options.reads ?? 'log';
     this.forwarder = new Forwarder(context, proposals, this.reads);
-    this.isProxy = options.follower === 'proxy';
+    this.isProxy = forwardsAll(options);
   }
 
   /** Takes a new request, which is answered later, or at once if too many are pending.

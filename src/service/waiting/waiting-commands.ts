@@ -29,7 +29,8 @@ export class WaitingCommands {
   /** The keys to look at in this turn, besides those that have changed. */
   private toCheck = new Set<string>();
   private due: WaitingCommand[] = [];
-  private withReply: WaitingCommand[] = [];
+  /** The commands whose clients have to act: they have their reply, or have begun to wait. */
+  private toProceed: WaitingCommand[] = [];
 
   constructor(context: ServiceContext) {
     this.context = context;
@@ -103,6 +104,7 @@ export class WaitingCommands {
   paused(waits: WaitingCommand, needsLeader: boolean): void {
     this.idle.add(waits);
     if (needsLeader) this.dependent.add(waits);
+    this.toProceed.push(waits);
   }
 
   /**
@@ -116,7 +118,7 @@ export class WaitingCommands {
 
   ended(waits: WaitingCommand): void {
     this.left(waits);
-    this.withReply.push(waits);
+    this.toProceed.push(waits);
     this.context.turns.soon();
   }
 
@@ -193,12 +195,12 @@ export class WaitingCommands {
     }
   }
 
-  /** Gives the clients their replies. */
+  /** Gives the clients their replies. A connection whose command waits reads its input again. */
   answer(nowMs: number): void {
-    while (this.withReply.length > 0) {
-      const { withReply } = this;
-      this.withReply = [];
-      for (const { client } of withReply) client.proceed(nowMs);
+    while (this.toProceed.length > 0) {
+      const { toProceed } = this;
+      this.toProceed = [];
+      for (const { client } of toProceed) client.proceed(nowMs);
     }
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Examples for the table of rights. Without one, the definition of the command has a suitable example. `app:` begins the keys and channels that the
- * limited users may use. With `zoo:` in its place, the same example is about somebody else's. The
- * examples leave the cluster, its users and the connections of others as they are.
+ * Examples for the table of rights. Without one, the definition of the command has a suitable example.
+ * `app:` begins the keys and channels that the limited users may use. With `zoo:` in its place, the same
+ * example is about somebody else's. The examples leave the cluster, its users and the connections of
+ * others as they are.
  */
 export const examples: Readonly<Record<string, string | readonly string[]>> = {
   set: ['SET app:k v', 'SET app:k v GET', 'SET app:k v IFEQ v', 'SET app:k v NX'],
@@ -123,6 +124,15 @@ export const examples: Readonly<Record<string, string | readonly string[]>> = {
   'cluster|nodes': 'CLUSTER NODES',
   'cluster|shards': 'CLUSTER SHARDS',
   'cluster|slots': 'CLUSTER SLOTS',
+  'sentinel|ckquorum': 'SENTINEL CKQUORUM mymaster',
+  'sentinel|get-master-addr-by-name': 'SENTINEL GET-MASTER-ADDR-BY-NAME mymaster',
+  'sentinel|help': 'SENTINEL HELP',
+  'sentinel|master': 'SENTINEL MASTER mymaster',
+  'sentinel|masters': 'SENTINEL MASTERS',
+  'sentinel|myid': 'SENTINEL MYID',
+  'sentinel|replicas': 'SENTINEL REPLICAS mymaster',
+  'sentinel|sentinels': 'SENTINEL SENTINELS mymaster',
+  'sentinel|slaves': 'SENTINEL SLAVES mymaster',
   readonly: 'READONLY',
   readwrite: 'READWRITE',
   asking: 'ASKING',

@@ -1,0 +1,136 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
+import type { NodeId } from '../../base/ids.ts';
+import { majorityOf } from '../../base/majority.ts';
+import { unpack } from '../../base/packed-reply.ts';
+import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
+import { clusterDown, isNotSupportedYet, isUnknownCommand } from '../../protocol/errors.ts';
+import type {
+  ConnectionTrouble,
+  PipelinedCommand,
+} from '../../protocol/resp/command-connection.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { Member } from '../../raft/configuration.ts';
+import { AwaitedReply } from '../clients/awaited-reply.ts';
+import type { Deferred } from '../clients/deferred-reply.ts';
+import { MemberConnection } from '../requests/member-connection.ts';
+import type { ServiceContext } from '../service-context.ts';
+
+/** After these, the member counts as down. Any other trouble means that it runs, and can't be asked. */
+const IS_DOWN: ReadonlySet<ConnectionTrouble | null> = new Set([
+  ...(['refused', 'unreachable', 'lost', 'closed', 'silent'] as const),
+  null,
+]);
+
+/** One PUBSUB command for one member. */
+interface Question extends PipelinedCommand {
+  readonly member: Member;
+  /** Null until the member has answered; `down` if it never will. */
+  answer: Reply | 'down' | null;
+}
+
+/**
+ * Asks the other members about their subscribers, so that PUBSUB can describe the whole cluster. Each
+ * node knows only its own, because subscriptions are not in the log.
+ *
+ * A member that is down, cut off or silent is left out: its subscribers get no messages either. If that
+ * leaves no majority, the reply is CLUSTERDOWN, because most subscribers may be elsewhere.
+ */
+export class OtherNodes {
+  private readonly context: ServiceContext;
+  /** A connection is opened for the first question, and then stays open. */
+  private readonly links = new Map<NodeId, QuestionConnection>();
+
+  constructor(context: ServiceContext) {
+    this.context = context;
+  }
+
+  /**
+   * Sends the command to every other member that this node reaches.
+   * @param args valid only during this call
+   * @param combine makes the reply for the client from those of the members, none of which is an error
+   */
+  ask(args: readonly Uint8Array[], combine: (replies: readonly Reply[]) => Reply): Deferred {
+    const { options, view } = this.context;
+    const command = encodeRequest(args);
+    const questions = view.members
+      .filter(({ id }) => id !== view.self.id && view.isConnectedTo(id))
+      .map((member): Question => ({ member, command, isSent: false, answer: null }));
+    for (const question of questions) this.linkTo(question.member).send(question);
+    const untilMs = options.clock.now() + options.requestTiming.outcomeWaitMs;
+    return new AwaitedReply(untilMs, (_nowMs, isLate) => {
+      if (!isLate && questions.some(({ answer }) => answer === null)) return null;
+      const replies = this.repliesTo(questions);
+      return 'kind' in replies ? replies : combine(replies);
+    });
+  }
+
+  private repliesTo(questions: readonly Question[]): readonly Reply[] | ErrorReply {
+    const { self, voters } = this.context.view;
+    const heard = new Set([self.id]);
+    const replies: Reply[] = [];
+    for (const { answer, member } of questions) {
+      if (answer === null || answer === 'down') continue;
+      heard.add(member.id);
+      if (answer.kind !== 'error') replies.push(unpack(answer));
+      // A build without pub/sub has no subscribers.
+      else if (!isUnknownCommand(answer.text) && !isNotSupportedYet(answer.text)) {
+        return error(`ERR the subscribers of ${member.name} can't be counted: ${answer.text}`);
+      }
+    }
+    if (voters.filter(({ id }) => heard.has(id)).length >= majorityOf(voters.length))
+      return replies;
+    return clusterDown(`${self.name} reaches too few members to count their subscribers`);
+  }
+
+  private linkTo(member: Member): QuestionConnection {
+    const { options } = this.context;
+    const known = this.links.get(member.id);
+    if (known !== undefined) {
+      const hasMoved = known.member.host !== member.host || known.member.port !== member.port;
+      // Questions must not pile up for a member that never answers.
+      const isSilent = known.silentMs() >= options.requestTiming.outcomeWaitMs;
+      if (!hasMoved && !isSilent) return known;
+      known.destroy(`${member.name} has moved, or is silent`);
+    }
+    const link = new QuestionConnection(this.context, member, () => this.links.delete(member.id));
+    this.links.set(member.id, link);
+    return link;
+  }
+
+  close(): void {
+    for (const link of this.links.values()) link.destroy('the node is stopping');
+  }
+}
+
+/** With `CLIENT CAPA local`, the member describes only its own subscribers, as older builds always do. */
+class QuestionConnection extends MemberConnection<Question> {
+  private readonly context: ServiceContext;
+  private readonly onEnded: () => void;
+
+  constructor(context: ServiceContext, member: Member, onEnded: () => void) {
+    const hasUsers = context.view.clusterLevel >= LEVEL_WITH.users;
+    super(context.options, member, hasUsers, ['redirect', 'local']);
+    this.context = context;
+    this.onEnded = onEnded;
+  }
+
+  send(question: Question): void {
+    this.enqueue(question);
+  }
+
+  protected override replied(question: Question, reply: Reply): void {
+    question.answer = reply;
+    this.context.turns.soon();
+  }
+
+  protected override ended(
+    questions: readonly Question[],
+    reason: string,
+    trouble: ConnectionTrouble | null,
+  ): void {
+    this.onEnded();
+    for (const question of questions)
+      question.answer = IS_DOWN.has(trouble) ? 'down' : error(reason);
+    if (questions.length > 0) this.context.turns.soon();
+  }
+}

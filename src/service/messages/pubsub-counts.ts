@@ -1,0 +1,102 @@
+import { byteString } from '../../base/bytes.ts';
+import { array, bulk, error, integer, type Reply } from '../../base/reply.ts';
+import { subcommandUsage } from '../../protocol/errors.ts';
+import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
+import type { Deferred } from '../clients/deferred-reply.ts';
+import { ChannelPattern } from './channel-pattern.ts';
+
+// The subcommands of PUBSUB describe the subscribers of this node, because cluster clients ask every node
+// and add up the replies. Sentinel clients ask one, so with `--follower sentinel` all nodes are counted.
+
+type Parts = 'otherNodes' | 'peerAuth' | 'subscriptions';
+type Handler = ConnectionHandler<Parts>;
+
+const needsSecret = error(
+  'ERR the nodes need a peer secret to count the subscribers of the cluster for a user',
+);
+
+/** @param combine makes the reply from those of the other nodes; none if only this one counts */
+function withOtherNodes(
+  { capabilities, identity }: Client,
+  { otherNodes, peerAuth }: Services<Parts>,
+  args: readonly Uint8Array[],
+  combine: (others: readonly Reply[]) => Reply,
+): Reply | Deferred {
+  if (otherNodes === null || capabilities.local) return combine([]);
+  if (identity.forEntry !== null && peerAuth === null) return needsSecret;
+  return otherNodes.ask(args, combine);
+}
+
+const itemsOf = (reply: Reply): readonly Reply[] => (reply.kind === 'array' ? reply.items : []);
+
+const numberIn = (reply: Reply | undefined): number =>
+  reply?.kind === 'integer' ? Number(reply.value) : 0;
+
+/** The names in the lists of other nodes and this node's own, each once. */
+function union(own: Iterable<string>, others: readonly Reply[]): ReadonlySet<string> {
+  const names = new Set(own);
+  for (const item of others.flatMap(itemsOf)) {
+    if (item.kind === 'bulk') names.add(item.bytes);
+    else if (item.kind === 'blob') names.add(byteString(item.bytes));
+  }
+  return names;
+}
+
+const listing =
+  (kind: 'channel' | 'shard'): Handler =>
+  (connection, services, args) => {
+    if (args.length > 3) return subcommandUsage(args);
+    const pattern = args[2] === undefined ? null : new ChannelPattern(byteString(args[2]));
+    return withOtherNodes(connection, services, args, (others) => {
+      const { identity, rights } = connection;
+      const found: Reply[] = [];
+      for (const name of union(services.subscriptions.names(kind), others)) {
+        const isMatch = pattern?.matches(name) ?? true;
+        if (isMatch === 'too costly') return error('ERR the pattern takes too long to match');
+        // A member gets all names, and checks the permissions of its own client.
+        if (isMatch && (identity.isMember || rights?.mayUseChannel(name) === true)) {
+          found.push(bulk(name));
+        }
+      }
+      return array(found);
+    });
+  };
+
+export const channels: Handler = listing('channel');
+export const shardChannels: Handler = listing('shard');
+
+const counting =
+  (kind: 'channel' | 'shard'): Handler =>
+  (connection, services, args) => {
+    const names = args.slice(2).map((arg) => byteString(arg));
+    return withOtherNodes(connection, services, args, (others) =>
+      array(
+        names.flatMap((name, i) => {
+          let count = services.subscriptions.audience(kind, name);
+          for (const other of others) count += numberIn(itemsOf(other)[2 * i + 1]);
+          return [bulk(name), integer(count)];
+        }),
+      ),
+    );
+  };
+
+export const subscriberCounts: Handler = counting('channel');
+export const shardSubscriberCounts: Handler = counting('shard');
+
+/**
+ * NUMPAT counts distinct patterns, so the counts of several nodes can't be added. After
+ * `CLIENT CAPA local`, the reply is therefore the list of patterns. Older builds still send a count.
+ */
+export const patternCount: Handler = (connection, services, args) => {
+  const { capabilities, identity, rights } = connection;
+  const { subscriptions } = services;
+  if (capabilities.local) {
+    const isVisible = (name: string) => identity.isMember || rights?.maySubscribeToPattern(name);
+    return array([...subscriptions.names('pattern')].filter(isVisible).map(bulk));
+  }
+  return withOtherNodes(connection, services, args, (others) => {
+    if (others.length === 0) return integer(subscriptions.count('pattern'));
+    const { size } = union(subscriptions.names('pattern'), others);
+    return integer(others.reduce((sum, other) => sum + numberIn(other), size));
+  });
+};

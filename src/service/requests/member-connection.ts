@@ -1,0 +1,71 @@
+import { bytesOf } from '../../base/bytes.ts';
+import type { Reply } from '../../base/reply.ts';
+import { forwardProofs } from '../../protocol/forwarding.ts';
+import {
+  CommandConnection,
+  type PipelinedCommand,
+} from '../../protocol/resp/command-connection.ts';
+import { ForwardedReplyReader } from '../../protocol/resp/forwarded-reply-reader.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { Member } from '../../raft/configuration.ts';
+import { connectMsOf } from '../../replica/peers/connect-time.ts';
+import type { NodeOptions } from '../options.ts';
+
+/**
+ * A connection of this node to the client port of another member. If the cluster can have users, this
+ * node first proves that it is a member (protocol/forwarding.ts). Then it sets the connection up.
+ */
+export abstract class MemberConnection<Command extends PipelinedCommand> extends CommandConnection<
+  Command,
+  Reply
+> {
+  readonly member: Member;
+  readonly dialedAtMs: number;
+  /**
+   * This node's nonce for the proof of membership, until the other member has sent its own; null if no
+   * proof is needed.
+   */
+  private nonce: Uint8Array | null;
+  private readonly options: NodeOptions;
+  private readonly settings: readonly Uint8Array[];
+
+  /** @param capabilities the arguments of CLIENT CAPA */
+  constructor(
+    options: NodeOptions,
+    member: Member,
+    hasUsers: boolean,
+    capabilities: readonly string[],
+  ) {
+    const nonce = (hasUsers && options.peerAuth?.nonce()) || null;
+    const { clock, name, network } = options;
+    const settings = settingsOf(name, capabilities);
+    const greeting = nonce === null ? settings : [encodeRequest(['FORWARD', nonce])];
+    const address = { host: member.host, port: member.port };
+    const replies = new ForwardedReplyReader();
+    super(network, clock, address, () => greeting, connectMsOf(options.raftTiming), replies);
+    this.nonce = nonce;
+    this.options = options;
+    this.settings = settings;
+    this.member = member;
+    this.dialedAtMs = clock.now();
+  }
+
+  /** Checks a reply to the greeting. Only CLIENT CAPA must succeed, which comes last. */
+  protected override greeted(reply: Reply, isLast: boolean): boolean {
+    const { nonce, options } = this;
+    if (nonce === null) return !isLast || reply.kind === 'simple';
+    this.nonce = null;
+    if (reply.kind !== 'bulk') return false;
+    const proofs = forwardProofs(options.peerAuth!, nonce, bytesOf(reply.bytes), this.member.name);
+    this.greetAlso([encodeRequest(['FORWARD', nonce, ...proofs]), ...this.settings]);
+    return true;
+  }
+}
+
+const settingsOf = (name: string, capabilities: readonly string[]): readonly Uint8Array[] => [
+  // Replies in RESP3 lose nothing on the way to a client that speaks it.
+  encodeRequest(['HELLO', '3']),
+  // Shown by CLIENT LIST on the other member.
+  encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', `dkvs-follower-${name}`]),
+  encodeRequest(['CLIENT', 'CAPA', ...capabilities]),
+];

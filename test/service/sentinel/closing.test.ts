@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { concatBytes } from '../../../src/base/bytes.ts';
+import type { CloseReason } from '../../../src/platform/network.ts';
+import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { SimProcess } from '../../../src/sim/platform/process.ts';
+import { smallLimits } from '../../replica/world.ts';
+import { clientAfter, cutOff, shown, started } from './cluster.ts';
+
+const encoded = (lines: readonly string[]): Uint8Array =>
+  concatBytes(lines.map((line) => encodeRequest(line.split(' '))));
+
+describe('with --follower sentinel, a connection', () => {
+  test('stays with its node through a change of leader', () => {
+    const { world, leader, followers } = started(1);
+    const waiting = clientAfter(world, leader);
+    waiting.send('BRPOP', 'q', '0');
+    world.run(50);
+    world.client(leader).ask('TRANSFER', followers[0].member.name);
+    assert.equal(world.elect(), followers[0]);
+    assert.equal(world.client(followers[1]).ask('LPUSH', 'q', 'job'), ':1');
+    world.until(() => waiting.replies.length > 0);
+    assert.deepEqual(shown(waiting), ['[$q $job]']);
+  });
+
+  const pipelines = [
+    { lines: ['PING', 'SET a 1', 'PING', 'SET b 1'], replies: ['+PONG'] },
+    { lines: ['READS INDEX', 'GET a', 'PING'], replies: ['+OK'] },
+    { lines: ['BRPOP q 0', 'PING'], replies: [] },
+    { lines: ['SET a 1', 'BRPOP q 0'], replies: [] },
+    { lines: ['SET a 1', 'PUBSUB NUMPAT', 'PING'], replies: [] },
+    { lines: ['MULTI', 'SET a 1', 'EXEC', 'PING'], replies: ['+OK', '+QUEUED'] },
+    { lines: ['MULTI', 'PING', 'INCR a', 'EXEC', 'PING'], replies: ['+OK', '+QUEUED', '+QUEUED'] },
+    { lines: ['WATCH a', 'PING'], replies: [] },
+    { lines: ['CLUSTER SLOTS', 'PING'], replies: [] },
+  ];
+  for (const role of ['leader', 'follower'] as const) {
+    test(`to a ${role} without a majority ends within 2 s, after the earlier replies`, () => {
+      const { world, leader, followers } = started(2);
+      const node = role === 'leader' ? leader : followers[0];
+      const idle = clientAfter(world, node);
+      const waiting = clientAfter(world, node);
+      waiting.send('BRPOP', 'q', '0');
+      world.run(50);
+      cutOff(world, node);
+      // The first round finds the node in its old role, and the second without a leader.
+      for (const round of [pipelines.slice(0, -1), pipelines]) {
+        const clients = round.map(() => clientAfter(world, node));
+        for (const [i, { lines }] of round.entries()) clients[i]!.raw(encoded(lines));
+        world.until(() => clients.every(({ closed }) => closed), 2000);
+        assert.deepEqual(
+          clients.map(shown),
+          round.map(({ replies }) => replies),
+        );
+      }
+      assert.deepEqual([waiting.closed, shown(waiting), idle.closed], [true, [], false]);
+      assert.match(
+        node.logs.find(({ event }) => event === 'client-disconnected')!.message,
+        /[A-Z]{7}/,
+      );
+      assert.ok(!node.logs.some(({ event }) => event === 'connection-bug'));
+    });
+  }
+
+  test('has no effect after the command that ended it', () => {
+    const { world, leader, followers } = started(3);
+    const client = clientAfter(world, followers[0]);
+    // The follower hears the leader, but can't open a connection for forwarding.
+    world.network.refuse(leader.member.host, world.scheduler.nowMs + 1000);
+    client.send('SET', 'first', '1');
+    world.run(600);
+    client.raw(encoded(['SET second 1', 'PING']));
+    world.run(3000);
+    assert.deepEqual([client.closed, shown(client)], [true, []]);
+    assert.equal(world.client(followers[0]).ask('EXISTS', 'first', 'second'), ':0');
+  });
+
+  test('gets the replies to earlier commands that were still pending', () => {
+    const { world, leader } = started(4, () => {}, { ...smallLimits, pendingRequestsMax: 2 });
+    const client = clientAfter(world, leader);
+    client.raw(encoded(['INCR n', 'INCR n', 'INCR n', 'INCR n']));
+    world.until(() => client.closed);
+    assert.deepEqual(shown(client), [':1', ':2']);
+    assert.equal(world.client(leader).ask('GET', 'n'), '$2');
+  });
+
+  test('ends without a reset, even if the node had stopped reading it', () => {
+    const { world, followers } = started(5);
+    cutOff(world, followers[0]);
+    let reason: CloseReason | null = null;
+    const stream = world.network
+      .attach('app', new SimProcess(world.scheduler))
+      .connect(followers[0].member, {
+        onOpen: () => stream.write(encoded(new Array(20_000).fill('SET a 1'))),
+        onBytes: () => assert.fail('a reply'),
+        onEnd: () => stream.end(),
+        onDrain: () => {},
+        onClose: (why) => (reason = why),
+      });
+    world.until(() => reason !== null, 10_000);
+    assert.equal(reason, 'closed');
+  });
+
+  test("gets a script's own error, whatever its first word", () => {
+    const { world } = started(6);
+    for (const node of world.nodes) {
+      const script = "return redis.error_reply('TRYAGAIN later')";
+      assert.equal(world.client(node).ask('EVAL', script, '0'), '-TRYAGAIN later');
+    }
+  });
+
+  test('of a client that knows DKVS gets redirects and errors', () => {
+    const { world, followers } = started(7);
+    const client = clientAfter(world, followers[0], 'CLIENT CAPA redirect');
+    assert.match(client.ask('SET', 'a', '1'), /^-REDIRECT /);
+    cutOff(world, followers[0]);
+    world.run(2000);
+    assert.match(client.ask('SET', 'a', '1'), /^-CLUSTERDOWN /);
+    assert.equal(client.ask('PING'), '+PONG');
+  });
+});
