@@ -18,8 +18,8 @@ export const COMMON_LANGUAGES = [
 ] as const;
 export type CommonLanguage = (typeof COMMON_LANGUAGES)[number];
 
-/** These pages need several machines, other servers or visitors. Their tests run their `sh`, `mjs` and
- *  `json` blocks. */
+/** These pages need several machines, other servers or visitors. Their tests run their blocks in
+ *  `OWN_LANGUAGES`. */
 export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/building/embedded.md': 'test/real/embedded.test.ts',
   'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
@@ -31,6 +31,8 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/operating/production.md': 'test/real/securing.test.ts',
   'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
 };
+
+const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby'];
 
 /** Commands that change the machine or the checkout, take hours, or need Kubernetes. */
 const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|dkvs sim .*--minutes)\b/m;
@@ -46,6 +48,6 @@ export function testOf(
   const { language, lines } = block;
   if (NO_EXAMPLES.includes(language)) return 'no example';
   if (language === 'sh' && !canRun(lines.join('\n'))) return 'checked';
-  if (path in OWN_TESTS && ['sh', 'mjs', 'json'].includes(language)) return 'own';
+  if (path in OWN_TESTS && OWN_LANGUAGES.includes(language)) return 'own';
   return COMMON_LANGUAGES.some((common) => common === language) ? 'common' : null;
 }

@@ -13,9 +13,10 @@ const skip =
   !existsSync(join(cwd, 'node_modules', 'bullmq')) &&
   mayMiss('bullmq', 'npm run packages -- --install was not run');
 
-it('the program on the page "Job queues" runs its job', { skip }, async () => {
+// sentinel/job-queues.test.ts runs the other programs of the page.
+it('the program for a cluster client on the page "Job queues" runs its job', { skip }, async () => {
   const { blocks } = page('docs/from-redis/job-queues.md');
-  const { lines } = blocks.find(({ language }) => language === 'mjs')!;
+  const { lines } = blocks.find(({ lines }) => lines[0] === '// queue.mjs')!;
   const cluster = await Cluster.start();
   const source = lines
     .join('\n')

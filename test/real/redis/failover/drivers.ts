@@ -66,10 +66,13 @@ export const goRedis = (program: string, ports: readonly number[]): ClusterClien
  *
  * @returns the program in the folder; null if Go 1.21 or go-redis isn't there
  */
-export function buildGoRedis(folder: string): string | null {
+export function buildGoRedis(
+  folder: string,
+  sources: string = join(SOURCES, 'go-redis'),
+): string | null {
   const program = join(folder, 'client');
   const source = join(folder, 'src', 'client');
-  cpSync(join(SOURCES, 'go-redis'), source, { recursive: true });
+  cpSync(sources, source, { recursive: true });
   const { GOPATH = '/usr/share/gocode', ...others } = process.env;
   const env = {
     ...others,

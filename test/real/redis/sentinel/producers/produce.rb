@@ -1,0 +1,14 @@
+# Adds a job for each line of its input, with the settings of docs/from-redis/job-queues.md.
+
+require './jobs'
+
+$stdout.sync = true
+$stdin.each_line(chomp: true) do |to|
+  begin
+    MailJob.perform_async(to)
+  rescue Redis::BaseConnectionError
+    sleep 0.2
+    retry
+  end
+  puts "done #{to}"
+end
