@@ -16,15 +16,27 @@ import type { ReadLevel } from '../protocol/read-level.ts';
 
 export { type Change, type ChangeEvent, TooOldError } from '../client/changes.ts';
 export type { CommandOptions } from '../client/client.ts';
+export type { CollectionOptions } from '../client/collections/collection.ts';
+export type { Hash, HashInTransaction } from '../client/collections/hash.ts';
+export type { List, ListInTransaction } from '../client/collections/list.ts';
+export type { Scored } from '../client/collections/score-pages.ts';
+export type { SetInTransaction, SetOf } from '../client/collections/set.ts';
+export type {
+  ScoreRange,
+  SortedSet,
+  SortedSetInTransaction,
+} from '../client/collections/sorted-set.ts';
 export type { Plain } from '../client/database/arguments.ts';
 export type { HostSignal } from '../client/database/caller.ts';
 export type { Database, TextChange } from '../client/database/database.ts';
 export type { Feed, FeedOptions } from '../client/database/feed.ts';
 export type { Mirror, MirrorOptions } from '../client/database/mirror.ts';
 export type { PlainReply } from '../client/database/plain-reply.ts';
+export type { LimitOptions, LimitResult } from '../client/database/rate-limit.ts';
 export type { Schema, StandardSchema } from '../client/database/schema.ts';
 export type { TransactionScope } from '../client/database/transaction-scope.ts';
 export type {
+  MapInTransaction,
   MapOptions,
   TypedChange,
   TypedMap,
@@ -43,6 +55,21 @@ export {
   UnknownOutcomeError,
   UsageError,
 } from '../client/errors.ts';
+export type {
+  AddOptions,
+  FailedJob,
+  JobCounts,
+  Queue,
+  QueueInTransaction,
+} from '../client/jobs/queue.ts';
+export type { QueueOptions } from '../client/jobs/queue-settings.ts';
+export type {
+  EveryOptions,
+  PeriodContext,
+  PeriodHandler,
+  Schedule,
+} from '../client/jobs/schedule.ts';
+export type { JobContext, JobHandler, Worker, WorkOptions } from '../client/jobs/worker.ts';
 export type { Election, ElectOptions } from '../client/lock/election.ts';
 export type { Held, Lock, LockOptions } from '../client/lock/lock.ts';
 export type {

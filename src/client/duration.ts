@@ -24,3 +24,7 @@ export function msOf(duration: Duration, name: string): number {
   const given = typeof duration === 'string' ? JSON.stringify(duration) : String(duration);
   throw new UsageError(`${name} must be a time such as 500 (ms), "10s" or "30m", not ${given}`);
 }
+
+/** Like `msOf`, but also accepts zero. */
+export const msOrZeroOf = (duration: Duration, name: string): number =>
+  /^0+(ms|[smhd])?$/.test(String(duration)) ? 0 : msOf(duration, name);

@@ -3,8 +3,8 @@ import { Cancellation } from './cancellation.ts';
 /**
  * What a client can be busy with:
  *
- * - `lock`: a lock, from the first attempt to take it until it is released
- * - `holder`: a function of the program that runs under a lock
+ * - `lock`: a lock, from the first attempt to take it until it is released; also a worker or schedule
+ * - `holder`: a function of the program that runs under a lock or lease
  * - `transaction`: a transaction or an update, with all its retries
  * - `command`: a single command
  */

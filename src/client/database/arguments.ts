@@ -41,6 +41,15 @@ export function textOf(value: unknown, name: string): string {
   throw new UsageError(`${name} must be text, not bytes`);
 }
 
+/** Checks a name from which keys are made. @throws UsageError if it is empty or has a wrong type */
+export const textKeyOf = (key: unknown, name: string): string => textOf(keyOf(key, name), name);
+
+/** @throws UsageError unless it is a whole number of at least 1 */
+export function countOf(value: unknown, name: string): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 1) return value;
+  throw new UsageError(`${name} must be a whole number of at least 1, not ${shown(value)}`);
+}
+
 /** @throws UsageError */
 export function listOf<T>(value: readonly T[], name: string): readonly T[] {
   if (Array.isArray(value)) return value;

@@ -1,13 +1,18 @@
+import { sha1Hex } from '../../base/sha1.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Answer, placeOf, shortened } from '../calls/answer.ts';
 import type { Client, CommandOptions } from '../client.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { keysOf } from '../requests/keys.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Activity } from './activity.ts';
 import { nameOf } from './arguments.ts';
+import type { Write } from './json-values.ts';
+import { type PlainReply, plainReply } from './plain-reply.ts';
 import { isPromise } from './schema.ts';
 import { Turns } from './turns.ts';
 import { UnknownOptions } from './unknown-options.ts';
@@ -58,6 +63,9 @@ export class Caller {
   /** The commands that wait for an asynchronous schema, and those that must not overtake them. */
   private readonly unsent: Turns;
   private readonly warnedOf = new Set<string>();
+  /** What the ids of this client begin with; empty until the first one is needed. */
+  private idPrefix = '';
+  private ids = 0;
   private readonly answered = (): void => this.activity.finish('command');
 
   constructor(client: Client, host: DatabaseHost, timeoutMs: number) {
@@ -99,8 +107,9 @@ export class Caller {
     options: CommandOptions | undefined,
     check: Promise<unknown> | undefined,
   ): Promise<Answer> {
-    // Any argument of an arbitrary command may be a key. A command with a schema check has one key.
-    const keys = args.slice(1, check === undefined ? args.length : 2).map(nameOf);
+    // Any argument of an arbitrary command may be a key. The commands with a schema check are known.
+    const name = String(args[0]).toLowerCase();
+    const keys = (check === undefined ? args.slice(1) : keysOf(name, args)).map(nameOf);
     const copy = { ...options };
     const { answer } = await this.unsent.take(keys, async (awaitProgram) => {
       if (check !== undefined) await awaitProgram(check);
@@ -113,6 +122,27 @@ export class Caller {
   /** Sends one command, and returns its reply. */
   async command(args: readonly Argument[], options?: CommandOptions): Promise<RespValue> {
     return (await this.ask(args, options)).take().value;
+  }
+
+  /** Sends one command, and returns its reply as plain values. Their type isn't checked. */
+  async call<R = PlainReply>(args: readonly Argument[], options?: CommandOptions): Promise<R> {
+    return plainReply((await this.ask(args, options)).take().value) as R;
+  }
+
+  /** Like `call`, for a command that may have to wait for a schema. */
+  async write<R = PlainReply>({ command, check }: Write): Promise<R> {
+    return plainReply((await this.ask(command, undefined, check)).take().value) as R;
+  }
+
+  /** An id that no client has used. The ids of one client sort in the order of their creation. */
+  newId(): string {
+    this.idPrefix ||= sha1Hex(utf8Encode(this.host.newOwner())).slice(0, 16);
+    return `${this.idPrefix}-${(++this.ids).toString(36).padStart(8, '0')}`;
+  }
+
+  /** Runs the loop of a worker or schedule. It keeps the process running, and `end` waits for it. */
+  inForeground(loop: () => Promise<void>): Promise<void> {
+    return this.activity.during('lock', loop).finally(this.host.keepRunning());
   }
 
   /** Runs several commands in one step. Throws if one of them fails. */
@@ -146,7 +176,7 @@ export class Caller {
    * @param listener of the program; undefined: the problem becomes a warning
    */
   report(subject: string, problem: unknown, listener?: (error: Error) => void): void {
-    const error = isError(problem) ? problem : new Error(String(problem));
+    const error = errorFrom(problem);
     const warn = (thrown: unknown) => this.host.warn(`${subject}: ${String(thrown)}`);
     try {
       if (listener === undefined) warn(error.message);
@@ -182,6 +212,15 @@ export function catchRejection(returned: unknown, onError: (error: unknown) => v
 /** Unlike `instanceof`, this also knows the errors of another realm, as in Jest. */
 const isError = (value: unknown): value is Error =>
   typeof (value as Partial<Error> | null)?.message === 'string';
+
+/** What a function of the program has thrown, as an error. Never throws. */
+export function errorFrom(thrown: unknown): Error {
+  try {
+    return isError(thrown) ? thrown : new Error(String(thrown));
+  } catch {
+    return new Error("a value was thrown that can't be shown as text");
+  }
+}
 
 /** The reply of a command that returns a number. */
 export function countIn(answer: Answer): number {

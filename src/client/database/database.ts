@@ -2,7 +2,16 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import type { Client, CommandOptions } from '../client.ts';
+import { type CollectionOptions, jsonValuesOf } from '../collections/collection.ts';
+import { Hash } from '../collections/hash.ts';
+import { List } from '../collections/list.ts';
+import { SetOf } from '../collections/set.ts';
+import { SortedSet } from '../collections/sorted-set.ts';
+import type { Duration } from '../duration.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
+import { Queue } from '../jobs/queue.ts';
+import type { QueueOptions } from '../jobs/queue-settings.ts';
+import { type EveryOptions, type PeriodHandler, Schedule } from '../jobs/schedule.ts';
 import { Election, type ElectOptions } from '../lock/election.ts';
 import { type Held, type Lock, type LockOptions, lock, withLock } from '../lock/lock.ts';
 import { Inbox } from '../messages/inbox.ts';
@@ -17,6 +26,7 @@ import { Cancellation } from './cancellation.ts';
 import { asBytes, asText } from './codec.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { type PlainReply, plainReply } from './plain-reply.ts';
+import { type LimitOptions, type LimitResult, limit } from './rate-limit.ts';
 import { transact } from './transact.ts';
 import { TransactionScope } from './transaction-scope.ts';
 import { type MapOptions, TypedMap } from './typed-map.ts';
@@ -121,6 +131,62 @@ export class Database extends Values<string> {
     return new TypedMap(this.caller, prefix, options);
   }
 
+  /** Returns the hash at this key. Its values are stored as JSON. */
+  hash<T>(key: string, options: CollectionOptions<T> = {}): Hash<T> {
+    return new Hash(this.caller, key, jsonValuesOf(this.caller, 'hash', key, options));
+  }
+
+  /** Returns the list at this key. Its values are stored as JSON. */
+  list<T>(key: string, options: CollectionOptions<T> = {}): List<T> {
+    return new List(this.caller, key, jsonValuesOf(this.caller, 'list', key, options));
+  }
+
+  /** Returns the set at this key. Its members are texts. */
+  setOf<M extends string = string>(key: string): SetOf<M> {
+    return new SetOf(this.caller, key);
+  }
+
+  /** Returns the sorted set at this key. Its members are texts. */
+  sortedSet<M extends string = string>(key: string): SortedSet<M> {
+    return new SortedSet(this.caller, key);
+  }
+
+  /** Returns a job queue. Its keys begin with `name`. */
+  queue<T>(name: string, options: QueueOptions<T> = {}): Queue<T> {
+    return new Queue(this.caller, name, options);
+  }
+
+  /**
+   * Runs a function once in each period, on one of the processes that make this call. Runs are due at the
+   * multiples of the period since 1970, by the cluster's clock, so `'1h'` means at each full hour.
+   */
+  every(name: string, period: Duration, run: PeriodHandler, options?: EveryOptions): Schedule;
+  every(name: string, period: Duration, options: EveryOptions, run: PeriodHandler): Schedule;
+  every(
+    name: string,
+    period: Duration,
+    third: EveryOptions | PeriodHandler,
+    fourth?: EveryOptions | PeriodHandler,
+  ): Schedule {
+    const [run, options] = typeof third === 'function' ? [third, fourth] : [fourth, third];
+    checkFunction(run, 'the function of every');
+    return new Schedule(
+      this.caller,
+      name,
+      period,
+      (options ?? {}) as EveryOptions,
+      run as PeriodHandler,
+    );
+  }
+
+  /**
+   * Counts a call against a rate limit, unless it is refused. The limit is exact for all clients
+   * together, and its key expires by itself.
+   */
+  limit(key: Plain, options: LimitOptions): Promise<LimitResult> {
+    return limit(this.caller, key, options);
+  }
+
   /**
    * Reads and writes several keys as one step: if one write fails, none is applied. If another client
    * changes what `run` has read, `run` is called again, so it should have no other effects.
@@ -190,9 +256,9 @@ export class Database extends Values<string> {
   }
 
   /**
-   * Closes the client gracefully, within its `timeout`. It ends waits, iterations and elections, and
-   * aborts the signals of lock holders. Pending calls finish, and each lock is released after its
-   * function has returned. Never rejects.
+   * Closes the client gracefully, within its `timeout`. It ends waits, iterations, elections, workers and
+   * schedules, and aborts the signals of their functions. Pending calls finish, and each lock or job is
+   * released after its function has returned. Never rejects.
    */
   end(): Promise<void> {
     this.ended ??= this.finishTasks().then(() => this.close());

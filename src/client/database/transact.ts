@@ -26,6 +26,8 @@ export interface Transaction<T> {
   /** The message of the `ConflictError`. */
   readonly conflict: string;
   body(run: TransactionRun): Promise<T>;
+  /** Replaces `run.commit()`, and has to call it before it returns. */
+  commit?(run: TransactionRun): Promise<boolean>;
 }
 
 /** The result of one run; null if another client has changed what it read. */
@@ -40,7 +42,7 @@ export function transact<T>(caller: Caller, transaction: Transaction<T>): Promis
       );
     if (transaction.keys !== undefined) return await inTurn(transaction.keys, null);
     const run = new TransactionRun(caller);
-    const result = await finish(run, transaction.body(run), () => {});
+    const result = await finish(transaction, run, transaction.body(run), () => {});
     return result === null ? await inTurn(run.keys, run) : result.value;
   });
 }
@@ -48,10 +50,11 @@ export function transact<T>(caller: Caller, transaction: Transaction<T>): Promis
 /** @param earlier the run that had a conflict; null: this is the first one */
 async function retry<T>(
   caller: Caller,
-  { body, conflict, keys = [] }: Transaction<T>,
+  transaction: Transaction<T>,
   awaitProgram: AwaitProgram,
   earlier: TransactionRun | null,
 ): Promise<T> {
+  const { body, conflict, keys = [] } = transaction;
   let last = earlier;
   let readAhead: Promise<KeysAtOnce> | null = null;
   for (let tries = 0; tries < RETRIES_MAX; tries++) {
@@ -63,7 +66,7 @@ async function retry<T>(
     const run = new TransactionRun(caller, prefetched);
     // The reads come first, so that their latency doesn't count against the time limit of the function.
     await Promise.all(keys.map((key) => run.read(key)));
-    const result = await finish(run, awaitProgram(body(run)), () => {
+    const result = await finish(transaction, run, awaitProgram(body(run)), () => {
       if (!hasPaused || !run.hasWrites) return;
       readAhead = readAtOnce(caller, run.keys);
       // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
@@ -77,6 +80,7 @@ async function retry<T>(
 
 /** Waits for the function, and commits. @param onSent called when the commit was sent */
 async function finish<T>(
+  { commit = (run) => run.commit() }: Transaction<T>,
   run: TransactionRun,
   returned: Promise<T>,
   onSent: () => void,
@@ -91,7 +95,7 @@ async function finish<T>(
   }
   await run.settle();
   run.seal();
-  const committed = run.commit();
+  const committed = commit(run);
   onSent();
   return (await committed) ? { value } : null;
 }

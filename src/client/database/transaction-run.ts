@@ -1,6 +1,5 @@
-import { isTooNew, notAnInteger } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { ReplyError } from '../errors.ts';
+import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import {
   type Guard,
@@ -10,8 +9,12 @@ import {
   valueAndRevisionOf,
 } from '../requests/transaction.ts';
 import { nameOf } from './arguments.ts';
-import { type Caller, checkReplies, commandError } from './caller.ts';
+import { atomic, belowLevel8 } from './atomic.ts';
+import { type Caller, checkReplies } from './caller.ts';
+import type { Write } from './json-values.ts';
 import { withoutDoubt } from './outage.ts';
+import { plainReply } from './plain-reply.ts';
+import { isFenced } from './script.ts';
 import { KEYS_MAX } from './values.ts';
 
 /** A key as a transaction has found it. */
@@ -19,9 +22,6 @@ export type Found = Guard & ValueAndRevision;
 
 /** Some keys as they all were at one moment, by their names (`nameOf`). */
 export type KeysAtOnce = ReadonlyMap<string, Found>;
-
-/** The number of the command that has failed in a TRANSACTION … ATOMIC, and its own error. */
-const UNDONE = /^EXECABORT command (\d+) [^:]*: (.*) \(TRANSACTION/s;
 
 const TOO_LATE =
   'a write to a transaction was dropped, because its function had already returned. Await all that uses tx.';
@@ -35,6 +35,18 @@ export class TransactionRun {
   /** The reads that have returned. None of these keys may change before the commit. */
   private readonly found = new Map<string, Found>();
   private readonly commands: (readonly Argument[])[] = [];
+  /** The revisions of the collections that were read. A key is listed twice if it changed in between. */
+  private readonly queried = new Map<string, Guard>();
+  /** The reads of collections and the asynchronous schemas, which the commit has to wait for. */
+  private readonly pending: Promise<unknown>[] = [];
+  /** The names of the keys that the commands write, apart from those of scripts. */
+  private readonly written = new Set<string>();
+  /** The commands that fail if a lock or job is lost, each with the error to throw then. */
+  private readonly fences = new Map<readonly Argument[], () => Error>();
+  /** The fences that change nothing. */
+  private readonly requirements: (readonly Argument[])[] = [];
+  /** The feature that can't do without an atomic commit; null if there is none. */
+  private needsAtomic: string | null = null;
   private isSealed = false;
 
   constructor(caller: Caller, prefetched: KeysAtOnce = new Map()) {
@@ -44,7 +56,11 @@ export class TransactionRun {
 
   /** The keys that the function has seen. */
   get keys(): readonly Argument[] {
-    return [...this.found.values()].map(({ key }) => key);
+    return this.guards.map(({ key }) => key);
+  }
+
+  private get guards(): readonly Guard[] {
+    return [...this.found.values(), ...this.queried.values()];
   }
 
   get hasWrites(): boolean {
@@ -72,10 +88,63 @@ export class TransactionRun {
     return found;
   }
 
+  /**
+   * Reads a collection, which then must not change before the commit.
+   * @throws UsageError if the run has written it, because the reply wouldn't show that
+   */
+  query<R>(key: string, command: readonly Argument[]): Promise<R> {
+    const reading = this.fetchFrom(key, command);
+    // Its caller gets the error, and may catch it.
+    this.pending.push(reading.catch(() => {}));
+    return reading as Promise<R>;
+  }
+
+  private async fetchFrom(key: string, command: readonly Argument[]): Promise<unknown> {
+    const name = nameOf(key);
+    if (this.written.has(name)) {
+      throw new UsageError(`a transaction has to read the collection ${key} before it writes it`);
+    }
+    const replies = await this.caller.atOnce([['KEYREV', key], command]).catch((error: unknown) => {
+      throw withoutDoubt(error);
+    });
+    const [[revision], reply] = replies.map(plainReply) as [[number], unknown];
+    this.queried.set(`${revision} ${name}`, { key, revision });
+    return reply;
+  }
+
   /** Adds any command on data to the commit, also a script. If it fails there, all others are undone. */
   write(command: readonly Argument[]): void {
     if (this.isSealed) this.caller.warnOnce(TOO_LATE, TOO_LATE);
-    else this.commands.push(command);
+    else {
+      this.commands.push(command);
+      this.written.add(/^eval/i.test(String(command[0])) ? '' : nameOf(command[1]!));
+    }
+  }
+
+  /** Adds a write of `tx.in`. */
+  writeChecked({ command, check }: Write): void {
+    this.checkBeforeCommit(check);
+    this.write(command);
+  }
+
+  /** Announces a write of `tx.in`. If its check rejects, the transaction does, and writes nothing. */
+  checkBeforeCommit(check: Promise<unknown> | undefined): void {
+    this.needsAtomic ??= 'tx.in';
+    check?.catch(() => {});
+    if (check !== undefined) this.pending.push(check);
+  }
+
+  /** Adds a script that undoes the commit by failing with FENCED. The commit then throws `lost()`. */
+  fence(command: readonly Argument[], lost: () => Error): void {
+    this.write(command);
+    this.needsAtomic ??= 'tx.require';
+    this.fences.set(command, lost);
+  }
+
+  /** Like `fence`, for a script that only reads. It is also checked after a conflict. */
+  require(command: readonly Argument[], lost: () => Error): void {
+    this.fence(command, lost);
+    this.requirements.push(command);
   }
 
   /** Takes no more writes. A late one doesn't throw, because it comes from code that nothing awaits. */
@@ -83,49 +152,45 @@ export class TransactionRun {
     this.isSealed = true;
   }
 
-  /** Waits for the reads that the function has started but not awaited. */
+  /** Waits for the reads that the function has started but not awaited, and for the schemas. */
   async settle(): Promise<void> {
     await Promise.all(this.reads.values());
+    for (const pending of this.pending) await pending;
   }
 
   /** Sends the commit before it returns. @returns false if another client has changed what was read */
   async commit(): Promise<boolean> {
     const { caller, commands } = this;
     if (commands.length === 0) return await this.isConsistent();
-    const request = transactionRequest(commands, [...this.found.values()]);
+    const request = transactionRequest(commands, this.guards);
     // A single command that fails has changed nothing. Only a script may have.
-    const mayNeedUndo = commands.length > 1 || /^eval/i.test(String(commands[0]![0]));
-    const reply =
-      (mayNeedUndo ? await this.atomic(request) : null) ?? (await caller.command(request));
-    const replies = repliesOf(reply);
-    if (replies === null) return false;
+    const mayNeedUndo =
+      this.needsAtomic !== null || commands.length > 1 || /^eval/i.test(String(commands[0]![0]));
+    const reply = mayNeedUndo ? await atomic(caller, request, commands, this.fences) : null;
+    if (reply === null && this.needsAtomic !== null) throw belowLevel8(this.needsAtomic);
+    const replies = repliesOf(reply ?? (await caller.command(request)));
+    if (replies === null) {
+      await this.checkRequirements();
+      return false;
+    }
     checkReplies(commands, replies, mayNeedUndo ? '; the rest of the transaction was done' : '');
     return true;
   }
 
-  /** @returns null if the cluster is below feature level 8, and nothing was applied */
-  private async atomic(request: readonly Argument[]): Promise<RespValue | null> {
-    try {
-      return await this.caller.command([...request, 'ATOMIC']);
-    } catch (error) {
-      if (!(error instanceof ReplyError)) throw error;
-      const { message } = error;
-      // An older build misreads ATOMIC as the length of a command.
-      if (isTooNew(message, 'ATOMIC') || message.startsWith(`${notAnInteger.text} (TRANSACTION`)) {
-        return null;
-      }
-      const [, place, text] = UNDONE.exec(message) ?? [];
-      if (text === undefined) throw error;
-      throw commandError(this.commands[Number(place) - 1]!, text, '; nothing was written');
+  /** A function that has lost its lock isn't called again, although the conflict was found first. */
+  private async checkRequirements(): Promise<void> {
+    for (const command of this.requirements) {
+      await this.caller.command(command, { reads: 'log' }).catch((error: unknown) => {
+        throw isFenced(error) ? this.fences.get(command)!() : error;
+      });
     }
   }
 
   /** Whether there was a moment at which all keys had the values that the function has seen. */
   async isConsistent(): Promise<boolean> {
-    const guards = [...this.found.values()];
-    if (guards.length < 2 || [...this.found.keys()].every((name) => this.prefetched.has(name))) {
-      return true;
-    }
+    const { guards } = this;
+    const isPrefetched = [...this.found.keys()].every((name) => this.prefetched.has(name));
+    if (guards.length < 2 || (isPrefetched && this.queried.size === 0)) return true;
     // All reads came before all checks, so the checks needn't be one command.
     const checks: Promise<RespValue>[] = [];
     for (let at = 0; at < guards.length; at += KEYS_MAX) {

@@ -1,10 +1,17 @@
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { UsageError } from '../errors.ts';
+import { LockLostError, UsageError } from '../errors.ts';
+import { type Held, requirementOf } from '../lock/lock.ts';
 import { argumentOf, keyOf, nameOf, type Plain } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import type { TransactionRun } from './transaction-run.ts';
 import { type SetOptions, wordsOf } from './values.ts';
+
+/** A map, collection or queue. @typeParam View what `tx.in` returns for it */
+export interface Transactional<View> {
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun, scope: TransactionScope): View;
+}
 
 /** What a transaction sees and does. Nothing is written before its function has returned. */
 export class TransactionScope {
@@ -67,6 +74,28 @@ export class TransactionScope {
   expire(key: Plain, ttl: Duration | null): void {
     if (ttl === null) this.run.write(['PERSIST', keyOf(key)]);
     else this.run.write(['PEXPIRE', keyOf(key), String(msOf(ttl, 'ttl'))]);
+  }
+
+  /**
+   * Returns a map, collection or queue as part of this transaction. Its writes return nothing, because
+   * they wait for the commit.
+   *
+   *     tx.in(orders).set(id, order);
+   *     tx.in(mails).add({ to: order.email });
+   */
+  in<View>(target: Transactional<View>): View {
+    if (typeof target?.viewIn === 'function') return target.viewIn(this.run, this);
+    throw new UsageError('tx.in needs a map, a collection or a queue');
+  }
+
+  /**
+   * Lets the transaction commit only while this lock, or this lead of an election, is still held.
+   * Otherwise it throws `LockLostError`, and its function isn't called again.
+   */
+  require(lock: Held): void {
+    const { name, command } = requirementOf(lock);
+    const lost = () => new LockLostError(`${name} is no longer held, so nothing was written`);
+    this.run.require(command, lost);
   }
 
   /** @deprecated Internal: a transaction commits when its function returns. */

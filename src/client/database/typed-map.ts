@@ -9,11 +9,14 @@ import type { Caller } from './caller.ts';
 import { asText } from './codec.ts';
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
+import { jsonOf } from './json-values.ts';
 import { keysWith } from './key-scan.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
 import { checkUpdatable, isPromise, parsed, type Schema, withWarning } from './schema.ts';
 import { storedEntries } from './stored-entries.ts';
 import { transact } from './transact.ts';
+import type { TransactionRun } from './transaction-run.ts';
+import type { TransactionScope } from './transaction-scope.ts';
 import type { OptionNames } from './unknown-options.ts';
 import { type DeleteOptions, type SetOptions, Values, wordsOf } from './values.ts';
 
@@ -43,6 +46,13 @@ export interface UpdateOptions<T> {
    * The value that `change` gets if the key doesn't exist. Without it, `update` skips a missing key.
    */
   readonly initial?: T;
+}
+
+/** A map within a transaction. `get` sees the transaction's own writes. */
+export interface MapInTransaction<T> {
+  get(key: string): Promise<T | null>;
+  set(key: string, value: T, options?: Pick<SetOptions, 'ttl' | 'keepTtl'>): void;
+  delete(key: string): void;
 }
 
 const MAP_OPTIONS: OptionNames<MapOptions<unknown>> = { ttl: true, schema: true };
@@ -84,7 +94,7 @@ export class TypedMap<T> {
    * @throws UsageError if the schema rejects the value
    */
   async set(key: string, value: T, options: Omit<SetOptions, 'ifValue'> = {}): Promise<boolean> {
-    const text = jsonOf(value, key);
+    const text = jsonOf(value, JSON.stringify(key));
     const args = [
       'SET',
       keyOf(this.fullKey(key)),
@@ -126,7 +136,7 @@ export class TypedMap<T> {
         const value = await change(old);
         if (value === null) run.write(['DEL', full]);
         else {
-          const text = jsonOf(value, key);
+          const text = jsonOf(value, JSON.stringify(key));
           await this.check(key, text);
           run.write(['SET', full, text, ...wordsOf(this.caller, this.withTtl({ keepTtl: true }))]);
         }
@@ -175,6 +185,26 @@ export class TypedMap<T> {
     );
   }
 
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun, scope: TransactionScope): MapInTransaction<T> {
+    return {
+      get: async (key) => {
+        const text = await scope.get(this.fullKey(key));
+        return text === null ? null : this.parsed(key, text);
+      },
+      set: (key, value, options = {}) => {
+        const text = jsonOf(value, JSON.stringify(key));
+        const check = this.check(key, text);
+        run.checkBeforeCommit(isPromise(check) ? check : undefined);
+        scope.set(this.fullKey(key), text, this.withTtl(options));
+      },
+      delete: (key) => {
+        run.checkBeforeCommit(undefined);
+        scope.delete(this.fullKey(key));
+      },
+    };
+  }
+
   /** @deprecated Internal. */
   get clock(): Clock {
     return inBackground(this.caller.client.transport).clock;
@@ -209,15 +239,4 @@ export class TypedMap<T> {
   private check(key: string, text: string): unknown {
     return this.options.schema === undefined ? undefined : this.parsed(key, text);
   }
-}
-
-function jsonOf(value: unknown, key: string): string {
-  let reason = '';
-  try {
-    const text = JSON.stringify(value);
-    if (text !== undefined) return text;
-  } catch (error) {
-    reason = `: ${String(error)}`;
-  }
-  throw new UsageError(`the value of ${JSON.stringify(key)} can't be stored as JSON${reason}`);
 }

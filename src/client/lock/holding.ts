@@ -3,7 +3,7 @@ import type { AbortHandle, Caller, HostSignal } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
 import { pause } from '../database/retry.ts';
 import { LockLostError } from '../errors.ts';
-import { Lease } from './lease.ts';
+import { Lease, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
 
 /** After a suspension of the machine, the holder learns of its loss within this time. */
@@ -19,12 +19,15 @@ export interface Taken {
 }
 
 /**
- * A lock while this process holds it: renews it, and aborts `signal` before another client can get it.
+ * A lock or job while this process holds it: renews it, and aborts `signal` before another client can
+ * get it.
  *
  * A busy process runs its timers late or not at all. So the lease is also checked whenever the program
  * looks at the signal.
  */
-export class Holding {
+export class Holding<Key extends Renewable = LockKey> {
+  readonly name: string;
+  readonly key: Key;
   readonly token: number;
   readonly signal: HostSignal;
   /** Aborted together with `signal`. Unlike reading `signal`, reading it doesn't check the lease. */
@@ -32,8 +35,6 @@ export class Holding {
   /** Why the lock was lost while it was held; null: it wasn't. */
   loss: LockLostError | null = null;
   private readonly caller: Caller;
-  private readonly name: string;
-  private readonly key: LockKey;
   private readonly lease: Lease;
   private readonly abort: AbortHandle;
   private readonly checkMs: number;
@@ -50,7 +51,7 @@ export class Holding {
   constructor(
     caller: Caller,
     { name, ttlMs }: { readonly name: string; readonly ttlMs: number },
-    key: LockKey,
+    key: Key,
     { atMs, token }: Taken,
   ) {
     const { activity, host } = caller;
@@ -87,7 +88,7 @@ export class Holding {
   }
 
   /** Releases the lock. @returns false if it was already lost */
-  release(): Promise<boolean> {
+  release(this: Holding): Promise<boolean> {
     return this.caller.activity.during('lock', () => {
       this.abandon(new LockLostError('the lock was released'));
       return this.key.release();

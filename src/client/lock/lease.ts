@@ -1,4 +1,8 @@
-import type { LockKey } from './lock-key.ts';
+/** A lock or a job, as the cluster stores it. */
+export interface Renewable {
+  /** Extends its lease. @returns false if it is lost */
+  renew(): Promise<boolean>;
+}
 
 /** A monotonic clock, in ms. It goes on while the machine is suspended. */
 export interface LeaseClock {
@@ -21,7 +25,7 @@ export const GRACE = 0.2;
  * `check` often.
  */
 export class Lease {
-  private readonly key: Pick<LockKey, 'renew'>;
+  private readonly key: Renewable;
   private readonly clock: LeaseClock;
   private readonly ttlMs: number;
   private readonly onProblem: (reason: string) => void;
@@ -34,7 +38,7 @@ export class Lease {
 
   /** @param takenAtMs when the command that took the lock was sent. */
   constructor(
-    key: Pick<LockKey, 'renew'>,
+    key: Renewable,
     clock: LeaseClock,
     ttlMs: number,
     takenAtMs: number,

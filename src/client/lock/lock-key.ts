@@ -77,6 +77,11 @@ export class LockKey {
     return (await this.command('SET', value, 'IFEQ', value, 'PX', this.ttl)).kind !== 'null';
   }
 
+  /** The key, and the value that it has while this client holds the lock. */
+  get holder(): { readonly key: Argument; readonly value: string } {
+    return { key: this.key, value: this.value };
+  }
+
   /** @returns false if this client didn't hold the lock. */
   async release(): Promise<boolean> {
     if (this.value === '') return false;

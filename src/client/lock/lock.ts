@@ -1,8 +1,11 @@
 import { keyOf } from '../database/arguments.ts';
 import type { Caller, HostSignal } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
+import { REFUSE, Script } from '../database/script.ts';
 import type { OptionNames } from '../database/unknown-options.ts';
 import { type Duration, msOf } from '../duration.ts';
+import { UsageError } from '../errors.ts';
+import type { Argument } from '../requests/argument.ts';
 import type { CancelSignal } from '../transport.ts';
 import { acquire } from './acquire.ts';
 import { briefly, type Holding } from './holding.ts';
@@ -31,6 +34,27 @@ export interface Held {
   readonly signal: HostSignal;
 }
 
+/** The locks by their signals, so that a copy such as `{ token, signal }` names its lock, too. */
+const holdings = new WeakMap<object, Holding>();
+
+/** Each renewal raises the revision of a lock, so a guard won't do: this compares the holder. */
+const REQUIRE = new Script(['lock'], `if call('GET', lock) ~= ARGV[1] then ${REFUSE} end`);
+
+/** The command that fails unless the lock is still held. @throws UsageError if it is no lock */
+export function requirementOf(held: Held): {
+  readonly name: string;
+  readonly command: readonly Argument[];
+} {
+  const holding = holdings.get(held?.signal);
+  if (holding === undefined) {
+    throw new UsageError(
+      'tx.require needs a lock, as db.lock, db.withLock and db.elect provide it',
+    );
+  }
+  const { key, value } = holding.key.holder;
+  return { name: holding.name, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
+}
+
 /** A lock that this process holds, and renews by itself. */
 export class Lock implements Held {
   readonly token: number;
@@ -41,6 +65,7 @@ export class Lock implements Held {
     this.holding = holding;
     this.token = holding.token;
     this.signal = holding.signal;
+    holdings.set(holding.signal, holding);
   }
 
   /** @deprecated Internal: use `release`. */

@@ -1,5 +1,8 @@
 import type { Answer } from '../../client/calls/answer.ts';
 import { Client, type ClientOptions } from '../../client/client.ts';
+import { queueOfKey } from '../../client/jobs/queue-layout.ts';
+import { RENEW, TAKE } from '../../client/jobs/queue-scripts.ts';
+import { SCHEDULE_SCRIPTS } from '../../client/jobs/schedule.ts';
 import type { Argument } from '../../client/requests/argument.ts';
 import { BlockingRequest } from '../../client/requests/blocking.ts';
 import type { Transport } from '../../client/transport.ts';
@@ -8,6 +11,10 @@ import type { Transport } from '../../client/transport.ts';
 const ENDLESS_MS = 365 * 86_400_000;
 /** The value of a lock: the client, the holder and the attempt. */
 const LOCK_VALUE = /^client\d+:\d+:\d+$/;
+/** The scripts that are sent again and again, for as long as time passes. */
+const PERIODIC: ReadonlySet<Argument> = new Set(
+  [RENEW, ...SCHEDULE_SCRIPTS].map(({ source }) => source),
+);
 
 /**
  * The calls that wait for a test cluster. They decide whether its time passes:
@@ -15,16 +22,20 @@ const LOCK_VALUE = /^client\d+:\d+:\d+$/;
  * - An ordinary command needs time to get its reply.
  * - A wait for a lock or for a timeout, such as `BLPOP jobs 5`, gets time unless the test forbids it.
  * - An endless wait, such as `BLPOP jobs 0`, gets none. Only another call can end it, and time would
- *   race until then.
+ *   race until then. The same goes for an idle worker, which waits again after each timeout.
  */
 export class PendingCalls {
   /** The number of pending calls, whether ordinary, timed or endless. */
   count = 0;
   ordinary = 0;
   endless = 0;
-  /** True while a lock's own retry or renewal begins or ends. Time must stop after such a command, or the
-   *  next one would become due while it runs, and so on for ever. */
+  /** True while a periodic command of a lock, job or schedule begins or ends. Time must stop after such a
+   *  command, or the next one would become due while it runs, and so on for ever. */
   isPolling = false;
+  /** Whether a client has started a worker or a schedule. */
+  hasWorkers = false;
+  /** How often a command has begun or ended, apart from the periodic ones. */
+  changes = 0;
   /** Called when a blocking command begins. */
   readonly onBlocking: () => void;
   readonly autoAdvance: boolean;
@@ -51,6 +62,7 @@ export class CountedClient extends Client {
   override ask(...call: Parameters<Client['ask']>): ReturnType<Client['ask']> {
     const answer = this.reporting(call[0], () => super.ask(...call));
     const kind = this.kindOf(call[0]);
+    this.counts.hasWorkers ||= call[0].some((arg) => arg === TAKE.source || PERIODIC.has(arg));
     if (kind !== 'ordinary') this.counts.onBlocking();
     if (kind !== 'limited') {
       this.counts[kind]++;
@@ -67,7 +79,9 @@ export class CountedClient extends Client {
   /** Runs code that tells the transport that this command has begun or ended. */
   private reporting<T>(args: readonly Argument[], report: () => T): T {
     const isLockValue = (arg: Argument) => typeof arg === 'string' && LOCK_VALUE.test(arg);
-    this.counts.isPolling = !this.counts.autoAdvance && args.some(isLockValue);
+    this.counts.isPolling =
+      args.some((arg) => PERIODIC.has(arg)) || (!this.counts.autoAdvance && args.some(isLockValue));
+    if (!this.counts.isPolling) this.counts.changes++;
     try {
       return report();
     } finally {
@@ -79,6 +93,7 @@ export class CountedClient extends Client {
     const name = String(args[0]).toLowerCase();
     const request = BlockingRequest.of(name, args, this.transport.clock);
     if (request === null) return 'ordinary';
-    return request.waitMs >= ENDLESS_MS ? 'endless' : 'limited';
+    const isWorker = queueOfKey(String(args[1]))?.part === 'wake';
+    return isWorker || request.waitMs >= ENDLESS_MS ? 'endless' : 'limited';
   }
 }

@@ -48,6 +48,10 @@ const SETTLE_MS = 100;
 const CATCH_UP_MS = 1000;
 /** After a fault, a call that waits gets this long to find a healthy node. */
 const RECOVERY_MS = 10_000;
+/** Workers and schedules have done what was due if no command begins or ends for this long. */
+const QUIET_MS = 25;
+/** An `advance` gives them a tenth of its duration for that, but at most this. */
+const OVERTIME_MS_MAX = 60_000;
 /** The most events that are simulated before the program under test gets a chance to run. */
 const EVENTS_PER_STEP = 200;
 /** How long the cluster may take to start, in simulated time. A first election takes a few seconds. */
@@ -158,9 +162,25 @@ export class SimulatedCluster {
     return first!.term < 0 ? null : first!.member.name;
   }
 
-  /** Advances the simulated time of the cluster and its clients. It doesn't wait in real time. */
+  /**
+   * Advances the simulated time of the cluster and its clients. It doesn't wait in real time. If there
+   * are workers or schedules, it goes on a little, so that they can run what is due at the end.
+   */
   async advance(duration: Duration): Promise<void> {
-    const untilMs = this.scheduler.nowMs + msOf(duration, 'the duration');
+    const ms = msOf(duration, 'the duration');
+    await this.pass(ms);
+    const { pending, scheduler } = this;
+    if (!pending.hasWorkers) return;
+    const lastMs = scheduler.nowMs + Math.min(ms / 10, OVERTIME_MS_MAX);
+    let changes: number;
+    do {
+      changes = pending.changes;
+      await this.pass(QUIET_MS);
+    } while (pending.changes > changes && scheduler.nowMs < lastMs);
+  }
+
+  private async pass(ms: number): Promise<void> {
+    const untilMs = this.scheduler.nowMs + ms;
     await new Promise<void>((resolve, reject) => {
       this.advances.add({ untilMs, resolve, reject });
       void this.run();

@@ -4,6 +4,7 @@ import { amount } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 import { bank, order, updates } from './data-workloads.ts';
 import { injectFaults } from './faults.ts';
+import { jobs } from './job-workloads.ts';
 import { elections, locks, subscriptions } from './lasting-workloads.ts';
 import { Stage } from './stage.ts';
 
@@ -16,7 +17,7 @@ import { Stage } from './stage.ts';
 const SEEDS = amount('DKVS_LIBRARY_SEEDS', 2, 15);
 const FIRST_SEED = amount('DKVS_LIBRARY_FIRST_SEED', 1);
 const FAULTS = 5;
-const WORKLOADS = [bank, updates, order, locks, elections, subscriptions];
+const WORKLOADS = [bank, updates, order, locks, elections, subscriptions, jobs];
 
 /** Without these, the checks would prove little. */
 const SITUATIONS = [
@@ -29,6 +30,8 @@ const SITUATIONS = [
   'the lock was lost',
   'the lead was lost',
   'a message was lost in a gap',
+  'a lease was lost',
+  'a handler ran to its end twice',
 ];
 
 const start = worlds();

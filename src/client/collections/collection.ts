@@ -1,0 +1,73 @@
+import { textKeyOf } from '../database/arguments.ts';
+import type { Caller } from '../database/caller.ts';
+import { JsonValues } from '../database/json-values.ts';
+import type { Schema } from '../database/schema.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
+import { UsageError } from '../errors.ts';
+import type { Argument } from '../requests/argument.ts';
+
+/*
+ * Each type of collection has three classes: one with its reads, and two that add its writes. In one of
+ * them a write is sent at once and has a result. In the other, which `tx.in` returns, it waits for the
+ * commit and has none.
+ */
+
+/** Sends a command that reads the collection, and returns its reply as plain values. */
+export type Read = <R>(command: readonly Argument[]) => Promise<R>;
+
+export interface CollectionOptions<T> {
+  /** Checks each value that is read or written. A function must return the value, or throw. */
+  readonly schema?: Schema<T>;
+}
+
+const OPTIONS: OptionNames<CollectionOptions<unknown>> = { schema: true };
+
+/** What all collections have. A collection exists while it has elements. */
+export class Collection {
+  /** Its key, for `db.delete` and `db.expire`. */
+  readonly key: string;
+  protected readonly read: Read;
+
+  /** @param source a transaction, or the client itself */
+  constructor(source: Caller | TransactionRun, key: string) {
+    const own = textKeyOf(key, 'the key');
+    this.key = own;
+    this.read = (command) =>
+      'query' in source ? source.query(own, command) : source.call(command);
+  }
+}
+
+export function jsonValuesOf<T>(
+  caller: Caller,
+  method: string,
+  key: string,
+  options: CollectionOptions<T>,
+): JsonValues<T> {
+  caller.options.check(method, options, OPTIONS);
+  return new JsonValues(caller, key, options.schema);
+}
+
+/** The pages of HSCAN or SSCAN. An element that exists during the whole scan is returned once. */
+export async function* scanned(read: Read, name: string, key: string): AsyncGenerator<string[]> {
+  let cursor = '0';
+  do {
+    const [next, page] = await read<[string, string[]]>([name, key, cursor, 'COUNT', '200']);
+    yield page;
+    cursor = next;
+  } while (cursor !== '0');
+}
+
+/** @throws UsageError */
+export function integerOf(value: number, name: string): string {
+  if (Number.isSafeInteger(value)) return String(value);
+  throw new UsageError(`${name} must be a whole number, not ${String(value)}`);
+}
+
+/** A number as commands take it; it may be infinite. @throws UsageError */
+export function numberOf(value: number, name: string): string {
+  if (typeof value === 'number' && !Number.isNaN(value)) {
+    return String(value).replace('Infinity', 'inf');
+  }
+  throw new UsageError(`${name} must be a number, not ${String(value)}`);
+}

@@ -1,0 +1,133 @@
+import { listOf, textOf } from '../database/arguments.ts';
+import type { Caller } from '../database/caller.ts';
+import type { JsonValues, Write } from '../database/json-values.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import { KEYS_MAX } from '../database/values.ts';
+import { Collection, numberOf, scanned } from './collection.ts';
+
+const fieldOf = (field: string): string => textOf(field, 'the field');
+
+class HashReads<T> extends Collection {
+  protected readonly json: JsonValues<T>;
+
+  constructor(source: Caller | TransactionRun, key: string, json: JsonValues<T>) {
+    super(source, key);
+    this.json = json;
+  }
+
+  /** @returns null if the field doesn't exist */
+  async get(field: string): Promise<T | null> {
+    return await this.json.decodeOrNull(await this.read(['HGET', this.key, fieldOf(field)]));
+  }
+
+  /** @returns a value for each field, in the same order; null for a missing field */
+  async getMany(fields: readonly string[]): Promise<(T | null)[]> {
+    const names = listOf(fields, 'the fields').map(fieldOf);
+    const pages: Promise<(string | null)[]>[] = [];
+    for (let at = 0; at < names.length; at += KEYS_MAX) {
+      pages.push(this.read(['HMGET', this.key, ...names.slice(at, at + KEYS_MAX)]));
+    }
+    const texts = (await Promise.all(pages)).flat();
+    return await Promise.all(texts.map((text) => this.json.decodeOrNull(text)));
+  }
+
+  async has(field: string): Promise<boolean> {
+    return (await this.read(['HEXISTS', this.key, fieldOf(field)])) === 1;
+  }
+
+  size(): Promise<number> {
+    return this.read(['HLEN', this.key]);
+  }
+
+  /** Iterates over all fields and values, in no particular order. It reads pages, not a snapshot. */
+  async *entries(): AsyncGenerator<[string, T], void, undefined> {
+    for await (const page of scanned(this.read, 'HSCAN', this.key)) {
+      for (let at = 0; at < page.length; at += 2) {
+        yield [page[at]!, await this.json.decode(page[at + 1]!)];
+      }
+    }
+  }
+
+  protected setting(entries: readonly (readonly [string, T])[]): Write {
+    return this.json.write(
+      entries.map(([, value]) => value),
+      (texts) => [
+        'HSET',
+        this.key,
+        ...entries.flatMap(([field], i) => [fieldOf(field), texts[i]!]),
+      ],
+    );
+  }
+
+  protected adding(field: string, by: number): Write {
+    const name = Number.isSafeInteger(by) ? 'HINCRBY' : 'HINCRBYFLOAT';
+    return { command: [name, this.key, fieldOf(field), numberOf(by, 'the amount')] };
+  }
+
+  protected deleting(fields: readonly string[]): Write {
+    return { command: ['HDEL', this.key, ...fields.map(fieldOf)] };
+  }
+}
+
+/** Fields with JSON values, in one key. */
+export class Hash<T> extends HashReads<T> {
+  private readonly caller: Caller;
+
+  constructor(caller: Caller, key: string, json: JsonValues<T>) {
+    super(caller, key, json);
+    this.caller = caller;
+  }
+
+  /** @returns whether the field is new */
+  async set(field: string, value: T): Promise<boolean> {
+    return (await this.caller.write(this.setting([[field, value]]))) === 1;
+  }
+
+  /** Sets several fields in one step. @returns how many are new */
+  async setMany(values: Readonly<Record<string, T>>): Promise<number> {
+    const entries = Object.entries(values);
+    return entries.length === 0 ? 0 : await this.caller.write(this.setting(entries));
+  }
+
+  /** Adds to a number; a missing field counts as 0. The schema isn't applied. @returns the sum */
+  async increment(field: string, by = 1): Promise<number> {
+    return Number(await this.caller.write(this.adding(field, by)));
+  }
+
+  /** @returns how many of the fields existed */
+  async delete(...fields: readonly string[]): Promise<number> {
+    return fields.length === 0 ? 0 : await this.caller.write(this.deleting(fields));
+  }
+
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun): HashInTransaction<T> {
+    return new HashInTransaction(run, this.key, this.json);
+  }
+}
+
+/** A hash within a transaction. Read it before you write it. */
+export class HashInTransaction<T> extends HashReads<T> {
+  private readonly run: TransactionRun;
+
+  constructor(run: TransactionRun, key: string, json: JsonValues<T>) {
+    super(run, key, json);
+    this.run = run;
+  }
+
+  set(field: string, value: T): void {
+    this.run.writeChecked(this.setting([[field, value]]));
+  }
+
+  setMany(values: Readonly<Record<string, T>>): void {
+    const entries = Object.entries(values);
+    if (entries.length > 0) this.run.writeChecked(this.setting(entries));
+  }
+
+  increment(field: string, by = 1): void {
+    this.run.writeChecked(this.adding(field, by));
+  }
+
+  delete(...fields: readonly string[]): void {
+    if (fields.length > 0) this.run.writeChecked(this.deleting(fields));
+  }
+}

@@ -1,0 +1,128 @@
+import type { Caller } from '../database/caller.ts';
+import type { JsonValues, Write } from '../database/json-values.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import { Collection, integerOf } from './collection.ts';
+
+/** Even with the longest values, a page fits into one reply. */
+const PAGE_SIZE = 50;
+
+class ListReads<T> extends Collection {
+  protected readonly json: JsonValues<T>;
+
+  constructor(source: Caller | TransactionRun, key: string, json: JsonValues<T>) {
+    super(source, key);
+    this.json = json;
+  }
+
+  /** The value at an index; -1 is the last one. @returns null if there is none */
+  async at(index: number): Promise<T | null> {
+    const text = await this.read<string | null>([
+      'LINDEX',
+      this.key,
+      integerOf(index, 'the index'),
+    ]);
+    return await this.json.decodeOrNull(text);
+  }
+
+  /** As `slice` of an array: `end` isn't included, and negative indexes count from the end. */
+  async slice(start = 0, end?: number): Promise<T[]> {
+    const texts = await this.read<string[]>(['LRANGE', this.key, ...rangeOf(start, end)]);
+    return await Promise.all(texts.map(async (text) => await this.json.decode(text)));
+  }
+
+  size(): Promise<number> {
+    return this.read(['LLEN', this.key]);
+  }
+
+  /** Iterates from first to last. It reads pages by index, so a change at the front shifts the rest. */
+  async *values(): AsyncGenerator<T, void, undefined> {
+    for (let at = 0; ; at += PAGE_SIZE) {
+      const page = await this.slice(at, at + PAGE_SIZE);
+      yield* page;
+      if (page.length < PAGE_SIZE) return;
+    }
+  }
+
+  protected adding(name: 'LPUSH' | 'RPUSH', values: readonly T[]): Write {
+    // LPUSH inserts one value after the other, which would reverse them.
+    const inOrder = name === 'LPUSH' ? values.toReversed() : values;
+    return this.json.write(inOrder, (texts) => [name, this.key, ...texts]);
+  }
+
+  protected trimming(start: number, end: number | undefined): Write {
+    return { command: ['LTRIM', this.key, ...rangeOf(start, end)] };
+  }
+}
+
+/** Converts the arguments of `slice` to those of LRANGE, whose end is included. */
+function rangeOf(start: number, end: number | undefined): readonly string[] {
+  const first = integerOf(start, 'the start');
+  if (end === undefined) return [first, '-1'];
+  return integerOf(end, 'the end') === '0' ? ['1', '0'] : [first, String(end - 1)];
+}
+
+/** A sequence of JSON values, in one key. Its methods are named after those of an array. */
+export class List<T> extends ListReads<T> {
+  private readonly caller: Caller;
+
+  constructor(caller: Caller, key: string, json: JsonValues<T>) {
+    super(caller, key, json);
+    this.caller = caller;
+  }
+
+  /** Adds values at the end. @returns the new length */
+  async push(...values: readonly T[]): Promise<number> {
+    return await (values.length === 0
+      ? this.size()
+      : this.caller.write<number>(this.adding('RPUSH', values)));
+  }
+
+  /** Adds values at the front. @returns the new length */
+  async unshift(...values: readonly T[]): Promise<number> {
+    return await (values.length === 0
+      ? this.size()
+      : this.caller.write<number>(this.adding('LPUSH', values)));
+  }
+
+  /** Removes the last value, even if the schema then rejects it. @returns null if there is none */
+  async pop(): Promise<T | null> {
+    return await this.json.decodeOrNull(await this.caller.call(['RPOP', this.key]));
+  }
+
+  /** Removes the first value, even if the schema then rejects it. @returns null if there is none */
+  async shift(): Promise<T | null> {
+    return await this.json.decodeOrNull(await this.caller.call(['LPOP', this.key]));
+  }
+
+  /** Keeps only what `slice` would return: `trim(-100)` keeps the last hundred values. */
+  async trim(start: number, end?: number): Promise<void> {
+    await this.caller.write(this.trimming(start, end));
+  }
+
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun): ListInTransaction<T> {
+    return new ListInTransaction(run, this.key, this.json);
+  }
+}
+
+/** A list within a transaction. Read it before you write it. */
+export class ListInTransaction<T> extends ListReads<T> {
+  private readonly run: TransactionRun;
+
+  constructor(run: TransactionRun, key: string, json: JsonValues<T>) {
+    super(run, key, json);
+    this.run = run;
+  }
+
+  push(...values: readonly T[]): void {
+    if (values.length > 0) this.run.writeChecked(this.adding('RPUSH', values));
+  }
+
+  unshift(...values: readonly T[]): void {
+    if (values.length > 0) this.run.writeChecked(this.adding('LPUSH', values));
+  }
+
+  trim(start: number, end?: number): void {
+    this.run.writeChecked(this.trimming(start, end));
+  }
+}

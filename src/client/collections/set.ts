@@ -1,0 +1,69 @@
+import { textOf } from '../database/arguments.ts';
+import type { Caller } from '../database/caller.ts';
+import type { Write } from '../database/json-values.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import { Collection, scanned } from './collection.ts';
+
+export const memberOf = (member: string): string => textOf(member, 'the member');
+
+class SetReads<M extends string> extends Collection {
+  async has(member: M): Promise<boolean> {
+    return (await this.read(['SISMEMBER', this.key, memberOf(member)])) === 1;
+  }
+
+  size(): Promise<number> {
+    return this.read(['SCARD', this.key]);
+  }
+
+  /** Iterates over all members, in no particular order. It reads pages, not a snapshot. */
+  async *values(): AsyncGenerator<M, void, undefined> {
+    for await (const page of scanned(this.read, 'SSCAN', this.key)) yield* page as M[];
+  }
+
+  protected changing(name: 'SADD' | 'SREM', members: readonly M[]): Write {
+    return { command: [name, this.key, ...members.map(memberOf)] };
+  }
+}
+
+/** Distinct texts, in one key. */
+export class SetOf<M extends string = string> extends SetReads<M> {
+  private readonly caller: Caller;
+
+  constructor(caller: Caller, key: string) {
+    super(caller, key);
+    this.caller = caller;
+  }
+
+  /** @returns how many of the members are new */
+  async add(...members: readonly M[]): Promise<number> {
+    return members.length === 0 ? 0 : await this.caller.write(this.changing('SADD', members));
+  }
+
+  /** @returns how many of the members existed */
+  async delete(...members: readonly M[]): Promise<number> {
+    return members.length === 0 ? 0 : await this.caller.write(this.changing('SREM', members));
+  }
+
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun): SetInTransaction<M> {
+    return new SetInTransaction(run, this.key);
+  }
+}
+
+/** A set within a transaction. Read it before you write it. */
+export class SetInTransaction<M extends string = string> extends SetReads<M> {
+  private readonly run: TransactionRun;
+
+  constructor(run: TransactionRun, key: string) {
+    super(run, key);
+    this.run = run;
+  }
+
+  add(...members: readonly M[]): void {
+    if (members.length > 0) this.run.writeChecked(this.changing('SADD', members));
+  }
+
+  delete(...members: readonly M[]): void {
+    if (members.length > 0) this.run.writeChecked(this.changing('SREM', members));
+  }
+}

@@ -1,0 +1,120 @@
+import type { Caller } from '../database/caller.ts';
+import type { Write } from '../database/json-values.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import { UsageError } from '../errors.ts';
+import { Collection, integerOf, numberOf } from './collection.ts';
+import { byScore, type Scored, scoredIn, scoreIn } from './score-pages.ts';
+import { memberOf } from './set.ts';
+
+/** A range of scores. Both ends are included, and a missing one is open. */
+export interface ScoreRange {
+  readonly min?: number;
+  readonly max?: number;
+}
+
+const endsOf = ({ min = -Infinity, max = Infinity }: ScoreRange): readonly [string, string] => [
+  numberOf(min, 'min'),
+  numberOf(max, 'max'),
+];
+
+class SortedSetReads<M extends string> extends Collection {
+  /** @returns null if it isn't a member */
+  async score(member: M): Promise<number | null> {
+    const text = await this.read<string | null>(['ZSCORE', this.key, memberOf(member)]);
+    return text === null ? null : scoreIn(text);
+  }
+
+  /** The member's index in `top`: 0 for the highest score. @returns null if it isn't a member */
+  async rank(member: M): Promise<number | null> {
+    return await this.read(['ZREVRANK', this.key, memberOf(member)]);
+  }
+
+  /** The members with the highest scores, the highest first. */
+  top(count: number): Promise<Scored<M>[]> {
+    return this.first('ZREVRANGE', count);
+  }
+
+  /** The members with the lowest scores, the lowest first. */
+  bottom(count: number): Promise<Scored<M>[]> {
+    return this.first('ZRANGE', count);
+  }
+
+  /** How many members there are, or how many have a score in the range. */
+  async size(range: ScoreRange = {}): Promise<number> {
+    return await this.read(['ZCOUNT', this.key, ...endsOf(range)]);
+  }
+
+  /** Iterates from the lowest score to the highest. It reads pages, not a snapshot. */
+  entries(range: ScoreRange = {}): AsyncGenerator<Scored<M>, void, undefined> {
+    const pages = byScore<M>(this.read, this.key, ...endsOf(range));
+    return (async function* () {
+      for await (const page of pages) yield* page;
+    })();
+  }
+
+  private async first(name: string, count: number): Promise<Scored<M>[]> {
+    if (integerOf(count, 'the count') === '0') return [];
+    if (count < 0) throw new UsageError(`the count must not be negative, but is ${count}`);
+    return scoredIn(await this.read([name, this.key, '0', String(count - 1), 'WITHSCORES']));
+  }
+
+  protected scoring(name: 'ZADD' | 'ZINCRBY', member: M, score: number): Write {
+    return { command: [name, this.key, numberOf(score, 'the score'), memberOf(member)] };
+  }
+
+  protected deleting(members: readonly M[]): Write {
+    return { command: ['ZREM', this.key, ...members.map(memberOf)] };
+  }
+}
+
+/** Distinct texts that are ordered by their scores, in one key. */
+export class SortedSet<M extends string = string> extends SortedSetReads<M> {
+  private readonly caller: Caller;
+
+  constructor(caller: Caller, key: string) {
+    super(caller, key);
+    this.caller = caller;
+  }
+
+  /** Adds a member, or changes its score. @returns whether it is new */
+  async set(member: M, score: number): Promise<boolean> {
+    return (await this.caller.write(this.scoring('ZADD', member, score))) === 1;
+  }
+
+  /** Adds to a score; a missing member counts as 0. @returns the new score */
+  async increment(member: M, by = 1): Promise<number> {
+    return scoreIn(await this.caller.write(this.scoring('ZINCRBY', member, by)));
+  }
+
+  /** @returns how many of the members existed */
+  async delete(...members: readonly M[]): Promise<number> {
+    return members.length === 0 ? 0 : await this.caller.write(this.deleting(members));
+  }
+
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun): SortedSetInTransaction<M> {
+    return new SortedSetInTransaction(run, this.key);
+  }
+}
+
+/** A sorted set within a transaction. Read it before you write it. */
+export class SortedSetInTransaction<M extends string = string> extends SortedSetReads<M> {
+  private readonly run: TransactionRun;
+
+  constructor(run: TransactionRun, key: string) {
+    super(run, key);
+    this.run = run;
+  }
+
+  set(member: M, score: number): void {
+    this.run.writeChecked(this.scoring('ZADD', member, score));
+  }
+
+  increment(member: M, by = 1): void {
+    this.run.writeChecked(this.scoring('ZINCRBY', member, by));
+  }
+
+  delete(...members: readonly M[]): void {
+    if (members.length > 0) this.run.writeChecked(this.deleting(members));
+  }
+}

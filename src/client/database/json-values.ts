@@ -1,0 +1,61 @@
+import { UsageError } from '../errors.ts';
+import type { Argument } from '../requests/argument.ts';
+import type { Caller } from './caller.ts';
+import { isPromise, parsed, type Schema, withWarning } from './schema.ts';
+
+/** A command that may be sent only once an asynchronous schema has accepted its values. */
+export interface Write {
+  readonly command: readonly Argument[];
+  /** Undefined if there is nothing to wait for. */
+  readonly check?: Promise<unknown> | undefined;
+}
+
+/** Converts between the values of a collection or queue and their JSON, and applies the schema. */
+export class JsonValues<T> {
+  private readonly subject: string;
+  private readonly schema: Schema<T> | undefined;
+
+  /** @param subject names the owner of the values in errors */
+  constructor(caller: Caller, subject: string, schema: Schema<T> | undefined) {
+    this.subject = subject;
+    const warn = (message: string) => caller.warnOnce(String(schema), `${subject}: ${message}`);
+    this.schema = withWarning(schema, warn);
+  }
+
+  /** @throws UsageError if the text isn't JSON, or the schema rejects it */
+  decode(text: string): T | Promise<T> {
+    return parsed(this.schema, text, this.subject);
+  }
+
+  async decodeOrNull(text: string | null): Promise<T | null> {
+    return text === null ? null : await this.decode(text);
+  }
+
+  /** A command that stores values. @throws UsageError if a read would reject one of them */
+  write(values: readonly T[], commandFor: (texts: string[]) => readonly Argument[]): Write {
+    const texts = values.map((value) => jsonOf(value, this.subject));
+    const command = commandFor(texts);
+    if (this.schema === undefined) return { command };
+    const checks: Promise<T>[] = [];
+    for (const text of texts) {
+      const result = this.decode(text);
+      if (!isPromise(result)) continue;
+      // If a later value throws, nothing awaits this one.
+      result.then(undefined, () => {});
+      checks.push(result);
+    }
+    return { command, check: checks.length === 0 ? undefined : Promise.all(checks) };
+  }
+}
+
+/** @param subject names the value's owner in the error @throws UsageError */
+export function jsonOf(value: unknown, subject: string): string {
+  let reason = '';
+  try {
+    const text = JSON.stringify(value);
+    if (text !== undefined) return text;
+  } catch (error) {
+    reason = `: ${String(error)}`;
+  }
+  throw new UsageError(`the value of ${subject} can't be stored as JSON${reason}`);
+}

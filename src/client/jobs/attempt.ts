@@ -1,0 +1,203 @@
+import type { Caller, HostSignal } from '../database/caller.ts';
+import { isOutage } from '../database/outage.ts';
+import { transact } from '../database/transact.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import { TransactionScope } from '../database/transaction-scope.ts';
+import { ConflictError, LockLostError, UnknownOutcomeError } from '../errors.ts';
+import { Holding } from '../lock/holding.ts';
+import { RENEW, type Renewable } from '../lock/lease.ts';
+import type { Argument } from '../requests/argument.ts';
+import type { Trouble } from './trouble.ts';
+
+/** What the function of a worker or a schedule gets for each run. */
+export interface RunContext {
+  /** 1 for the first attempt. */
+  readonly attempt: number;
+  /**
+   * Aborted when the lease is lost, the time limit has passed, or the client ends. The run then counts
+   * as unfinished, whether the function returns or throws.
+   */
+  readonly signal: HostSignal;
+  /**
+   * Its writes commit together with the end of the run, so they happen exactly once. If another client
+   * changes what it has read, the function is called again.
+   */
+  readonly tx: TransactionScope;
+}
+
+/** A job or a period that the cluster has given to this process. */
+export interface Claim {
+  /** Names it in errors. */
+  readonly name: string;
+  readonly attempt: number;
+  readonly leaseMs: number;
+  /** When the command that made the claim was sent, by the lease clock. */
+  readonly atMs: number;
+  /** The time limit of the function; null: there is none. */
+  readonly timeoutMs: number | null;
+  /** Extends the lease, and returns 1, unless the claim is lost. */
+  readonly renew: () => readonly Argument[];
+  /** Records success, or fails with FENCED if the claim is lost. */
+  readonly finish: readonly Argument[];
+}
+
+/**
+ * - `over`: there is nothing left to do, because the run has committed or the claim is lost.
+ * - `interrupted`: the function isn't to blame, so the attempt doesn't count.
+ * - Otherwise the attempt has failed. `isLost`: because its lease couldn't be renewed.
+ */
+export type Ending = 'over' | 'interrupted' | { readonly error: unknown; readonly isLost: boolean };
+
+const ENDED = new LockLostError('the run has ended');
+
+/** Runs a function of the program under a lease, and commits its transaction with the claim's end. */
+export class Attempt {
+  private readonly caller: Caller;
+  private readonly claim: Claim;
+  private readonly trouble: Trouble;
+  private readonly report: (problem: unknown) => void;
+  /** Whether the function has asked for its signal. If not, it can't have stopped early because of it. */
+  private hasSignal = false;
+  /** Whether a commit may have been applied without a reply. */
+  private isInDoubt = false;
+  private timeout: Error | null = null;
+
+  /** @param report gets the reason if the attempt fails or its claim is lost */
+  constructor(caller: Caller, claim: Claim, trouble: Trouble, report: (problem: unknown) => void) {
+    this.caller = caller;
+    this.claim = claim;
+    this.trouble = trouble;
+    this.report = report;
+  }
+
+  /** Never rejects. */
+  async run(run: (context: RunContext) => unknown): Promise<Ending> {
+    const { caller, claim } = this;
+    let { atMs } = claim;
+    try {
+      // The claim has taken so long, as in a failover, that another process may have it by now.
+      if (this.nowMs - atMs > claim.leaseMs * RENEW) {
+        const isHeld = await this.trouble.persist(() => {
+          atMs = this.nowMs;
+          return this.renew();
+        });
+        if (!isHeld) return 'over';
+      }
+    } catch {
+      return 'interrupted';
+    }
+    if (caller.activity.ending.aborted) return 'interrupted';
+    const key = { renew: () => this.renew() };
+    const holding = new Holding(caller, { name: claim.name, ttlMs: claim.leaseMs }, key, {
+      atMs,
+      token: claim.attempt,
+    });
+    try {
+      await transact(caller, {
+        conflict: `${claim.name}: other clients kept changing the keys of its transaction`,
+        body: (current) => this.body(holding, current, run),
+        commit: (current) => this.commit(current),
+      });
+      return 'over';
+    } catch (error) {
+      return this.endingOf(holding, error);
+    } finally {
+      holding.abandon(ENDED);
+    }
+  }
+
+  private async body(
+    holding: Holding<Renewable>,
+    current: TransactionRun,
+    run: (context: RunContext) => unknown,
+  ): Promise<void> {
+    const { caller, claim } = this;
+    const { stopped } = holding;
+    // A function that is called again after a conflict needs a lease that is still valid.
+    holding.check();
+    if (stopped.aborted) throw stopped.reason;
+    // This comes first, so that the function can add a job with the id of its own.
+    current.fence(
+      claim.finish,
+      () => new Refused(`${claim.name} was removed, or given to another`),
+    );
+    const takeSignal = () => {
+      this.hasSignal = true;
+      return holding.signal;
+    };
+    const context: RunContext = {
+      attempt: claim.attempt,
+      tx: new TransactionScope(caller, current),
+      get signal() {
+        return takeSignal();
+      },
+    };
+    // The loss is reported at once, because the function may never return.
+    const reportLoss = () => holding.loss !== null && this.report(holding.loss);
+    stopped.addEventListener('abort', reportLoss);
+    try {
+      await caller.activity.during('holder', () => this.inTime(holding, async () => run(context)));
+    } finally {
+      stopped.removeEventListener('abort', reportLoss);
+    }
+    if (this.hasSignal && stopped.aborted) throw stopped.reason;
+  }
+
+  private async inTime(holding: Holding<Renewable>, run: () => Promise<unknown>): Promise<void> {
+    const { name, timeoutMs } = this.claim;
+    if (timeoutMs === null) return void (await run());
+    await new Promise((resolve, reject) => {
+      const timer = this.caller.programTimer(timeoutMs, () => {
+        this.timeout ??= new Error(`${name} has timed out after ${timeoutMs} ms`);
+        reject(this.timeout);
+        holding.stop(this.timeout);
+      });
+      void run()
+        .then(resolve, reject)
+        .finally(() => timer.cancel());
+    });
+  }
+
+  /** A commit can be sent again, because the first one that is applied ends the claim. */
+  private async commit(current: TransactionRun): Promise<boolean> {
+    const isCommitted = await this.trouble.persist(() =>
+      current.commit().catch((error: unknown) => {
+        this.isInDoubt ||= error instanceof UnknownOutcomeError;
+        throw error;
+      }),
+    );
+    if (isCommitted || !this.isInDoubt) return isCommitted;
+    // The conflict may be with the earlier copy of this very commit.
+    return !(await this.trouble.persist(() => this.renew()));
+  }
+
+  private endingOf({ loss, stopped }: Holding<Renewable>, thrown: unknown): Ending {
+    if (thrown instanceof Refused) {
+      if (!this.isInDoubt && loss === null) this.report(thrown);
+      return 'over';
+    }
+    const { activity, client } = this.caller;
+    const obeys = stopped.aborted && (this.hasSignal || thrown === stopped.reason);
+    if (obeys && loss !== null) return { error: loss, isLost: true };
+    if (this.timeout === null) {
+      if (obeys || client.isClosed || (activity.ending.aborted && isOutage(thrown)))
+        return 'interrupted';
+    }
+    const error = this.timeout ?? thrown;
+    this.report(error);
+    return error instanceof ConflictError && error.message.startsWith(this.claim.name)
+      ? 'interrupted'
+      : { error, isLost: false };
+  }
+
+  private async renew(): Promise<boolean> {
+    return (await this.caller.call(this.claim.renew())) === 1;
+  }
+
+  private get nowMs(): number {
+    return this.caller.host.leaseClock.now();
+  }
+}
+
+/** The cluster has refused a commit, because the claim is lost. */
+class Refused extends LockLostError {}

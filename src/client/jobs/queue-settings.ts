@@ -1,0 +1,61 @@
+import { countOf } from '../database/arguments.ts';
+import type { Caller } from '../database/caller.ts';
+import { JsonValues } from '../database/json-values.ts';
+import type { Schema } from '../database/schema.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
+import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
+import { type QueuePart, queueKey } from './queue-layout.ts';
+
+/** Only `schema` matters for adding jobs. The others are settings of this process's workers. */
+export interface QueueOptions<T> {
+  /** Checks each payload when it is added, and before it is handled. */
+  readonly schema?: Schema<T>;
+  /** How often a job is started before it fails for good. Default: 5. */
+  readonly attempts?: number;
+  /** The pause after the first failed attempt. It doubles each time, up to an hour. Default: 1 s. */
+  readonly backoff?: Duration;
+  /** The job of a dead worker runs again after this time. Default: 30 s. */
+  readonly lease?: Duration;
+  /** An attempt fails if its handler runs for longer. Default: no limit. */
+  readonly timeout?: Duration;
+}
+
+const OPTIONS: OptionNames<QueueOptions<unknown>> = {
+  schema: true,
+  attempts: true,
+  backoff: true,
+  lease: true,
+  timeout: true,
+};
+
+export const DEFAULT_LEASE = '30s';
+const BACKOFF_MS_MAX = 3_600_000;
+
+/** The name and the checked options of a queue. */
+export class QueueSettings<T> {
+  readonly name: string;
+  readonly payloads: JsonValues<T>;
+  readonly attempts: number;
+  readonly leaseMs: number;
+  readonly timeoutMs: number | null;
+  readonly key = (part: QueuePart): string => queueKey(this.name, part);
+  private readonly backoffMs: number;
+
+  /** @throws UsageError */
+  constructor(caller: Caller, name: string, options: QueueOptions<T>) {
+    caller.options.check('queue', options, OPTIONS);
+    const { attempts = 5, backoff = '1s', lease = DEFAULT_LEASE, schema, timeout } = options;
+    this.name = name;
+    this.payloads = new JsonValues(caller, `the queue ${name}`, schema);
+    this.attempts = countOf(attempts, 'attempts');
+    this.backoffMs = msOrZeroOf(backoff, 'backoff');
+    this.leaseMs = msOf(lease, 'lease');
+    this.timeoutMs = timeout === undefined ? null : msOf(timeout, 'timeout');
+  }
+
+  /** The pause after this attempt has failed, in ms. */
+  backoffAfter(attempt: number): number {
+    const doubled = this.backoffMs * 2 ** Math.min(attempt - 1, 32);
+    return Math.min(doubled, Math.max(BACKOFF_MS_MAX, this.backoffMs));
+  }
+}

@@ -1,0 +1,154 @@
+import { byScore } from '../collections/score-pages.ts';
+import { checkFunction, textKeyOf } from '../database/arguments.ts';
+import type { Caller } from '../database/caller.ts';
+import type { Write } from '../database/json-values.ts';
+import type { TransactionRun } from '../database/transaction-run.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
+import { type Duration, msOrZeroOf } from '../duration.ts';
+import type { JobState } from './queue-layout.ts';
+import { ADD, COUNT, DESCRIBE, REMOVE, RETRY } from './queue-scripts.ts';
+import { type QueueOptions, QueueSettings } from './queue-settings.ts';
+import { type JobHandler, Worker, type WorkOptions } from './worker.ts';
+
+export interface AddOptions {
+  /** The job is due after this time, by the cluster's clock. Default: at once. */
+  readonly delay?: Duration | undefined;
+  /** While a job with this id waits, runs or is kept as failed, no second one is added. */
+  readonly id?: string | undefined;
+}
+
+const ADD_OPTIONS: OptionNames<AddOptions> = { delay: true, id: true };
+
+export interface JobCounts {
+  /** Due, but not taken by a worker yet. */
+  readonly waiting: number;
+  /** Waiting for the end of a delay or a backoff. */
+  readonly delayed: number;
+  readonly running: number;
+  readonly failed: number;
+}
+
+/** A job that has used all its attempts. */
+export interface FailedJob<T> {
+  readonly id: string;
+  /** As it was added. The schema isn't applied, because it may be what has rejected the job. */
+  readonly payload: T;
+  readonly attempts: number;
+  /** The message of the last error. */
+  readonly error: string;
+  /** In ms since 1970. */
+  readonly failedAt: number;
+}
+
+/** A queue within a transaction. */
+export interface QueueInTransaction<T> {
+  /** Adds a job when the transaction commits, unless one with its id exists. @returns its id */
+  add(payload: T, options?: AddOptions): string;
+}
+
+/** Jobs with JSON payloads, which workers start in the order in which they became due. */
+export class Queue<T> {
+  readonly name: string;
+  private readonly caller: Caller;
+  private readonly settings: QueueSettings<T>;
+
+  constructor(caller: Caller, name: string, options: QueueOptions<T>) {
+    this.name = textKeyOf(name, 'the name of the queue');
+    this.caller = caller;
+    this.settings = new QueueSettings(caller, this.name, options);
+  }
+
+  /**
+   * Adds a job. The call takes effect once, also through a failover.
+   * @returns the job's id; null if a job with the given id exists, and nothing was added
+   * @throws UsageError if the schema rejects the payload
+   */
+  async add(payload: T, options: AddOptions = {}): Promise<string | null> {
+    const { id, write } = this.addition(payload, options);
+    return (await this.caller.write(write)) === 1 ? id : null;
+  }
+
+  /** Starts a worker. A job is finished when `handler` returns, and its attempt fails if it throws. */
+  work(handler: JobHandler<T>, options: WorkOptions = {}): Worker<T> {
+    checkFunction(handler, 'the handler');
+    return new Worker(this.caller, this.settings, handler, options);
+  }
+
+  async counts(): Promise<JobCounts> {
+    const command = COUNT.command(this.settings.key, [], 'EVAL_RO');
+    // Only a log entry has the present time.
+    const [waiting, delayed, running, failed] = await this.caller.call<
+      [number, number, number, number]
+    >(command, { reads: 'log' });
+    return { waiting, delayed, running, failed };
+  }
+
+  /** Iterates over the jobs that had failed for good when it began, the oldest first. */
+  async *failed(): AsyncGenerator<FailedJob<T>, void, undefined> {
+    const { caller } = this;
+    const { key } = this.settings;
+    // Without an end, a loop that retries jobs would meet them again when they fail again.
+    const [, newest] = await caller.call<string[]>([
+      'ZRANGE',
+      key('failed'),
+      '-1',
+      '-1',
+      'WITHSCORES',
+    ]);
+    if (newest === undefined) return;
+    for await (const page of byScore((args) => caller.call(args), key('failed'), '-inf', newest)) {
+      while (page.length > 0) {
+        const ids = page.map(({ member }) => member);
+        const found = await caller.call<(string | null)[][]>(DESCRIBE.command(key, ids, 'EVAL_RO'));
+        for (const [payload, state] of found) {
+          const { member: id, score } = page.shift()!;
+          const { attempts, error }: JobState = JSON.parse(state ?? '{}');
+          // The job was retried or removed meanwhile.
+          if (error === undefined || typeof payload !== 'string') continue;
+          const failedAt = Math.floor(score / 1000);
+          yield { id, payload: JSON.parse(payload), attempts, error, failedAt };
+        }
+      }
+    }
+  }
+
+  /** Queues a failed job again, with all its attempts. @returns false if no failed job has this id */
+  async retry(id: string): Promise<boolean> {
+    return (await this.caller.call(RETRY.command(this.settings.key, [idOf(id)]))) === 1;
+  }
+
+  /**
+   * Removes a job in any state. If it is running, its worker loses the lease, and its `tx` is refused.
+   * @returns false if there is no such job
+   */
+  async remove(id: string): Promise<boolean> {
+    return (await this.caller.call(REMOVE.command(this.settings.key, [idOf(id)]))) === 1;
+  }
+
+  /** @deprecated Internal: use `tx.in`. */
+  viewIn(run: TransactionRun): QueueInTransaction<T> {
+    return {
+      add: (payload, options = {}) => {
+        const { id, write } = this.addition(payload, options);
+        run.writeChecked(write);
+        return id;
+      },
+    };
+  }
+
+  private addition(
+    payload: T,
+    options: AddOptions,
+  ): { readonly id: string; readonly write: Write } {
+    const { caller, settings } = this;
+    caller.options.check('add', options, ADD_OPTIONS);
+    const id = options.id === undefined ? caller.newId() : idOf(options.id);
+    const delayMs = msOrZeroOf(options.delay ?? 0, 'delay');
+    const write = settings.payloads.write([payload], ([text]) =>
+      ADD.command(settings.key, [id, text!, delayMs]),
+    );
+    return { id, write };
+  }
+}
+
+const idOf = (id: string): string => textKeyOf(id, 'the id of the job');

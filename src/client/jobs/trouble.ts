@@ -1,0 +1,51 @@
+import type { Caller } from '../database/caller.ts';
+import { isOutage } from '../database/outage.ts';
+import { pause } from '../database/retry.ts';
+import type { CancelSignal } from '../transport.ts';
+
+const PAUSE_MS = 1000;
+
+/** Lets a worker or a schedule outlast outages and refusals, and reports each of them once. */
+export class Trouble {
+  private readonly caller: Caller;
+  private readonly leaving: CancelSignal;
+  private readonly report: (problem: unknown) => void;
+  /** Identifies the problem that was reported last; null: the cluster has answered since. */
+  private reported: string | null = null;
+
+  /** @param leaving ends the pauses and retries */
+  constructor(caller: Caller, leaving: CancelSignal, report: (problem: unknown) => void) {
+    this.caller = caller;
+    this.leaving = leaving;
+    this.report = report;
+  }
+
+  /** Notes that a command has succeeded. */
+  clear(): void {
+    this.reported = null;
+  }
+
+  /** Reports a problem unless it is the last one again, and pauses before the next try. */
+  async endure(problem: unknown): Promise<void> {
+    const { client } = this.caller;
+    const name = isOutage(problem) ? 'outage' : String(problem);
+    if (name !== this.reported && !client.isClosed) this.report(problem);
+    this.reported = name;
+    const { clock, random } = client.transport;
+    await pause(clock, PAUSE_MS * (0.5 + random() / 2), this.leaving);
+  }
+
+  /** Retries a call that is safe to repeat until the cluster answers, or the owner leaves. */
+  async persist<T>(call: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        const result = await call();
+        if (this.reported === 'outage') this.clear();
+        return result;
+      } catch (error) {
+        if (!isOutage(error) || this.leaving.aborted) throw error;
+        await this.endure(error);
+      }
+    }
+  }
+}

@@ -1,0 +1,209 @@
+import { countOf } from '../database/arguments.ts';
+import { callAtLevel8 } from '../database/atomic.ts';
+import { type Caller, errorFrom } from '../database/caller.ts';
+import { Cancellation } from '../database/cancellation.ts';
+import { isOutage } from '../database/outage.ts';
+import { isPromise } from '../database/schema.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
+import { briefly } from '../lock/holding.ts';
+import type { CancelSignal } from '../transport.ts';
+import { Attempt, type Ending, type RunContext } from './attempt.ts';
+import type { JobState } from './queue-layout.ts';
+import { BATCH_MAX, FINISH, LEASE_EXPIRED, PUT_BACK, RENEW, TAKE } from './queue-scripts.ts';
+import type { QueueSettings } from './queue-settings.ts';
+import { Trouble } from './trouble.ts';
+
+export interface JobContext extends RunContext {
+  /** The same in each attempt, so it can be the idempotency key for effects outside DKVS. */
+  readonly id: string;
+}
+
+export type JobHandler<T> = (payload: T, job: JobContext) => unknown;
+
+export interface WorkOptions {
+  /** How many jobs this worker runs at the same time. Default: 1. */
+  readonly concurrency?: number;
+  /** Stops the worker, as `close` does. */
+  readonly signal?: CancelSignal;
+  /**
+   * An attempt has failed, a lease is lost, or the cluster can't be reached. The worker goes on by
+   * itself. Default: a warning of the process.
+   */
+  readonly onProblem?: (error: Error, job: Pick<JobContext, 'id' | 'attempt'> | null) => void;
+}
+
+const OPTIONS: OptionNames<WorkOptions> = { concurrency: true, signal: true, onProblem: true };
+
+/**
+ * An idle worker checks its queue after half of this time or more, even if nothing has woken it. The
+ * worker that was woken instead may have died, or a connection may have broken silently.
+ */
+const IDLE_MS_MAX = 60_000;
+const ERROR_CHARS_MAX = 1000;
+
+type Taken = readonly [id: string, attempt: number, payload: string];
+type TakeReply = readonly [Taken[], (readonly [id: string, attempts: number])[], waitMs: number];
+
+/** Runs the jobs of a queue until it is closed. queue-scripts.ts explains how workers cooperate. */
+export class Worker<T = unknown> {
+  /** Resolves once the worker was closed, and its jobs have ended. Never rejects. */
+  readonly ended: Promise<void>;
+  private readonly caller: Caller;
+  private readonly queue: QueueSettings<T>;
+  private readonly handler: JobHandler<T>;
+  private readonly concurrency: number;
+  private readonly onProblem: WorkOptions['onProblem'];
+  private readonly owner: string;
+  private readonly leaving: Cancellation;
+  private readonly trouble: Trouble;
+  /** Waiting can fail although all other commands succeed, so its problems are tracked separately. */
+  private readonly waitTrouble: Trouble;
+  private hasWaitFailed = false;
+  private takes = 0;
+  private readonly running = new Set<Promise<void>>();
+  private onRoom: () => void = () => {};
+
+  /** @throws UsageError */
+  constructor(
+    caller: Caller,
+    queue: QueueSettings<T>,
+    handler: JobHandler<T>,
+    options: WorkOptions,
+  ) {
+    caller.options.check('work', options, OPTIONS);
+    this.caller = caller;
+    this.queue = queue;
+    this.handler = handler;
+    this.concurrency = countOf(options.concurrency ?? 1, 'concurrency');
+    this.onProblem = options.onProblem;
+    this.owner = caller.host.newOwner();
+    this.leaving = new Cancellation(options.signal, caller.activity.ending);
+    this.leaving.addEventListener('abort', () => this.onRoom());
+    const report = (problem: unknown) => this.report(problem, null);
+    this.trouble = new Trouble(caller, this.leaving, report);
+    this.waitTrouble = new Trouble(caller, this.leaving, report);
+    this.ended = caller.inForeground(() => this.run());
+  }
+
+  /** Takes no more jobs. Resolves once the running ones have ended. */
+  close(): Promise<void> {
+    this.leaving.cancel(null);
+    return this.ended;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  private async run(): Promise<void> {
+    const { leaving, running } = this;
+    while (!leaving.aborted) {
+      if (running.size >= this.concurrency) {
+        await new Promise<void>((resolve) => {
+          this.onRoom = resolve;
+        });
+        // The replies for several jobs often arrive together. One command then replaces them all.
+        await new Promise<void>((resolve) => this.caller.client.transport.clock.soon(resolve));
+        continue;
+      }
+      try {
+        const waitMs = await this.take(Math.min(this.concurrency - running.size, BATCH_MAX));
+        this.trouble.clear();
+        if (waitMs > 0 && running.size < this.concurrency) await this.wait(waitMs);
+      } catch (error) {
+        await this.trouble.endure(error);
+      }
+    }
+    // This worker may have been a watcher, or the one that was woken. Another one takes over.
+    const handedOver = this.takes > 0 && briefly(this.caller, this.take(0));
+    await Promise.all([handedOver, ...running]);
+  }
+
+  /** Starts up to `wanted` jobs. @returns how long to wait before asking for more, in ms */
+  private async take(wanted: number): Promise<number> {
+    const { caller, owner, queue } = this;
+    const holder = `${owner}/${++this.takes}`;
+    const atMs = caller.host.leaseClock.now();
+    const idleMs = Math.ceil((IDLE_MS_MAX * (1 + caller.client.transport.random())) / 2);
+    const args = [owner, JSON.stringify(holder), wanted, queue.attempts, queue.leaseMs, idleMs];
+    const command = TAKE.command(queue.key, args);
+    const [taken, dead, waitMs] = await callAtLevel8<TakeReply>(caller, 'a worker', command);
+    for (const [id, attempt] of dead) {
+      this.report(new Error(`job ${id} has failed for good: ${LEASE_EXPIRED}`), { id, attempt });
+    }
+    for (const job of taken) {
+      const ended = this.runJob(job, holder, atMs).then(() => {
+        this.running.delete(ended);
+        this.onRoom();
+      });
+      this.running.add(ended);
+    }
+    // A worker that got all it wanted is no watcher, so it has to ask again before it waits.
+    return taken.length < wanted ? waitMs : 0;
+  }
+
+  private async wait(ms: number): Promise<void> {
+    const { caller, leaving, queue } = this;
+    try {
+      await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], { signal: leaving });
+      this.hasWaitFailed = false;
+      this.waitTrouble.clear();
+    } catch (error) {
+      // Each failover may end a wait. The next command shows whether there is an outage.
+      const isHarmless = leaving.aborted || (isOutage(error) && !this.hasWaitFailed);
+      this.hasWaitFailed = true;
+      if (!isHarmless) await this.waitTrouble.endure(error);
+    }
+  }
+
+  /** Never rejects. */
+  private async runJob([id, attempt, text]: Taken, holder: string, atMs: number): Promise<void> {
+    const { caller, handler, queue, trouble } = this;
+    const { key, leaseMs, payloads, timeoutMs } = queue;
+    const state = JSON.stringify({ attempts: attempt, holder } satisfies JobState);
+    const report = (problem: unknown) => this.report(problem, { id, attempt });
+    const claim = {
+      name: `job ${id}`,
+      attempt,
+      leaseMs,
+      atMs,
+      timeoutMs,
+      renew: () => RENEW.command(key, [id, state, leaseMs]),
+      finish: FINISH.command(key, [id, state]),
+    };
+    const handle = (context: RunContext) => {
+      // Each run gets its own copy of the payload, because an earlier run may have changed it.
+      const payload = payloads.decode(text);
+      const run = (value: T) => handler(value, Object.assign(context, { id }));
+      return isPromise(payload) ? payload.then(run) : run(payload);
+    };
+    const ending = this.leaving.aborted
+      ? 'interrupted'
+      : await new Attempt(caller, claim, trouble, report).run(handle);
+    if (ending === 'over') return;
+    const [next, place] = this.nextStep(attempt, ending);
+    const command = PUT_BACK.command(key, [id, state, JSON.stringify(next), place]);
+    // If this fails, the job's lease expires instead.
+    await trouble.persist(() => caller.command(command)).catch((error) => trouble.endure(error));
+  }
+
+  /** The state of a job after an attempt that hasn't finished it, and where the job goes. */
+  private nextStep(
+    attempt: number,
+    ending: Exclude<Ending, 'over'>,
+  ): readonly [JobState, 'first' | 'failed' | number] {
+    const { queue } = this;
+    if (ending === 'interrupted') return [{ attempts: attempt - 1 }, 'first'];
+    if (attempt < queue.attempts) return [{ attempts: attempt }, queue.backoffAfter(attempt)];
+    const error = errorFrom(ending.error).message.slice(0, ERROR_CHARS_MAX);
+    return [{ attempts: attempt, error }, 'failed'];
+  }
+
+  private report(problem: unknown, job: Pick<JobContext, 'id' | 'attempt'> | null): void {
+    const { caller, onProblem, queue } = this;
+    const where =
+      job === null ? '' : `, job ${job.id}, attempt ${job.attempt} of ${queue.attempts}`;
+    const listener = onProblem && ((error: Error) => onProblem(error, job));
+    caller.report(`the queue ${queue.name}${where}`, problem, listener);
+  }
+}

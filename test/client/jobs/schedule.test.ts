@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { type PeriodContext, UsageError } from '../../../src/api/index.ts';
+import { aborted, watch, worlds } from '../test-world.ts';
+import { forever, nowOf, sleep } from './helpers.ts';
+
+const start = worlds();
+const quiet = { onProblem: () => {} };
+
+type Run = Pick<PeriodContext, 'attempt' | 'due' | 'missed'>;
+const runOf = ({ attempt, due, missed }: Run): Run => ({ attempt, due, missed });
+const gapsOf = (runs: readonly Run[]) => runs.slice(1).map(({ due }, i) => due - runs[i]!.due);
+
+describe('a schedule', () => {
+  it('runs on one instance in each period, also through a failover', async () => {
+    const { cluster, warnings } = await start();
+    const runs: Run[] = [];
+    for (let i = 0; i < 3; i++) {
+      cluster.connect().every('report', '1m', (run) => {
+        runs.push(runOf(run));
+        run.tx.increment('reports');
+      });
+    }
+    await cluster.advance('2m');
+    cluster.kill('leader');
+    await cluster.advance('3m');
+    assert.deepEqual(gapsOf(runs), [60_000, 60_000, 60_000, 60_000]);
+    assert.ok(
+      runs.every(({ attempt, due, missed }) => due % 60_000 === 0 && attempt + missed === 1),
+    );
+    assert.deepEqual([await cluster.connect().get('reports'), warnings], ['5', []]);
+  });
+
+  it("isn't repeated by a restart, and makes up for missed periods with one run", async () => {
+    const { cluster } = await start();
+    const runs: Run[] = [];
+    const open = () => cluster.connect().every('report', '10s', (run) => runs.push(runOf(run)));
+    const first = open();
+    while (runs.length === 0) await cluster.advance('1s');
+    await first.close();
+    const second = open();
+    await cluster.advance('1s');
+    await second.close();
+    await cluster.advance('40s');
+    open();
+    await cluster.advance('1s');
+    assert.deepEqual([gapsOf(runs), runs[1]!.missed], [[40_000], 3]);
+  });
+
+  it('never overlaps, and goes on after an error or a timeout', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const runs: Run[] = [];
+    const handler = async (run: PeriodContext) => {
+      const count = runs.push(runOf(run));
+      if (count === 1) await sleep(db, 3500);
+      if (count === 2) throw new Error('no luck');
+      if (count === 3) await forever();
+    };
+    for (let i = 0; i < 2; i++) db.every('report', '1s', { lease: '1s', timeout: 5500 }, handler);
+    await cluster.advance('13s');
+    assert.deepEqual(gapsOf(runs).slice(0, 4), [3000, 1000, 5000, 1000]);
+    assert.match(warnings.join('\n'), /^the schedule report: no luck\n.*timed out after 5500 ms$/);
+  });
+
+  it('repeats a run whose instance has died, but not for ever', async () => {
+    const { cluster } = await start();
+    const runs: Run[] = [];
+    const spawn = () => {
+      const db = cluster.connect();
+      const handler = (run: PeriodContext) => {
+        runs.push(runOf(run));
+        if (run.due !== runs[0]!.due) return;
+        db.close();
+        spawn();
+      };
+      db.every('report', '2s', handler, { lease: '3s', ...quiet });
+    };
+    spawn();
+    await cluster.advance('12s');
+    assert.deepEqual(
+      runs.slice(0, 4).map(({ attempt, due, missed }) => [attempt, due - runs[0]!.due, missed]),
+      [
+        [1, 0, 0],
+        [2, 0, 0],
+        [3, 0, 0],
+        [1, 8000, 4],
+      ],
+    );
+  });
+
+  it('gives its run to another instance when its client ends', async () => {
+    const { cluster, warnings } = await start();
+    const [ending, db] = [cluster.connect(), cluster.connect()];
+    const runs: Run[] = [];
+    ending.every('report', '10s', (run) => runs.push(runOf(run)) && aborted(run.signal));
+    while (runs.length === 0) await cluster.advance('1s');
+    const ended = watch(ending.end());
+    await cluster.advance('1s');
+    db.every('report', '10s', (run) => runs.push(runOf(run)));
+    await cluster.advance('1s');
+    assert.deepEqual([ended.state, gapsOf(runs), warnings], ['fulfilled', [0], []]);
+  });
+
+  it("is a stored format, and doesn't make the time of a test cluster pass", async () => {
+    const { cluster } = await start();
+    const db = cluster.connect();
+    assert.throws(() => db.every('report', 0, () => {}), UsageError);
+    db.every('fast', '20ms', () => {});
+    db.every('report', '1s', forever);
+    await cluster.advance('2s');
+    const fields = await db.call<string[]>('HKEYS', 'report:schedule');
+    assert.deepEqual(fields.sort(), ['attempt', 'done', 'due', 'expires', 'holder']);
+    const sinceMs = nowOf(db);
+    for (let i = 0; i < 5000; i++) await new Promise(setImmediate);
+    assert.ok(nowOf(db) < sinceMs + 2000, `${nowOf(db) - sinceMs} ms have passed`);
+  });
+});

@@ -1,0 +1,77 @@
+import type { Database } from '../../../src/api/index.ts';
+import { ending, type Workload } from './stage.ts';
+
+const OPTIONS = { attempts: 1000, backoff: 1, lease: '1500ms' } as const;
+
+/**
+ * Each job that was added is counted exactly once, while handlers fail, conflict and outlast their leases,
+ * and workers are killed. A schedule counts each of its periods at most once.
+ */
+export const jobs: Workload = async (stage) => {
+  const { cluster, observer, random } = stage;
+  const added = new Set<number>();
+  const doubtful = new Set<number>();
+  const finished = new Set<number>();
+  const onProblem = ({ message }: Error) => {
+    if (/not renewed/.test(message)) stage.count('a lease was lost');
+  };
+  const work = (db: Database) => {
+    db.queue<number>('jobs', OPTIONS).work(
+      async (n, { attempt, tx }) => {
+        const isRacing = n % 3 === 0;
+        // Only some jobs read, because a conflict would also stop a late worker.
+        if (isRacing) tx.set('jobs:racing', Number(await tx.get('jobs:racing')) + 1);
+        tx.in(db.hash<number>('jobs:counts')).increment(String(n));
+        await stage.sleep(random.chance(0.3) ? 3000 : 100);
+        if (attempt < 3 && random.chance(0.2)) throw new Error('no luck');
+        if (finished.has(n)) stage.count('a handler ran to its end twice');
+        finished.add(n);
+      },
+      { concurrency: 3, onProblem },
+    );
+    db.every('tick', '1s', { lease: '1500ms', onProblem }, async ({ due, tx }) => {
+      tx.in(db.hash<number>('tick:counts')).increment(String(due));
+      await stage.sleep(1200);
+    });
+    return db;
+  };
+  let next = 0;
+  for (const db of stage.clients) {
+    work(db);
+    stage.loop(1500, async () => {
+      const n = next++;
+      const queue = db.queue<number>('jobs');
+      const options = { delay: stage.pick([0, 0, 700]) };
+      const ended = await ending<unknown>(
+        n % 2 === 0 ? queue.add(n, options) : db.transaction((tx) => tx.in(queue).add(n, options)),
+      );
+      if (ended !== 'unavailable') (ended === 'unknown' ? doubtful : added).add(n);
+    });
+  }
+  stage.loop(1000, async () => {
+    const db = work(cluster.connect());
+    await stage.sleep(4000);
+    db.close();
+  });
+  return async () => {
+    const left = await observer.queue('jobs').counts();
+    stage.check(Object.values(left).join() === '0,0,0,0', `jobs are left: ${JSON.stringify(left)}`);
+    const counts = new Map<number, number>();
+    for await (const [n, count] of observer.hash<number>('jobs:counts').entries()) {
+      counts.set(Number(n), count);
+    }
+    for (let n = 0; n < next; n++) {
+      const count = counts.get(n) ?? 0;
+      const isRight = doubtful.has(n) ? count <= 1 : count === Number(added.has(n));
+      stage.check(isRight, `job ${n} was counted ${count} times`);
+    }
+    const racing = [...counts.keys()].filter((n) => n % 3 === 0).length;
+    stage.check(Number(await observer.get('jobs:racing')) === racing, 'an update of a job is lost');
+    let periods = 0;
+    for await (const [due, count] of observer.hash<number>('tick:counts').entries()) {
+      stage.check(count === 1, `the period ${due} was counted ${count} times`);
+      periods++;
+    }
+    stage.check(periods > 10, `only ${periods} periods have run`);
+  };
+};
