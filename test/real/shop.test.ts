@@ -42,7 +42,7 @@ class Deployment {
     const program = node(['build/main.js'], env);
     this.programs.set(name, program);
     await until(
-      () => program.stdout !== '' || program.code !== null,
+      () => program.stdout.includes('listens') || program.code !== null,
       () => `the start of ${name}`,
     );
     assert.match(program.stdout, /listens/);
@@ -98,7 +98,7 @@ describe('the example shop', () => {
   it('passes its own tests', async () => {
     const tests = node(['--test', '--test-reporter=tap', 'build/shop.test.js']);
     assert.equal(await tests.ended(), 0, tests.output);
-    assert.match(tests.stdout, /^# pass 3$/m);
+    assert.match(tests.stdout, /^# pass 5$/m);
   });
 
   it('fails no request during a rolling restart under load', async () => {

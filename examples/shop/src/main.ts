@@ -20,7 +20,10 @@ const node = await startNode({
 const db = node.connect({ user, password, timeout: '30s' });
 await db.ready();
 
-const server = createServer(routes(new Shop(db))).listen(
+const shop = new Shop(db);
+shop.start(async ({ id, item }) => console.log(`receipt for order ${id}: ${item}`));
+
+const server = createServer(routes(shop)).listen(
   Number(PORT),
   process.env.HOST ?? '127.0.0.1',
 );

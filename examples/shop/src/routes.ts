@@ -1,4 +1,4 @@
-import type { RequestListener } from 'node:http';
+import type { IncomingMessage, RequestListener } from 'node:http';
 import { DkvsError } from 'dkvs';
 import type { Shop } from './shop.js';
 
@@ -8,8 +8,8 @@ const PATH = /^\/(items|orders)\/([\w-]{1,64})$/;
 const NAME = /^[\w-]{1,64}$/;
 
 export function routes(shop: Shop): RequestListener {
-  return async ({ method, url = '' }, response) => {
-    const [status, body] = await answer(shop, method, url).catch((error: unknown): Answer => {
+  return async (request, response) => {
+    const [status, body] = await answer(shop, request).catch((error: unknown): Answer => {
       console.error(error);
       return [error instanceof DkvsError ? 503 : 500, { error: 'the request has failed' }];
     });
@@ -18,13 +18,16 @@ export function routes(shop: Shop): RequestListener {
   };
 }
 
-async function answer(shop: Shop, method: string | undefined, url: string): Promise<Answer> {
+async function answer(shop: Shop, { method, socket, url = '' }: IncomingMessage): Promise<Answer> {
   const { pathname, searchParams } = new URL(url, 'http://localhost');
   const [, kind, id = ''] = PATH.exec(pathname) ?? [];
+  if (pathname === '/bestsellers' && method === 'GET') return [200, await shop.bestsellers()];
   if (kind === 'items' && method === 'GET') return [200, await shop.item(id)];
   if (kind === 'items' && method === 'POST') {
     const count = Number(searchParams.get('add'));
     if (!Number.isSafeInteger(count) || count < 1) return [400, { error: 'add must be a count' }];
+    const retryAfter = await shop.restockDelay(socket.remoteAddress ?? '');
+    if (retryAfter > 0) return [429, { retryAfter }];
     return [200, { left: await shop.restock(id, count) }];
   }
   if (kind === 'orders' && method === 'PUT') {
