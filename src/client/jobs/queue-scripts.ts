@@ -3,13 +3,13 @@ import { NOW_US, REFUSE, Script } from '../database/script.ts';
 /*
  * Every change of a queue is one of these scripts. queue-layout.ts describes the keys.
  *
- * A job is held by whoever wrote the text in its `state`. The scripts of a worker compare that text first,
- * so a worker whose job went to another one can change nothing.
+ * A job is held by whoever wrote the text in its `state`. The scripts of a worker compare that text
+ * first, so a worker whose job went to another one can change nothing.
  *
- * Idle workers block on the list `wake`, and each element wakes one of them. A worker that leaves due jobs
- * behind wakes the next one. Nothing happens in the cluster when a delay or a lease ends, so two idle
- * workers, the *watchers*, set their timeouts for that moment. Two, because one of them may hold the lease.
- * The work for a job therefore doesn't grow with the number of idle workers.
+ * Idle workers block on the list `wake`, and each element wakes one of them. A worker that leaves due
+ * jobs behind wakes the next one. Nothing happens in the cluster when a delay or a lease ends, so two
+ * idle workers, the *watchers*, set their timeouts for that moment. Two, because one of them may hold the
+ * lease. The work for a job therefore doesn't grow with the number of idle workers.
  */
 
 /** Workers have to be able to empty a queue that has filled the memory. */

@@ -4,8 +4,8 @@ import { ending, type Workload } from './stage.ts';
 const OPTIONS = { attempts: 1000, backoff: 1, lease: '1500ms' } as const;
 
 /**
- * Each job that was added is counted exactly once, while handlers fail, conflict and outlast their leases,
- * and workers are killed. A schedule counts each of its periods at most once.
+ * Each job that was added is counted exactly once, while handlers fail, conflict and outlast their
+ * leases, and workers are killed. A schedule counts each of its periods at most once.
  */
 export const jobs: Workload = async (stage) => {
   const { cluster, observer, random } = stage;
