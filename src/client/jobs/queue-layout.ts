@@ -5,15 +5,13 @@
  * Each key is `NAME:queue:PART`. It begins with the queue's name, so that permissions for a prefix cover
  * it. Times are microseconds since 1970, by the clock of the log.
  *
- * | part       | type       | content                                                                   |
- * | ---------- | ---------- | ------------------------------------------------------------------------- |
- * | `jobs`     | hash       | id → payload as JSON, for every job                                       |
- * | `state`    | hash       | id → `JobState` as JSON, for every job that was started                   |
- * | `waiting`  | sorted set | id → when the job is due; 0 puts an interrupted job first                 |
- * | `running`  | sorted set | id → when its lease ends                                                  |
- * | `failed`   | sorted set | id → when its last attempt failed                                         |
- * | `wake`     | list       | each element wakes one idle worker                                        |
- * | `watchers` | sorted set | idle worker → when it will check the queue, even if nothing wakes it      |
+ * - `jobs`, a hash: the payload of every job as JSON, by its id.
+ * - `state`, a hash: the `JobState` of every job that was started, as JSON.
+ * - `waiting`, a sorted set of ids: when the job is due. The score 0 puts an interrupted job first.
+ * - `running`, a sorted set of ids: when the lease ends.
+ * - `failed`, a sorted set of ids: when the last attempt failed.
+ * - `wake`, a list: each element wakes one idle worker.
+ * - `watchers`, a sorted set of idle workers: when each will check the queue, even if nothing wakes it.
  *
  * Each job is in exactly one of `waiting`, `running` and `failed`. A queue without jobs has no keys.
  */

@@ -44,7 +44,7 @@ const OPTIONS: OptionNames<EveryOptions> = {
 /*
  * A schedule is the hash `NAME:schedule`. This is a stored format. Times are ms, by the clock of the log.
  *
- * - `done`: the due time of the last run that has ended; at first, the time when the schedule was created.
+ * - `done`: the due time of the last run that has ended; at first, when the schedule was created.
  * - `due`, `attempt`: the run that has started and not ended. Both are missing if there is none.
  * - `holder`, `expires`: the instance that runs it, and the end of its lease.
  *
