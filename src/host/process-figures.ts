@@ -1,4 +1,4 @@
-import { arch, release, type } from 'node:os';
+import { arch, release, totalmem, type } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { CpuFigures, HostFigures, MemoryFigures } from '../platform/process-figures.ts';
 
@@ -44,5 +44,6 @@ function readMemory(): MemoryFigures {
     usedBytes: heapUsed + external,
     residentBytes: rss,
     residentPeakBytes: process.resourceUsage().maxRSS * 1024,
+    systemBytes: totalmem(),
   };
 }

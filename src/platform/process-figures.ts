@@ -17,6 +17,8 @@ export interface MemoryFigures {
   /** The resident set of the process: now, and its highest value so far. */
   readonly residentBytes: number;
   readonly residentPeakBytes: number;
+  /** The memory of the machine. */
+  readonly systemBytes: number;
 }
 
 export interface CpuFigures {

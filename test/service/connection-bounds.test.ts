@@ -5,6 +5,7 @@ import type { Stream } from '../../src/platform/network.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import type { Clients } from '../../src/service/clients/clients.ts';
+import { CommandStats } from '../../src/service/timing/command-stats.ts';
 import { smallLimits, World } from '../replica/world.ts';
 
 test('the work of one request is limited', () => {
@@ -47,6 +48,7 @@ test('a slow command takes more from the budget of a turn', () => {
     firstAdministrator: { isAwaited: false },
     limits: smallLimits,
     view,
+    stats: { commands: new CommandStats() },
     spend,
     now: () => 0,
     received: () => 0,

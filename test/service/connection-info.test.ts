@@ -58,6 +58,21 @@ describe('INFO', () => {
     }
   });
 
+  test('has a `used_memory` that compares with `maxmemory`, and its peak', () => {
+    const world = started(1);
+    world.upgraded();
+    const client = world.client(world.leader!);
+    const memory = () => {
+      const info = fieldsOf(client.ask('INFO', 'memory'));
+      return ['used_memory', 'used_memory_peak_human', 'maxmemory'].map((name) => info.get(name));
+    };
+    client.ask('CONFIG', 'SET', 'maxmemory', '1000');
+    assert.deepEqual(memory(), ['0', '0B', '1000']);
+    client.ask('SET', 'k', 'value');
+    client.ask('SET', 'k', 'v');
+    assert.deepEqual(memory(), ['66', '70B', '1000']);
+  });
+
   test('of a leader has the figures that the node itself uses', () => {
     const world = started(1);
     const leader = world.leader!;
@@ -109,7 +124,7 @@ describe('INFO', () => {
       `ip=${name},port=7001,state=online,offset=${view.lastIndex},lag=0`,
     );
     // There is no process to speak of in the simulated world.
-    for (const absent of ['process_id', 'used_memory', 'used_cpu_user']) {
+    for (const absent of ['process_id', 'used_memory_process', 'used_cpu_user']) {
       assert.equal(info.has(absent), false, absent);
     }
   });
@@ -166,7 +181,7 @@ describe('INFO', () => {
     );
     assert.equal(
       sections.join(' '),
-      '# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Cluster # Raft # Keyspace',
+      '# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Commandstats # Cluster # Raft # Keyspace',
     );
   });
 

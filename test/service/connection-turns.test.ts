@@ -5,6 +5,7 @@ import type { Stream } from '../../src/platform/network.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import type { Clients } from '../../src/service/clients/clients.ts';
+import { CommandStats } from '../../src/service/timing/command-stats.ts';
 import { smallLimits } from '../replica/world.ts';
 
 /** A connection of a node whose turns have no share left for it until `share` is raised. */
@@ -20,6 +21,7 @@ class Waiting {
       limits: smallLimits,
       machine: new StateMachine(),
       firstAdministrator: { isAwaited: false } as Clients['firstAdministrator'],
+      stats: { commands: new CommandStats() } as Clients['stats'],
       now: () => 0,
       received: () => 0,
       spend: (commands) => {

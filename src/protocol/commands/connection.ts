@@ -62,6 +62,7 @@ const lacking: ReadonlyMap<string, readonly string[]> = new Map([
   ],
   ['command', words('getkeysandflags')],
   ['config', words('resetstat rewrite')],
+  ['module', words('load loadex unload')],
   ['object', words('freq idletime')],
   ['memory', words('doctor malloc-stats purge stats')],
 ]);

@@ -69,8 +69,9 @@ export const serverCommands = defineConnectionCommands([
     ...server,
     name: 'config|resetstat',
     flags: ['admin'],
-    summary: 'Sets the counters in the section Stats of INFO to 0.',
+    summary: 'Sets the counters in the sections Stats and Commandstats of INFO to 0.',
     syntax: 'CONFIG RESETSTAT',
+    inOrder: true,
     remark: 'The metrics for Prometheus go on.',
   },
   {
@@ -106,6 +107,14 @@ export const serverCommands = defineConnectionCommands([
     summary: 'Draws a raft.',
     syntax: 'LOLWUT [VERSION version]',
   },
+  { ...server, ...helpAbout('module') },
+  {
+    ...server,
+    name: 'module|list',
+    flags: ['admin'],
+    summary: 'Returns an empty list, because there are no modules.',
+    syntax: 'MODULE LIST',
+  },
   {
     ...server,
     name: 'role',
@@ -113,6 +122,35 @@ export const serverCommands = defineConnectionCommands([
     flags: ['admin', 'fast'],
     summary: 'Returns the role of this node in the form of Redis replication.',
     syntax: 'ROLE',
+  },
+  {
+    ...server,
+    name: 'slowlog|get',
+    examples: ['slowlog get 5'],
+    flags: ['admin'],
+    summary: 'Returns slow commands of the last ten minutes, the newest first.',
+    syntax: 'SLOWLOG GET [count]',
+    inOrder: true,
+    remark:
+      'Has the commands of `EXPLAIN RECENT`: a sample, timed by the leader from arrival to reply, ' +
+      'without arguments and clients.',
+  },
+  { ...server, ...helpAbout('slowlog') },
+  {
+    ...server,
+    name: 'slowlog|len',
+    flags: ['admin'],
+    summary: 'Returns how many commands SLOWLOG GET has.',
+    syntax: 'SLOWLOG LEN',
+    inOrder: true,
+  },
+  {
+    ...server,
+    name: 'slowlog|reset',
+    flags: ['admin'],
+    summary: 'Forgets the commands of SLOWLOG GET and EXPLAIN RECENT.',
+    syntax: 'SLOWLOG RESET',
+    inOrder: true,
   },
   {
     ...server,

@@ -5,9 +5,9 @@ import { formatAddress } from '../../platform/network.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
 
-/** The "name:value" lines of one section. Unknown values are left out. */
 /** The parts of the node whose figures INFO shows. */
 type Counted = 'connections' | 'stats' | 'subscriptions' | 'waiting';
+/** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
 
 /** The sections in their order. Fields that Redis has, too, have the same names and meanings; a
@@ -20,24 +20,29 @@ const sections: readonly (readonly [string, (services: Services<Counted>) => Fie
   ['Stats', statsFields],
   ['Replication', replicationFields],
   ['CPU', cpuFields],
+  ['Commandstats', ({ stats }) => stats.commands.fields],
   ['Cluster', () => [['cluster_enabled', 1]]],
   ['Raft', raftFields],
   ['Keyspace', keyspaceFields],
 ];
 
-const EVERYTHING = ['default', 'all', 'everything'];
+/** As in Redis, this section is returned only by its name, and for `all` and `everything`. */
+const NOT_BY_DEFAULT = 'Commandstats';
 
 /** Fields that tell how much data there is. A user who may not access all keys doesn't get them. */
-const ABOUT_ALL_KEYS = /^(used_memory|log_bytes_|snapshot_bytes|total_net_|expired_keys|db0)/;
+const ABOUT_ALL_KEYS = /^(used_memory|mem_|log_bytes_|snapshot_bytes|total_net_|expired_keys|db0)/;
 
 /** INFO [section …]: as in Redis, each section appears once, in the standard order. */
 export const info: ConnectionHandler<Counted> = ({ rights }, services, args) => {
   const asked = new Set(args.slice(1).map((arg) => byteString(arg).toLowerCase()));
-  const all = asked.size === 0 || EVERYTHING.some((word) => asked.has(word));
+  const all = asked.has('all') || asked.has('everything');
+  const isDefault = asked.size === 0 || asked.has('default');
   const seesAll = rights?.mayAccessAllKeys(0) === true;
   const isVisible = ([field]: Fields[number]) => seesAll || !ABOUT_ALL_KEYS.test(field);
   const texts = sections
-    .filter(([name]) => all || asked.has(name.toLowerCase()))
+    .filter(
+      ([name]) => all || asked.has(name.toLowerCase()) || (isDefault && name !== NOT_BY_DEFAULT),
+    )
     .map(([name, fields]) => {
       const lines = fields(services)
         .filter(isVisible)
@@ -85,25 +90,35 @@ function clientFields({
   ];
 }
 
-/** `maxmemory` limits `used_memory_dataset`. The other sizes are those of the process. */
-function memoryFields({ view }: Services): Fields {
-  const limit: Fields = [
-    ['used_memory_dataset', view.figures.dataBytes],
-    ['maxmemory', view.figures.dataBytesMax],
-    ['maxmemory_human', humanBytes(view.figures.dataBytesMax)],
+/**
+ * The section Memory. Dashboards divide `used_memory` by `maxmemory`, so it is the size of the data,
+ * which that setting limits. The process has fields of its own.
+ */
+function memoryFields({ view, stats }: Services<'stats'>): Fields {
+  const { dataBytes, dataBytesMax, host } = view.figures;
+  const data: Fields = [
+    ...sizeFields('used_memory', dataBytes),
+    ...sizeFields('used_memory_peak', Math.max(stats.dataBytesPeak, dataBytes)),
+    ['used_memory_dataset', dataBytes],
+    ...sizeFields('maxmemory', dataBytesMax),
     ['maxmemory_policy', 'noeviction'],
   ];
-  if (view.figures.host === null) return limit;
-  const { usedBytes, residentBytes, residentPeakBytes } = view.figures.host.memory();
+  if (host === null) return data;
+  const { usedBytes, residentBytes, residentPeakBytes, systemBytes } = host.memory();
   return [
-    ['used_memory', usedBytes],
-    ['used_memory_human', humanBytes(usedBytes)],
-    ['used_memory_rss', residentBytes],
-    ['used_memory_rss_human', humanBytes(residentBytes)],
+    ...data,
+    ...sizeFields('used_memory_process', usedBytes),
+    ...sizeFields('used_memory_rss', residentBytes),
     ['used_memory_rss_peak', residentPeakBytes],
-    ...limit,
+    ['mem_fragmentation_ratio', (residentBytes / usedBytes).toFixed(2)],
+    ...sizeFields('total_system_memory', systemBytes),
   ];
 }
+
+const sizeFields = (name: string, bytes: number): Fields => [
+  [name, bytes],
+  [`${name}_human`, humanBytes(bytes)],
+];
 
 /**
  * The section Persistence. Some clients send nothing while `loading` is 1. So it is 0 on a follower
@@ -149,6 +164,7 @@ function counters({
 
 export const resetStatistics: ConnectionHandler<'connections' | 'stats'> = (_client, services) => {
   services.stats.atReset = counters(services);
+  services.stats.commands.reset();
   return OK;
 };
 

@@ -12,6 +12,8 @@ import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 
 export const status: ConnectionHandler = (_connection, { view }) => bulk(statusJson(view));
 
+export const listModules: ConnectionHandler = () => array([]);
+
 export const time: ConnectionHandler = (_connection, { view }) => {
   const micros = Math.floor(view.wallMs * 1000);
   const seconds = Math.floor(micros / 1e6);

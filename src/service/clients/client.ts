@@ -23,6 +23,7 @@ import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import type { Router } from '../requests/router.ts';
 import type { Sentinel } from '../sentinel/sentinel.ts';
+import type { CommandStats } from '../timing/command-stats.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
@@ -161,6 +162,9 @@ export interface ClientStats {
   outputBytes: number;
   /** The counters in INFO at the last CONFIG RESETSTAT, by name. */
   atReset: ReadonlyMap<string, number>;
+  readonly commands: CommandStats;
+  /** The largest size of the data at the end of a turn. */
+  dataBytesPeak: number;
 }
 
 /** The parts of a node that commands use. Each function names those that it needs, through `Services`. */

@@ -18,6 +18,7 @@ import type { Subscriptions } from '../messages/subscriptions.ts';
 import type { Router } from '../requests/router.ts';
 import { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { CommandStats } from '../timing/command-stats.ts';
 import type { Traces } from '../timing/traces.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { ClientStats, NodeParts } from './client.ts';
@@ -56,6 +57,8 @@ export class Clients implements NodeParts {
     inputBytes: 0,
     outputBytes: 0,
     atReset: new Map(),
+    commands: new CommandStats(),
+    dataBytesPeak: 0,
   };
   readonly machine: StateMachine;
   readonly subscriptions: Subscriptions;
@@ -187,6 +190,8 @@ export class Clients implements NodeParts {
 
   /** Ends a turn: sends what it has produced, in one write for each connection. */
   flush(): void {
+    this.stats.commands.endTurn(this.clock);
+    this.stats.dataBytesPeak = Math.max(this.stats.dataBytesPeak, this.machine.dataBytes);
     if (this.deferred.proceed(this.nowMs)) this.context.turns.soon();
     if (this.changeReaders.proceed(this.nowMs)) this.context.turns.soon();
     this.waiting.answer(this.nowMs);

@@ -19,6 +19,7 @@ import * as counts from '../messages/pubsub-counts.ts';
 import { reads } from '../requests/reads-command.ts';
 import * as sentinel from '../sentinel/sentinel-commands.ts';
 import { explain } from '../timing/explain.ts';
+import * as slowlog from '../timing/slowlog.ts';
 import { once } from '../transactions/once.ts';
 import * as transaction from '../transactions/transaction-commands.ts';
 import type { ConnectionHandler, ListedClient, NodeParts, RequestingClient } from './client.ts';
@@ -124,6 +125,8 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   reads,
   info,
   lolwut: server.lolwut,
+  'module|help': help('module'),
+  'module|list': server.listModules,
   once,
   role: server.role,
   'function|flush': scripts.flushFunctions,
@@ -132,6 +135,10 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   'script|debug': scripts.debug,
   'script|help': help('script'),
   'script|kill': scripts.kill,
+  'slowlog|get': slowlog.get,
+  'slowlog|help': help('slowlog'),
+  'slowlog|len': slowlog.length,
+  'slowlog|reset': slowlog.reset,
   status: server.status,
   time: server.time,
   wait,

@@ -90,6 +90,7 @@ export class Dispatcher implements RequestEntrance {
     }
     const forbidden = connection.identity.refusalTo(spec, args);
     if (forbidden !== null) {
+      this.clients.stats.commands.rejected(spec);
       if (connection.identity.isGone) connection.shed();
       else this.rejectRequest(args, forbidden);
       return null;
@@ -208,6 +209,8 @@ export class Dispatcher implements RequestEntrance {
       return true;
     }
     const answer = connection.transaction.add(spec, args, clients);
+    if (answer?.kind === 'error') clients.stats.commands.rejected(spec);
+    else if (answer !== null && spec.where !== 'connection') clients.stats.commands.called(spec);
     if (answer !== null) connection.reply(answer);
     return answer !== null;
   }
@@ -226,6 +229,7 @@ export class Dispatcher implements RequestEntrance {
     }
     connection.commands++;
     if (this.blocks(spec, args)) {
+      clients.stats.commands.called(spec);
       connection.answerWith(clients.waiting.begin(connection, clients, spec, args, inline));
       if (connection.hasInputEnded) connection.deferred?.endInput?.();
     } else this.replicate(spec, args, inline, null);
@@ -247,7 +251,11 @@ export class Dispatcher implements RequestEntrance {
     });
     if (waits !== null) return waits;
     if (!spec.flags.includes('fast')) clients.spend(SLOW_COMMAND_COST);
-    return connectionHandlers[spec.name](connection, clients, args);
+    const answer = connectionHandlers[spec.name](connection, clients, args);
+    if (answer === null) return null;
+    if (isDeferred(answer)) clients.stats.commands.called(spec);
+    else clients.stats.commands.answered(spec, answer, clients.now());
+    return answer;
   }
 
   replicate(
@@ -257,8 +265,10 @@ export class Dispatcher implements RequestEntrance {
     outer: OuterCommand | null,
   ): void {
     const request = newRequest(this.connection, this.clients, spec, args, inline, outer);
-    if ('kind' in request) this.connection.reply(request);
-    else this.submit(request, spec, args);
+    if ('kind' in request) {
+      this.clients.stats.commands.answered(spec, request, this.clients.now());
+      this.connection.reply(request);
+    } else this.submit(request, spec, args);
   }
 
   submit(request: Request, spec: ReplicatedCommand, args: Args): void {
@@ -270,6 +280,9 @@ export class Dispatcher implements RequestEntrance {
       return;
     }
     this.readsLevel = request.level;
+    // WATCH and EXEC go through the log as other commands.
+    const sent = connection.lastCommand;
+    request.countedAs = sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec;
     if (request.route === 'keyless') this.keyless = request;
     connection.expect(request);
     this.clients.router.submit(request, spec, args);
@@ -278,5 +291,7 @@ export class Dispatcher implements RequestEntrance {
   /** Called when a request has its reply. */
   answered(request: Request): void {
     if (this.keyless === request) this.keyless = null;
+    const { countedAs, reply, arrivedMs } = request;
+    if (countedAs !== null) this.clients.stats.commands.answered(countedAs, reply!, arrivedMs);
   }
 }

@@ -1,6 +1,7 @@
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import type { Reply } from '../../base/reply.ts';
 import { isCancelled } from '../../kv/commands/once.ts';
+import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import {
   type ErrorReply,
   NOT_APPLIED_CODES,
@@ -125,6 +126,8 @@ export class Request implements PipelinedCommand {
   isStale = false;
   /** The leader's reply to a stale read, held back until this node has caught up. */
   heldReply: Reply | null = null;
+  /** The command that INFO counts it as; null if no client has sent it. */
+  countedAs: CommandSpec | null = null;
   /** The trace that times the command; null if it isn't traced. */
   trace: CommandTrace | null = null;
   /** Makes the reply for the client from that of the command; null: they are the same. */

@@ -39,5 +39,6 @@ function recent({ traces }: Services<'traces'>, args: readonly Uint8Array[]): Re
   if (args.length !== 2 && !hasCount) return syntaxError;
   const count = hasCount ? byteString(args[3]!) : String(COUNT_DEFAULT);
   if (!/^\d{1,9}$/.test(count)) return notAnInteger;
-  return bulk(asciiJson(traces.slowest(Number(count))));
+  const slowest = traces.slowCommands.slice(0, Number(count));
+  return bulk(asciiJson(slowest.map(({ explanation }) => explanation)));
 }

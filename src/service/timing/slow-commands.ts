@@ -3,7 +3,9 @@ import type { Explanation } from '../../protocol/explain.ts';
 const KEPT_MS = 10 * 60 * 1000;
 const KEPT_MAX = 50;
 
-interface Kept {
+export interface SlowCommand {
+  /** Rises with each command that is kept. */
+  readonly id: number;
   readonly atMs: number;
   readonly explanation: Explanation;
 }
@@ -11,7 +13,8 @@ interface Kept {
 /** The slowest commands of the last ten minutes, among those that were timed. */
 export class SlowCommands {
   /** Slowest first. */
-  private kept: Kept[] = [];
+  private kept: SlowCommand[] = [];
+  private nextId = 0;
 
   add(atMs: number, explanation: Explanation): void {
     this.forget(atMs);
@@ -21,12 +24,17 @@ export class SlowCommands {
       this.kept.pop();
     }
     const at = this.kept.findIndex((other) => other.explanation.totalUs < totalUs);
-    this.kept.splice(at < 0 ? this.kept.length : at, 0, { atMs, explanation });
+    this.kept.splice(at < 0 ? this.kept.length : at, 0, { id: this.nextId++, atMs, explanation });
   }
 
-  slowest(nowMs: number, count: number): readonly Explanation[] {
+  /** The slowest first. */
+  all(nowMs: number): readonly SlowCommand[] {
     this.forget(nowMs);
-    return this.kept.slice(0, count).map(({ explanation }) => explanation);
+    return this.kept;
+  }
+
+  clear(): void {
+    this.kept = [];
   }
 
   private forget(nowMs: number): void {

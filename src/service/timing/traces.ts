@@ -8,7 +8,7 @@ import type { Message } from '../../raft/messages.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { CommandTrace, NEVER } from './command-trace.ts';
 import { asciiJson, explanationOf } from './explanation.ts';
-import { SlowCommands } from './slow-commands.ts';
+import { type SlowCommand, SlowCommands } from './slow-commands.ts';
 
 /** The pause between two samples, so that the cost of sampling doesn't grow with the load. */
 const PAUSE_MS = 250;
@@ -128,9 +128,13 @@ export class Traces {
     return `${json.slice(0, -1)},"explainUs":${explainUs}}`;
   }
 
-  /** The slowest commands of the last ten minutes, without their replies. */
-  slowest(count: number): readonly Explanation[] {
-    return this.slow.slowest(this.clock.now(), count);
+  /** The slowest commands of the last ten minutes, without their replies. The slowest is the first. */
+  get slowCommands(): readonly SlowCommand[] {
+    return this.slow.all(this.clock.now());
+  }
+
+  forgetSlowCommands(): void {
+    this.slow.clear();
   }
 
   /**
