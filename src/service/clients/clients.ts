@@ -153,6 +153,7 @@ export class Clients implements NodeParts {
     for (const connection of this.connections) connection.finish();
     this.flush();
     this.memory.close();
+    this.sentinel?.close();
     this.otherNodes?.close();
   }
 

@@ -1,4 +1,5 @@
 import type { ErrorReply } from '../../base/reply.ts';
+import type { Timer } from '../../platform/clock.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { ServiceContext } from '../service-context.ts';
@@ -26,6 +27,16 @@ const ASKED_NAMES_MAX = 64;
 const CHANNELS = ['+switch-master', '+slave', '+sdown', '-sdown'] as const;
 type Channel = (typeof CHANNELS)[number];
 
+/**
+ * `+switch-master` is delayed until the clients that were looking for a master have found it. ioredis
+ * gives up its connection for good if the message arrives during that search.
+ */
+const SWITCH_DELAY_MS = 500;
+/** The longer a search takes, the longer ioredis pauses between two rounds, up to this time. */
+const CLIENT_PAUSE_MAX_MS = 1000;
+
+const addressOf = ({ host, port }: Member): string => `${host} ${port}`;
+
 /** The verdicts that programs for a single Redis take for a fatal error. */
 const UNKNOWN_TO_REDIS: ReadonlySet<string> = new Set([
   'CLUSTERDOWN',
@@ -42,8 +53,11 @@ export class Sentinel {
   lastLeader: Member | null = null;
   /** Other names that clients have asked for, the least recent first. */
   private readonly askedNames = new Set<string>();
-  /** Subscribers were told that `lastLeader` is down. */
-  private isDown = false;
+  /** Since when this node has known no leader; null while it knows one. */
+  private lostAtMs: number | null = null;
+  /** The leader whose successor has yet to be announced on `+switch-master`; null: none. */
+  private replaced: Member | null = null;
+  private switchTimer: Timer | null = null;
   private readonly context: ServiceContext;
 
   constructor(context: ServiceContext) {
@@ -64,21 +78,41 @@ export class Sentinel {
 
   /** Tells subscribers that the leader is lost, is back, or has been replaced. */
   leaderMayHaveChanged(): void {
-    const { lastLeader, isDown } = this;
+    const { lastLeader, lostAtMs } = this;
     const { leader } = this.context.view;
+    const nowMs = this.context.options.clock.now();
     this.lastLeader = leader ?? lastLeader;
-    this.isDown = leader === null;
+    this.lostAtMs = leader === null ? (lostAtMs ?? nowMs) : null;
     if (lastLeader === null) return;
-    const from = `${lastLeader.host} ${lastLeader.port}`;
-    const to = leader === null ? from : `${leader.host} ${leader.port}`;
+    this.switchTimer?.cancel();
+    const from = addressOf(lastLeader);
+    if (leader === null) {
+      if (lostAtMs === null) this.announce('+sdown', (name) => `master ${name} ${from}`);
+      return;
+    }
+    const to = addressOf(leader);
     if (to !== from) {
-      this.announce('+switch-master', (name) => `${name} ${from} ${to}`);
-      // node-redis misses the first message, because it subscribes to `switch-master` without the plus.
+      this.replaced = lastLeader;
+      // node-redis needs this message, because it subscribes to `switch-master` without the plus.
       const replica = `${lastLeader.host}:${lastLeader.port} ${from}`;
       this.announce('+slave', (name) => `slave ${replica} @ ${name} ${to}`);
-    } else if (this.isDown !== isDown) {
-      this.announce(this.isDown ? '+sdown' : '-sdown', (name) => `master ${name} ${from}`);
-    }
+    } else if (lostAtMs !== null) this.announce('-sdown', (name) => `master ${name} ${from}`);
+    const pauseMs = Math.min(nowMs - (lostAtMs ?? nowMs), CLIENT_PAUSE_MAX_MS);
+    this.announceSwitchAt(nowMs + pauseMs + SWITCH_DELAY_MS, leader);
+  }
+
+  private announceSwitchAt(atMs: number, leader: Member): void {
+    const { replaced } = this;
+    if (replaced === null) return;
+    this.switchTimer = this.context.options.clock.timer(atMs, () => {
+      this.replaced = null;
+      const addresses = `${addressOf(replaced)} ${addressOf(leader)}`;
+      this.announce('+switch-master', (name) => `${name} ${addresses}`);
+    });
+  }
+
+  close(): void {
+    this.switchTimer?.cancel();
   }
 
   private announce(channel: Channel, textFor: (name: string) => string): void {

@@ -80,7 +80,7 @@ describe('a node as a Sentinel', () => {
     const patterns = clientAfter(world, followers[1], 'HELLO 3', 'PSUBSCRIBE [-+]sdown +slave');
     world.kill(leader);
     const [from, to] = [leader, world.elect()].map(({ member }) => `${member.host} 7001`);
-    world.run(1000);
+    world.run(2000);
     assert.deepEqual(
       shown(plain),
       ['mymaster', 'jobs'].map((name) => `[$message $+switch-master $${name} ${from} ${to}]`),
@@ -89,6 +89,26 @@ describe('a node as a Sentinel', () => {
       `>[$pmessage $[-+]sdown $+sdown $master mymaster ${from}]`,
       `>[$pmessage $+slave $+slave $slave ${leader.member.host}:7001 ${from} @ mymaster ${to}]`,
     ]);
+  });
+
+  test('sends +switch-master well after its answer to a client that was waiting for a master', () => {
+    const { world, leader, followers } = started(9);
+    const subscriber = clientAfter(world, followers[0], 'SUBSCRIBE +switch-master');
+    world.kill(leader);
+    world.run(2);
+    assert.equal(world.client(followers[0]).ask(...ADDRESS), addressOf(world.leader!));
+    world.run(400);
+    assert.deepEqual(shown(subscriber), []);
+    assert.ok(world.reaches(() => subscriber.replies.length > 0, 1100));
+  });
+
+  test('announces only the last of two leaders in quick succession', () => {
+    const { world, leader, followers } = started(10);
+    const subscriber = clientAfter(world, leader, 'SUBSCRIBE +switch-master');
+    for (const { member } of followers) world.client(world.elect()).ask('TRANSFER', member.name);
+    world.run(3000);
+    const [from, to] = followers.map(({ member }) => `${member.host} 7001`);
+    assert.deepEqual(shown(subscriber), [`[$message $+switch-master $mymaster ${from} ${to}]`]);
   });
 
   test('announces that the same leader is back', () => {
