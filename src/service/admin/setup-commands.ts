@@ -25,6 +25,7 @@ import {
   type Services,
 } from '../clients/client.ts';
 import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
+import { catchingUp } from '../requests/refusals.ts';
 
 // The commands that set up a connection.
 
@@ -90,10 +91,19 @@ export const select: ConnectionHandler = ({ rejectedModes }, _services, args) =>
   return OK;
 };
 
-export const auth: ConnectionHandler<'logins', ListedClient> = (connection, services, args) => {
+export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
+  connection,
+  services,
+  args,
+) => {
   if (args.length > 3) return syntaxError;
   const { users } = services.machine;
-  if (args.length === 2 && users.default.rights.user.needsNoPassword) return noPassword;
+  if (args.length === 2 && users.default.rights.user.needsNoPassword) {
+    // After a restart, the password may be in a part of the log that isn't applied yet. Sentinel clients
+    // log in at every node, and would exit after the error.
+    const { sentinel, view } = services;
+    return sentinel !== null && view.stateAgeMs === null ? catchingUp(view) : noPassword;
+  }
   const name = args.length === 2 ? DEFAULT_NAME : byteString(args[1]!);
   return services.logins.logIn(
     connection.remote.host,

@@ -18,6 +18,7 @@ import { Subscribed } from '../messages/subscribed.ts';
 import { Detour } from '../requests/detour.ts';
 import type { Request } from '../requests/request.ts';
 import { Transaction } from '../transactions/transaction.ts';
+import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
 import {
   type Capabilities,
   type ClientProfile,
@@ -36,17 +37,6 @@ import { ReplyQueue } from './reply-queue.ts';
 const ARGUMENTS_PER_COMMAND = 16;
 /** A connection that uses less memory than this isn't counted against the limit of all clients. */
 const CHARGED_BYTES_MIN = 4096;
-/** While a reply takes a short time, the commands after it are read up to this size. */
-const BLOCKED_INPUT_MAX = 64 * 1024;
-/**
- * The end of a connection arrives after all its bytes. So while a command may wait for ever, all input is
- * read: otherwise BLPOP would take an element for a client that is gone. Above this size, the wait ends.
- */
-const WAITING_INPUT_MAX = 16 * 1024 * 1024;
-const tooMuchInput = error(
-  `UNBLOCKED more than ${WAITING_INPUT_MAX} bytes were sent while this command waited: give blocking ` +
-    'commands a connection of their own',
-);
 /** A connection that a follower's clients share (`nowait`) never drops a reply of up to this size. */
 const SHORT_REPLY_BYTES = 4096;
 const noRoomForReply = unknownOutcome('too many long replies were on their way to another node');
@@ -150,16 +140,6 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return postponed !== null && this.owesReplies;
   }
 
-  /** Whether a command waits that takes an element, or has no timeout. */
-  private get mustNoticeEnd(): boolean {
-    const { deferred } = this;
-    return (
-      deferred?.isBlocking === true &&
-      deferred.wakeAtMs === Number.POSITIVE_INFINITY &&
-      deferred.isFirstTry !== true
-    );
-  }
-
   onOpen(): void {}
 
   onBytes(chunk: Uint8Array): void {
@@ -235,7 +215,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     }
     const { unread } = this.parser;
     if (this.deferred?.endsWithInput === true && unread > 0) this.endWait();
-    else if (unread > WAITING_INPUT_MAX && this.mustNoticeEnd) this.endWait(tooMuchInput);
+    else if (hasTooMuchInput(this.deferred, unread)) this.endWait(tooMuchInput);
     this.pauseOrResume();
   }
 
@@ -466,9 +446,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     // the client may lose its last replies.
     if (this.state === 'ending') return false;
     if (!this.isBlocked) return this.isFull();
-    const { unread } = this.parser;
-    if (this.mustNoticeEnd) return unread > WAITING_INPUT_MAX;
-    return this.isFull() || unread > BLOCKED_INPUT_MAX;
+    return mustPauseBlocked(this.deferred, this.parser.unread, this.isFull());
   }
 
   private pause(): void {

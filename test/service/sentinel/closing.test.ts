@@ -101,6 +101,20 @@ describe('with --follower sentinel, a connection', () => {
     assert.equal(reason, 'closed');
   });
 
+  test('ends at a login that a restarted node cannot check yet', () => {
+    const { world, leader, followers } = started(8);
+    assert.match(world.client(leader).ask('AUTH', 'pw'), /^-ERR .* without any password/);
+    clientAfter(world, leader, 'ACL SETUSER default >pw');
+    for (const node of world.nodes) world.kill(node);
+    world.start(followers[0]);
+    world.run(100);
+    assert.equal(world.client(followers[0]).ask('AUTH', 'pw'), '(closed)');
+    world.start(leader);
+    world.elect();
+    world.run(200);
+    assert.equal(world.client(followers[0]).ask('AUTH', 'pw'), '+OK');
+  });
+
   test("gets a script's own error, whatever its first word", () => {
     const { world } = started(6);
     for (const node of world.nodes) {

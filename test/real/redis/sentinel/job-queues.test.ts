@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -27,18 +27,6 @@ const skip =
   missingPackage('python3-rq') ||
   missingPackage('ruby-sidekiq');
 
-const PRODUCE_BULLMQ = `
-import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { Queue } from 'bullmq';
-import { connection } from './connection.mjs';
-
-const queue = new Queue('mails', { connection }).on('error', () => {});
-for await (const to of createInterface({ input: process.stdin })) {
-  while (!(await queue.add('mail', { to }, { jobId: 'to-' + to }).catch(() => null))) await sleep(200);
-  console.log('done ' + to);
-}`;
-
 /** Writes the files of the page, whose first lines name them, with the ports of this cluster. */
 function writeFiles({ members }: Cluster): string {
   const directory = mkdtempSync(join(tmpdir(), 'dkvs-job-queues-'));
@@ -53,7 +41,7 @@ function writeFiles({ members }: Cluster): string {
       .replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&');
     writeFileSync(join(directory, name), text);
   }
-  writeFileSync(join(directory, 'produce.mjs'), PRODUCE_BULLMQ);
+  copyFileSync(join(SOURCES, 'producers', 'produce.mjs'), join(directory, 'produce.mjs'));
   return directory;
 }
 

@@ -1,0 +1,36 @@
+import { type ErrorReply, error } from '../../base/reply.ts';
+import type { Deferred } from './deferred-reply.ts';
+
+/*
+ * How much input a node reads while a connection can't run its next command.
+ *
+ * The end of a connection arrives after all its bytes, so a node that has stopped reading doesn't notice
+ * it. That is harmless during a wait that ends by itself. But BLPOP would take an element for a client
+ * that is gone, and a wait without a timeout would keep its connection for ever. During those waits, the
+ * node reads everything, and ends the wait if that becomes too much.
+ */
+
+const PAUSE_BYTES = 64 * 1024;
+const END_WAIT_BYTES = 16 * 1024 * 1024;
+
+export const tooMuchInput: ErrorReply = error(
+  `UNBLOCKED more than ${END_WAIT_BYTES} bytes were sent while this command waited: give blocking ` +
+    'commands a connection of their own',
+);
+
+/** Whether the command waits for an element, or waits without a timeout. */
+const mustNoticeEnd = (deferred: Deferred | null): boolean =>
+  deferred?.isBlocking === true &&
+  deferred.wakeAtMs === Number.POSITIVE_INFINITY &&
+  deferred.isFirstTry !== true;
+
+/** Whether the wait has to end with `tooMuchInput`. @param unread the bytes that arrived after it */
+export const hasTooMuchInput = (deferred: Deferred | null, unread: number): boolean =>
+  unread > END_WAIT_BYTES && mustNoticeEnd(deferred);
+
+/** Whether to stop reading from a blocked connection. @param isFull it has too many replies pending */
+export const mustPauseBlocked = (
+  deferred: Deferred | null,
+  unread: number,
+  isFull: boolean,
+): boolean => (mustNoticeEnd(deferred) ? unread > END_WAIT_BYTES : isFull || unread > PAUSE_BYTES);
