@@ -111,7 +111,11 @@ export class Replica {
     this.options = options;
     this.clock = clock;
     this.storage = storage;
-    this.operatorLog = new OperatorLog(options.log, () => this.view.members);
+    const log: ReplicaOptions['log'] = (line) => {
+      this.view.figures.events.note(line, self.name);
+      options.log(line);
+    };
+    this.operatorLog = new OperatorLog(log, () => this.view.members);
     this.turns = new Turns(clock, () => this.turn());
     const room = new DiskRoom(storage, machine, this.turns, options.limits);
     this.view = new ReplicaView(

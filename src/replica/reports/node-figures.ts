@@ -10,6 +10,7 @@ import type { CheckFigures } from '../checks/check-figures.ts';
 import type { ReplicaOptions } from '../options.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { Latencies } from './latencies.ts';
+import { RecentEvents } from './recent-events.ts';
 
 export interface DiskSpeed {
   /** `slow`: elections take longer than usual. `stalled`: this node can't vote or lead (L10). */
@@ -43,6 +44,7 @@ interface ViewParts {
 export class NodeFigures {
   /** Figures about the process; null where there is none. */
   readonly host: HostFigures | null;
+  readonly events: RecentEvents;
   private readonly view: ViewParts;
   private readonly storage: Storage;
   private readonly machine: StateMachine;
@@ -59,6 +61,7 @@ export class NodeFigures {
     room: DiskRoom,
   ) {
     this.host = options.host ?? null;
+    this.events = new RecentEvents(options.clock);
     this.view = view;
     this.storage = storage;
     this.machine = machine;

@@ -64,5 +64,6 @@ export function statusJson(view: NodeView): string {
     diskSpeed: figures.diskSpeed.condition,
     recentFsyncMs: Math.round(figures.diskSpeed.syncMs),
     slowVotesMs: figures.slowVotesMs,
+    events: figures.events.all,
   });
 }
