@@ -12,7 +12,7 @@ const BUILD_STAMP = 'build/.dkvs-source-hash';
 /** The last files that a build makes of its two kinds: modules and bundles. */
 const OUTPUTS = ['build/src/cli/main.js', 'build/bundles/dkvs.cjs'];
 /** Decide what is in the bundles. */
-const BUNDLERS = ['bundle', 'commonjs', 'patch', 'playground', 'types'].map(
+const BUNDLERS = ['bundle', 'commonjs', 'page', 'patch', 'playground', 'types'].map(
   (name) => `scripts/${name}.mjs`,
 );
 

@@ -70,7 +70,8 @@ async function compileAndBundle(...args) {
   if (code !== 0) fail(code, ['the build failed (see above)']);
   const { bundle } = await import('./bundle.mjs');
   const { bundlePlayground } = await import('./playground.mjs');
-  for (const make of [bundle, bundlePlayground]) {
+  const { shrinkPage } = await import('./page.mjs');
+  for (const make of [shrinkPage, bundle, bundlePlayground]) {
     await make(checkout).catch((error) => fail(1, [`bundling failed: ${error.message}`]));
   }
   // The first run keeps V8's compiled code (bin/program.mjs). This one loads every command.

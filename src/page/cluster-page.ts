@@ -37,7 +37,15 @@ function show(cluster: LiveCluster): void {
   showEvents(events.compare(cluster, nowMs));
   byId('try').hidden = !cluster.canAct;
   if (cluster.canAct) showHint(tour.hint(cluster), act);
-  if (isFirst) showFigures(cluster);
+  if (!isFirst) return;
+  showFigures(cluster);
+  showPast(cluster);
+}
+
+/** Shows what happened before the page was opened. */
+async function showPast(first: LiveCluster): Promise<void> {
+  const past = await server.past().catch(() => []);
+  showEvents(events.earlier(past, first), 'earlier');
 }
 
 /** Roles and logs are shown at once, and figures a few times per second. */
@@ -97,6 +105,7 @@ setInterval(() => {
   if (document.visibilityState === 'visible') showFigures(latest);
 }, FIGURES_MS);
 
+byId<HTMLAnchorElement>('to-data').hash = location.hash;
 openPrompt(run);
 server.follow(show, () => setConnected(false));
 showSlowest();

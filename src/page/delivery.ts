@@ -65,14 +65,47 @@ const modules = [
   'views/waterfall',
 ];
 
-/** Everything that the browser loads. */
-export const pageFiles: readonly PageFile[] = [
-  { path: '/', file: 'src/page/index.html', type: 'text/html; charset=utf-8' },
-  { path: '/page/page.css', file: 'src/page/page.css', type: 'text/css; charset=utf-8' },
+const dataModules = [
+  'data/bytes',
+  'data/data-server',
+  'data/edit-forms',
+  'data/formats',
+  'data/key-scan',
+  'data/key-tree',
+  'data/main',
+  'data/poller',
+  'data/views/collection-view',
+  'data/views/editor',
+  'data/views/groups-view',
+  'data/views/key-view',
+  'data/views/live-rows',
+  'data/views/parts',
+  'data/views/queue-view',
+  'data/views/tree-view',
+  'data/views/value-view',
+];
+
+const HTML = 'text/html; charset=utf-8';
+const CSS = 'text/css; charset=utf-8';
+
+const moduleFile = (name: string): PageFile => ({
+  path: `/page/${name}.js`,
+  file: `build/src/page/${name}.js`,
+  type: 'text/javascript; charset=utf-8',
+});
+
+/** What the browser loads for the page about the cluster. */
+export const clusterPageFiles: readonly PageFile[] = [
+  { path: '/', file: 'src/page/index.html', type: HTML },
+  { path: '/page/page.css', file: 'src/page/page.css', type: CSS },
   { path: '/page/icon.svg', file: 'src/page/icon.svg', type: 'image/svg+xml' },
-  ...modules.map((name) => ({
-    path: `/page/${name}.js`,
-    file: `build/src/page/${name}.js`,
-    type: 'text/javascript; charset=utf-8',
-  })),
+  ...modules.map(moduleFile),
+];
+
+/** Everything that the browser loads. The data page also uses some files of the other one. */
+export const pageFiles: readonly PageFile[] = [
+  ...clusterPageFiles,
+  { path: '/data', file: 'src/page/data.html', type: HTML },
+  { path: '/page/data.css', file: 'src/page/data.css', type: CSS },
+  ...dataModules.map(moduleFile),
 ];

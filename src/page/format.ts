@@ -24,3 +24,9 @@ export function formatList(names: readonly string[]): string {
 
 /** 14:03:59 */
 export const formatTime = (date: Date): string => date.toTimeString().slice(0, 8);
+
+/** 14:03:59, or Dec 24, 14:03:59 on another day */
+export function formatMoment(date: Date): string {
+  if (date.toDateString() === new Date().toDateString()) return formatTime(date);
+  return `${date.toLocaleDateString('en', { month: 'short', day: 'numeric' })}, ${formatTime(date)}`;
+}

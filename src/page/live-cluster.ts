@@ -39,6 +39,20 @@ export interface LiveNode {
   readonly differs: boolean | null;
 }
 
+/** Something that the nodes remember. `GET /past` returns these, oldest first. */
+export interface PastEvent {
+  /** Milliseconds since 1970, by the clock of a node. */
+  readonly atMs: number;
+  /** The name of the event in the nodes' logs, such as `leader` or `peer-lost`. */
+  readonly event: string;
+  /** The node that it is about. */
+  readonly member: string;
+  /** The term of an election; otherwise null. */
+  readonly term: number | null;
+  /** The nodes that have reported it. */
+  readonly witnesses: readonly string[];
+}
+
 /** The reply to `POST /command`, whose body is the line that the visitor has typed. */
 export interface CommandReply {
   /** The reply as the command line prints it. For EXPLAIN, the JSON text. */

@@ -1,6 +1,6 @@
 import type { Explanation } from '../protocol/explain.ts';
 import type { TOKEN_HEADER } from './delivery.ts';
-import type { CommandReply, LiveCluster, NodeAction } from './live-cluster.ts';
+import type { CommandReply, LiveCluster, NodeAction, PastEvent } from './live-cluster.ts';
 
 const RETRY_MS = 500;
 /**
@@ -10,12 +10,12 @@ const RETRY_MS = 500;
 const SILENT_MS = 25_000;
 
 /** A copy of TOKEN_HEADER that the compiler checks, so that the browser needn't load that module. */
-const tokenHeader: typeof TOKEN_HEADER = 'dkvs-token';
+export const tokenHeader: typeof TOKEN_HEADER = 'dkvs-token';
 
 /**
  * Resolves a path against the page's URL. `fetch` refuses a relative one if the page's URL has a login.
  */
-const at = (path: string): URL => new URL(path, location.href);
+export const at = (path: string): URL => new URL(path, location.href);
 
 /** The page's client for the HTTP server that delivered it. */
 export class Server {
@@ -68,8 +68,16 @@ export class Server {
   }
 
   /** The slowest recent commands, the slowest first. */
-  async slowest(): Promise<readonly Explanation[]> {
-    const response = await fetch(at('slow'), { headers: this.headers, cache: 'no-store' });
+  slowest(): Promise<readonly Explanation[]> {
+    return this.get('slow');
+  }
+
+  past(): Promise<readonly PastEvent[]> {
+    return this.get('past');
+  }
+
+  private async get<T>(path: string): Promise<T> {
+    const response = await fetch(at(path), { headers: this.headers, cache: 'no-store' });
     if (!response.ok) throw new Error(await errorOf(response));
     return response.json();
   }
@@ -93,7 +101,7 @@ export class Server {
   }
 }
 
-async function errorOf(response: Response): Promise<string> {
+export async function errorOf(response: Response): Promise<string> {
   const text = (await response.text()).trim();
   return text === '' ? `The server answered ${response.status}.` : text;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { pageFiles } from '../../src/page/delivery.ts';
+import { clusterPageFiles, pageFiles } from '../../src/page/delivery.ts';
 import { importsOf, ROOT, sourcesBelow } from '../structure/sources.ts';
 
 describe('the files of the page', () => {
@@ -16,23 +16,27 @@ describe('the files of the page', () => {
       for (const { target } of imports) visit(target);
     };
     visit('src/page/main.ts');
+    visit('src/page/data/main.ts');
     const listed = pageFiles
       .filter(({ file }) => file.endsWith('.js'))
       .map(({ file }) => file.replace('build/', '').replace('.js', '.ts'));
     assert.deepEqual(listed.sort(), [...needed].sort());
   });
 
-  it('are smaller than 60 KB together', () => {
-    const bytes = pageFiles.map(({ file }) => statSync(join(ROOT, file)).size);
-    const sum = bytes.reduce((a, b) => a + b);
-    assert.ok(sum < 60 * 1024, `${sum} bytes`);
+  it('are smaller than 60 KB for the cluster, and 150 KB with the data page', () => {
+    const sizeOf = (files: typeof pageFiles) =>
+      files.reduce((sum, { file }) => sum + statSync(join(ROOT, file)).size, 0);
+    assert.ok(sizeOf(clusterPageFiles) < 60 * 1024, `${sizeOf(clusterPageFiles)} bytes`);
+    assert.ok(sizeOf(pageFiles) < 150 * 1024, `${sizeOf(pageFiles)} bytes`);
   });
 
   it('name each other without a leading slash, so that a proxy can put them below a path', () => {
-    const html = readFileSync(join(ROOT, 'src/page/index.html'), 'utf8');
+    const html = ['index', 'data']
+      .map((name) => readFileSync(join(ROOT, `src/page/${name}.html`), 'utf8'))
+      .join('');
     // The playground has files of its own.
     const links = [...html.matchAll(/(?:src|href)="(?!playground\/)([^"]+)"/g)];
-    const names = links.map(([, name]) => `/${name}`);
+    const names = links.map(([, name]) => `/${name}`.replace('/./', '/'));
     assert.ok(names.length > 2);
     for (const name of names)
       assert.ok(

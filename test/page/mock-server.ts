@@ -39,6 +39,7 @@ export class MockServer {
       });
     } else if (url === '/live') this.stream(response);
     else if (url === '/slow') response.end(JSON.stringify(this.slow));
+    else if (url === '/past') response.end('[]');
     else if (url === '/empty') response.end('<!doctype html><title>empty</title><p>empty');
     else deliver(url, response);
   });

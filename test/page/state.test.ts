@@ -94,7 +94,7 @@ describe('what happened', () => {
     const events = new EventDetector();
     const texts = (cluster: LiveCluster, atMs: number) =>
       events.compare(cluster, atMs).map(({ text }) => text);
-    assert.deepEqual(texts(calm, 0), ['n2 leads in term 5']);
+    assert.deepEqual(texts(calm, 0), []);
     assert.deepEqual(texts(calm, 40), []);
     assert.deepEqual(texts(election, 100), ['n2 was stopped', 'n3 asks for votes in term 6']);
     const pause = 'n3 was elected in term 6, after 250 ms without a leader';
@@ -107,13 +107,35 @@ describe('what happened', () => {
   });
 });
 
+describe('what happened before the page was opened', () => {
+  it('has the times of the nodes, and no election that the page has seen itself', () => {
+    const events = new EventDetector();
+    events.compare(calm, 0);
+    events.compare(elected, 40);
+    const past = [
+      { atMs: 1000, event: 'leader', member: 'n2', term: 5, witnesses: ['n2'] },
+      { atMs: 2000, event: 'peer-lost', member: 'n1', term: null, witnesses: ['n3', 'n2'] },
+      { atMs: 3000, event: 'leader', member: 'n3', term: 6, witnesses: ['n3'] },
+    ];
+    assert.deepEqual(
+      events.earlier(past, calm).map(({ at, text }) => `${at?.getTime()} ${text}`),
+      ['1000 n2 was elected in term 5', '2000 n2 and n3 lost the connection to n1'],
+    );
+  });
+
+  it('has no time for an election that no node remembers', () => {
+    const text = 'n2 was elected in term 5';
+    assert.deepEqual(new EventDetector().earlier([], calm), [{ at: null, kind: 'election', text }]);
+  });
+});
+
 describe('a node that starts again', () => {
   it('is not reported as missing before it answers', () => {
     const events = new EventDetector();
     const texts = (['runs', 'stopped', 'unreachable', 'runs', 'unreachable'] as const)
       .map((condition) => clusterOf(leader, node('n1', { condition })))
       .flatMap((cluster) => events.compare(cluster, 0).map(({ text }) => text));
-    assert.deepEqual(texts.slice(1), ['n1 was stopped', 'n1 runs again', 'n1 does not answer']);
+    assert.deepEqual(texts, ['n1 was stopped', 'n1 runs again', 'n1 does not answer']);
   });
 });
 

@@ -1,9 +1,10 @@
-import { formatMs } from '../format.ts';
-import type { LiveCluster, LiveCondition, LiveNode } from '../live-cluster.ts';
+import { formatList, formatMs } from '../format.ts';
+import type { LiveCluster, LiveCondition, LiveNode, PastEvent } from '../live-cluster.ts';
 import { leaderOf } from './roles.ts';
 
 export interface ClusterEvent {
-  readonly at: Date;
+  /** Null: it happened at an unknown time before the page was opened. */
+  readonly at: Date | null;
   readonly kind: 'election' | 'trouble' | 'recovery';
   readonly text: string;
 }
@@ -25,6 +26,8 @@ export class EventDetector {
   /** The last known leader and its term. */
   private leader: { readonly name: string; readonly term: number | null } | null = null;
   private leaderlessSinceMs: number | null = null;
+  /** The terms of the elections that `compare` has reported. */
+  private readonly reportedTerms = new Set<number | null>();
 
   /** @returns what is new, in order */
   compare(cluster: LiveCluster, nowMs: number): readonly ClusterEvent[] {
@@ -41,6 +44,21 @@ export class EventDetector {
     return found.sort((a, b) => isElection(a) - isElection(b)).map((one) => ({ at, ...one }));
   }
 
+  /**
+   * What happened before the page was opened, oldest first.
+   * @param first the first state that the page has seen
+   */
+  earlier(past: readonly PastEvent[], first: LiveCluster): readonly ClusterEvent[] {
+    const events = past
+      .filter(({ term }) => term === null || !this.reportedTerms.has(term))
+      .flatMap(eventOf);
+    const leader = leaderOf(first);
+    // Nodes of an older version remember nothing.
+    if (leader === null || past.some(({ term }) => term === leader.term)) return events;
+    const text = `${leader.name} was elected in term ${leader.term}`;
+    return [...events, { at: null, kind: 'election', text }];
+  }
+
   private electionIn(cluster: LiveCluster, nowMs: number): string | null {
     const leader = leaderOf(cluster);
     if (leader === null) {
@@ -53,10 +71,28 @@ export class EventDetector {
     this.leader = { name, term };
     this.leaderlessSinceMs = null;
     if (last?.name === name && last.term === term) return null;
-    if (last === null) return `${name} leads in term ${term}`;
-    const pause = pauseMs === null ? '' : `, after ${formatMs(pauseMs)} without a leader`;
+    if (this.before === null) return null;
+    this.reportedTerms.add(term);
+    // If the page has never seen a leader, it doesn't know when the pause began.
+    const pause =
+      pauseMs === null || last === null ? '' : `, after ${formatMs(pauseMs)} without a leader`;
     return `${name} was elected in term ${term}${pause}`;
   }
+}
+
+function eventOf({ atMs, event, member, term, witnesses }: PastEvent): readonly ClusterEvent[] {
+  const others = formatList(witnesses.toSorted());
+  const known = new Map<string, readonly [ClusterEvent['kind'], string]>([
+    ['leader', ['election', `${member} was elected in term ${term}`]],
+    ['recovered', ['recovery', `${member} started`]],
+    ['peer-lost', ['trouble', `${others} lost the connection to ${member}`]],
+    ['peer-connected', ['recovery', `${others} reconnected to ${member}`]],
+    ['disk-full', ['trouble', `${member} has no disk space left`]],
+    ['disk-ok', ['recovery', `${member} has disk space again`]],
+    ['rot', ['trouble', `${member} found its log corrupt`]],
+    ['reinstated', ['recovery', `${member} has a repaired log`]],
+  ]).get(event);
+  return known === undefined ? [] : [{ at: new Date(atMs), kind: known[0], text: known[1] }];
 }
 
 function changesOf(before: LiveNode, node: LiveNode): readonly Omit<ClusterEvent, 'at'>[] {

@@ -25,6 +25,19 @@ export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
     return name === null || address === null ? [] : { name, address, vote: member.flag('vote') };
   });
 
+/** The addresses of these nodes, and of all other members that they know. */
+export async function memberAddresses(
+  client: Client,
+  nodes: readonly SiteNode[],
+): Promise<readonly string[]> {
+  const known = await Promise.all(
+    nodes.map(({ address }) => askStatus(client, address).catch(() => null)),
+  );
+  const members = known.flatMap((status) => (status === null ? [] : membersIn(status)));
+  const others = members.filter((member) => nodes.every(({ name }) => name !== member.name));
+  return [...new Set([...nodes, ...others].map(({ address }) => address))];
+}
+
 /** What the page shows for a node that doesn't answer. */
 export const unknownNode = {
   trouble: null,

@@ -45,6 +45,18 @@ export function checkAction(request: IncomingMessage, scheme: string, token: str
   }
 }
 
+/**
+ * Refuses a request that a page of another site has caused, because the browser adds the visitor's login
+ * to it. Such a page can't set the token's header, not even an empty one, since this server allows no
+ * CORS. Unlike a comparison of `Origin` and `Host`, this also works behind a proxy.
+ * @throws HttpError
+ */
+export function checkOwnPage({ headers }: IncomingMessage): void {
+  const isOwn = (headers['sec-fetch-site'] ?? 'same-origin') === 'same-origin';
+  if (isOwn && headers[TOKEN_HEADER] !== undefined) return;
+  throw new HttpError(403, 'Only the page of this server may do this.');
+}
+
 /** Whether the request has the token from the link that `dkvs` printed. */
 export function hasToken(request: IncomingMessage, token: string): boolean {
   const given = request.headers[TOKEN_HEADER];

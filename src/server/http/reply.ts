@@ -11,6 +11,16 @@ const HEADERS = {
   'Cache-Control': 'no-store',
 } as const;
 
+export type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<void> | void;
+
+export interface Route {
+  readonly method: 'GET' | 'POST';
+  /** Marks a health check. Any client may request it, under any host name, because the reply isn't
+   *  sensitive. */
+  readonly isHealth?: boolean;
+  readonly handle: Handler;
+}
+
 /** A request that ends with an error. The text is for the visitor. */
 export class HttpError extends Error {
   readonly status: number;
@@ -45,13 +55,16 @@ export const sendJson = (response: ServerResponse, value: unknown): void =>
   send(response, 'application/json', JSON.stringify(value));
 
 /** @throws HttpError if the body is too long */
-export async function bodyOf(request: IncomingMessage): Promise<string> {
+export async function bodyOf(
+  request: IncomingMessage,
+  bytesMax: number = httpLimits.bodyBytesMax,
+): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     length += chunk.length;
-    if (length > httpLimits.bodyBytesMax) {
-      const message = `The body may have at most ${httpLimits.bodyBytesMax} bytes.`;
+    if (length > bytesMax) {
+      const message = `The body may have at most ${bytesMax} bytes.`;
       throw new HttpError(413, message, { Connection: 'close' });
     }
     chunks.push(chunk);

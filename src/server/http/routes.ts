@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../client/client.ts';
 import { PLAYGROUND_POLICY } from '../../page/delivery.ts';
 import type { CommandReply, NodeAction } from '../../page/live-cluster.ts';
+import { DataRoutes } from './data/data-routes.ts';
 import { httpLimits } from './limits.ts';
 import { LiveFeed } from './live-feed.ts';
 import { LivePage } from './live-page.ts';
@@ -14,21 +15,22 @@ import {
   loadPlaygroundFile,
   PLAYGROUND_PATH,
 } from './page-files.ts';
-import { bodyOf, HttpError, send, sendJson, sendText, setCommonHeaders } from './reply.ts';
+import { pastEvents } from './past-events.ts';
+import {
+  bodyOf,
+  type Handler,
+  HttpError,
+  type Route,
+  send,
+  sendJson,
+  sendText,
+  setCommonHeaders,
+} from './reply.ts';
 import type { LocalCluster, Site } from './site.ts';
 import { slowestCommands } from './slow-commands.ts';
-import { accessErrorOf, Visitors } from './visitors.ts';
+import { accessErrorOf, loginOf, Visitors } from './visitors.ts';
 
 type Reply = ServerResponse<IncomingMessage>;
-type Handler = (request: IncomingMessage, response: Reply) => Promise<void> | void;
-
-interface Route {
-  readonly method: 'GET' | 'POST';
-  /** Marks a health check. Any client may request it, under any host name, because the reply isn't
-   *  sensitive. */
-  readonly isHealth?: boolean;
-  readonly handle: Handler;
-}
 
 const ACTIONS: Readonly<Record<NodeAction, true>> = {
   kill: true,
@@ -68,6 +70,8 @@ export class Routes {
     this.routes = new Map([
       ['/live', get((request, response) => this.live(request, response))],
       ['/slow', get((request, response) => this.slow(request, response))],
+      ['/past', get((request, response) => this.past(request, response))],
+      ...new DataRoutes(site, scheme, this.visitors).routes,
       ['/metrics', get((request, response) => this.metrics(request, response))],
       ['/health/live', health((_, response) => sendText(response, 'ok'))],
       ['/health/ready', check(() => site.whyNotReady())],
@@ -222,6 +226,12 @@ export class Routes {
     });
   }
 
+  private async past(request: IncomingMessage, response: Reply): Promise<void> {
+    await this.withClient(request, async (client) => {
+      sendJson(response, await pastEvents(client, this.site.nodes));
+    });
+  }
+
   private async metrics(request: IncomingMessage, response: Reply): Promise<void> {
     await this.withClient(request, async (client) => {
       const answers = await Promise.allSettled(
@@ -269,8 +279,6 @@ const pathOf = ({ url = '' }: IncomingMessage): string =>
   url.replace(/^https?:\/\/[^/?]*/i, '').replace(/\?.*$/s, '') || '/';
 
 const isAction = (text: string): text is NodeAction => Object.hasOwn(ACTIONS, text);
-
-const loginOf = ({ headers }: IncomingMessage): string => headers.authorization ?? '';
 
 /** Returns an error about the login or the permissions of the visitor. @throws any other */
 function refusalOnly(error: unknown): unknown {

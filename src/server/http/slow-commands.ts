@@ -3,7 +3,7 @@ import type { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import type { Explanation } from '../../protocol/explain.ts';
 import { httpLimits } from './limits.ts';
-import { askStatus, membersIn } from './node-status.ts';
+import { memberAddresses } from './node-status.ts';
 import type { SiteNode } from './site.ts';
 
 const COMMANDS_MAX = 50;
@@ -14,13 +14,8 @@ export async function slowestCommands(
   client: Client,
   nodes: readonly SiteNode[],
 ): Promise<readonly Explanation[]> {
-  const known = await Promise.all(
-    nodes.map(({ address }) => askStatus(client, address).catch(() => null)),
-  );
-  const members = known.flatMap((status) => (status === null ? [] : membersIn(status)));
-  const others = members.filter((member) => nodes.every(({ name }) => name !== member.name));
-  const addresses = new Set([...nodes, ...others].map(({ address }) => address));
-  const lists = await Promise.all([...addresses].map((address) => recentOf(client, address)));
+  const addresses = await memberAddresses(client, nodes);
+  const lists = await Promise.all(addresses.map((address) => recentOf(client, address)));
   return lists
     .flat()
     .sort((a, b) => b.totalUs - a.totalUs)

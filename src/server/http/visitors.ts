@@ -1,21 +1,27 @@
+import type { IncomingMessage } from 'node:http';
 import { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
-import { givenLogin } from '../../client/nodes/login.ts';
+import { DEFAULT_USER, givenLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
 import { httpLimits } from './limits.ts';
 import { HttpError } from './reply.ts';
 import type { Site } from './site.ts';
 
-/** A client with the login of a visitor. Requests share it. */
-export interface Visit {
+interface Access {
   readonly client: Client;
+  /** The user of the client; null if it has only the access that needs no login. */
+  readonly user: string | null;
+}
+
+/** A client with the login of a visitor. Requests share it. */
+export interface Visit extends Access {
   /** Must be called once, when the visitor no longer needs the client. */
   release(): void;
 }
 
 interface Entry {
   /** Resolves once a node has checked the password, or didn't answer in time. */
-  readonly client: Promise<Client>;
+  readonly access: Promise<Access>;
   users: number;
   isForgotten: boolean;
   readonly timer: NodeJS.Timeout;
@@ -44,7 +50,7 @@ export class Visitors {
     };
     entry.users++;
     try {
-      return { client: await entry.client, release };
+      return { ...(await entry.access), release };
     } catch (error) {
       this.forget(authorization);
       release();
@@ -63,9 +69,9 @@ export class Visitors {
   }
 
   close(): void {
-    for (const [authorization, { client }] of this.entries) {
+    for (const [authorization, { access }] of this.entries) {
       this.forget(authorization);
-      void close(client);
+      void close(access);
     }
   }
 
@@ -74,9 +80,12 @@ export class Visitors {
     if (this.entries.size >= httpLimits.loginsMax) {
       throw new HttpError(503, 'Too many users at the same time. Try again in a minute.');
     }
-    const client = login === null ? Promise.resolve(this.clientWith(null)) : this.logIn(login);
+    const access =
+      login === null
+        ? Promise.resolve({ client: this.clientWith(null), user: null })
+        : this.logIn(login);
     const timer = setTimeout(() => this.forget(authorization), httpLimits.loginMs).unref();
-    const entry = { client, users: 0, isForgotten: false, timer };
+    const entry = { access, users: 0, isForgotten: false, timer };
     this.entries.set(authorization, entry);
     return entry;
   }
@@ -91,19 +100,30 @@ export class Visitors {
    * it, the visitor gets anonymous access.
    * @throws HttpError if the nodes allow no anonymous access
    */
-  private async logIn(login: Login): Promise<Client> {
+  private async logIn(login: Login): Promise<Access> {
     const client = this.clientWith(login);
     const refusal = await this.greet(client).then(() => null, refusalAmong);
-    if (refusal === null) return client;
+    if (refusal === null) {
+      return { client, user: (await this.provesNothing(login)) ? null : login.user };
+    }
     client.close();
     const anonymous = this.clientWith(null);
     const isOpen = await this.greet(anonymous).then(
       () => true,
       () => false,
     );
-    if (isOpen) return anonymous;
+    if (isOpen) return { client: anonymous, user: null };
     anonymous.close();
     throw refusal;
+  }
+
+  /** The user `default` accepts every password, unless the nodes refuse clients without a login. */
+  private async provesNothing({ user }: Login): Promise<boolean> {
+    if (user !== DEFAULT_USER) return false;
+    const anonymous = this.clientWith(null);
+    const refusal = await this.greet(anonymous).then(() => null, refusalAmong);
+    anonymous.close();
+    return refusal === null;
   }
 
   /** Resolves once a node has accepted the login of the client. @throws AggregateError */
@@ -122,14 +142,14 @@ export class Visitors {
 const refusalAmong = ({ errors }: AggregateError): HttpError | null =>
   errors.map(accessErrorOf).find((error) => error !== null) ?? null;
 
-function closeIfUnused({ client, isForgotten, users }: Entry): void {
-  if (isForgotten && users === 0) void close(client);
+function closeIfUnused({ access, isForgotten, users }: Entry): void {
+  if (isForgotten && users === 0) void close(access);
 }
 
 /** Closes the client. One whose login was refused is closed already. */
-const close = (client: Promise<Client>): Promise<void> => {
-  return client.then(
-    (opened) => opened.close(),
+const close = (access: Promise<Access>): Promise<void> => {
+  return access.then(
+    ({ client }) => client.close(),
     () => {},
   );
 };
@@ -144,7 +164,9 @@ function loginIn(authorization: string): Login {
   return givenLogin(bytes.toString('utf8', 0, colon), password);
 }
 
-const needsLogin = (message: string): HttpError =>
+export const loginOf = ({ headers }: IncomingMessage): string => headers.authorization ?? '';
+
+export const needsLogin = (message: string): HttpError =>
   new HttpError(401, message, { 'WWW-Authenticate': 'Basic realm="DKVS", charset="UTF-8"' });
 
 /** The user is known, but may not do this. */

@@ -125,7 +125,9 @@ describe('the live page in a browser', { skip: missingTool('chromium') }, () => 
         return `${element!.getAttribute('aria-label') ?? element!.textContent}${isSeen ? '' : ' (not seen)'}`;
       });
     await page.keyboard.press('Tab');
-    assert.equal(await focused(), 'Open the playground');
+    assert.equal(await focused(), 'Data');
+    await page.keyboard.press('Tab');
+    assert.equal(await focused(), 'Playground');
     await page.keyboard.press('Tab');
     assert.equal(await focused(), 'n1');
     await page.keyboard.press('Enter');

@@ -1,0 +1,83 @@
+import type { Bytes } from './messages.ts';
+
+/** Converts between bytes and what people read or type. */
+
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+export function bytesOfText(text: string): Bytes {
+  let bytes = '';
+  for (const byte of new TextEncoder().encode(text)) bytes += String.fromCharCode(byte);
+  return bytes;
+}
+
+function decoded(bytes: Bytes): string | null {
+  if (!/[\x80-\xff]/.test(bytes)) return bytes;
+  const array = new Uint8Array(bytes.length);
+  for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
+  try {
+    return decoder.decode(array);
+  } catch {
+    return null;
+  }
+}
+
+/** @returns null for binary data: bytes that aren't UTF-8, or control characters besides tabs and line
+ *  ends */
+export function textOf(bytes: Bytes): string | null {
+  const text = decoded(bytes);
+  return text === null || /[^\P{Cc}\t\n\r]/u.test(text) ? null : text;
+}
+
+const hexOfByte = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
+
+/** `00 ff 41` */
+export const hexOf = (bytes: Bytes): string => Array.from(bytes, hexOfByte).join(' ');
+
+/** @returns null if the text isn't pairs of hexadecimal digits */
+export function bytesOfHex(text: string): Bytes | null {
+  const digits = text.replace(/\s+/g, '');
+  if (digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits)) return null;
+  return digits.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)));
+}
+
+/** A part of a name as the page shows it. */
+export interface Piece {
+  readonly text: string;
+  /** The text stands for bytes that can't be shown, such as `\x00`. */
+  readonly isEscape: boolean;
+}
+
+/** One character of UTF-8, if it is valid; otherwise one byte. */
+const CHARACTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|./gs;
+/** Characters that are invisible, or that change the direction of the text around them. */
+const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
+const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
+
+/** Bytes on one line. Every byte is visible, so two different keys never look the same because of one. */
+export function piecesOf(bytes: Bytes): readonly Piece[] {
+  const pieces: { text: string; isEscape: boolean }[] = [];
+  for (const [character] of bytes.matchAll(CHARACTER)) {
+    const plain = decoded(character);
+    const isEscape = plain === null || INVISIBLE.test(plain);
+    const text = isEscape
+      ? (SHORT_ESCAPES[character] ?? character.replace(/./gs, (byte) => `\\x${hexOfByte(byte)}`))
+      : plain;
+    const last = pieces.at(-1);
+    if (last?.isEscape === isEscape) last.text += text;
+    else pieces.push({ text, isEscape });
+  }
+  return pieces;
+}
+
+/** The bytes of a search, in which `\x00` stands for one byte. */
+export const bytesOfSearch = (text: string): Bytes =>
+  bytesOfText(text).replace(/\\x([0-9a-f]{2})/gi, (_, pair) => bytesOfHex(pair)!);
+
+/** A pattern that matches only these bytes. */
+export const literal = (bytes: Bytes): Bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
+
+/** A search with a `*` is a pattern of Redis. Any other finds the names that contain it. */
+export function patternOf(search: string): Bytes {
+  if (search === '') return '';
+  return search.includes('*') ? bytesOfSearch(search) : `*${literal(bytesOfSearch(search))}*`;
+}

@@ -1,0 +1,44 @@
+import { at, errorOf, tokenHeader } from '../server.ts';
+import type { DataAccess, DataCalls, QueryOf, ReplyOf } from './messages.ts';
+
+const TIMEOUT_MS = 30_000;
+
+/** A request that has failed. The message is for the visitor. */
+export class DataError extends Error {
+  /** The HTTP status; 0 if the server didn't answer. */
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+
+  /** The nodes have refused this request. Others may work. */
+  get isRefusal(): boolean {
+    return this.status === 403 || this.status === 422;
+  }
+}
+
+async function request<Reply>(name: string, body: string | null): Promise<Reply> {
+  const response = await fetch(at(`data/${name}`), {
+    method: body === null ? 'GET' : 'POST',
+    // Even without a token, the header shows the server that the request comes from its own page.
+    headers: { [tokenHeader]: location.hash.slice(1) },
+    body,
+    cache: 'no-store',
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  }).catch(() => {
+    throw new DataError(0, 'The server of this page doesn’t answer.');
+  });
+  if (!response.ok) throw new DataError(response.status, await errorOf(response));
+  return response.json();
+}
+
+/** @param how with `login`, the browser asks for a user and a password if they are missing */
+export const askAccess = (how: 'access' | 'login'): Promise<DataAccess> => request(how, null);
+
+/** @throws DataError */
+export const ask = <Name extends keyof DataCalls>(
+  name: Name,
+  query: QueryOf<Name>,
+): Promise<ReplyOf<Name>> => request(name, JSON.stringify(query));

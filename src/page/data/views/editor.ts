@@ -1,0 +1,167 @@
+import { button, element } from '../../views/dom.ts';
+import { bytesOfHex, bytesOfText, hexOf, textOf } from '../bytes.ts';
+import { ask, DataError } from '../data-server.ts';
+import type { Field, Form } from '../edit-forms.ts';
+import type { Bytes, Conflict, Edit, JobEdit } from '../messages.ts';
+import { bytesLine } from './parts.ts';
+
+/** Opens a form, and tells the page once its edit was applied. */
+export type OpenForm = (form: Form, onSaved?: (values: readonly Bytes[]) => void) => void;
+
+/** The buttons at the end of a row, each with its form. There are none if the visitor can't edit. */
+export function rowActions(open: OpenForm | null, ...forms: readonly Form[]): HTMLElement | '' {
+  if (open === null) return '';
+  const buttons = forms.map((form) => {
+    const text = form.verb === 'Save' ? 'Edit' : form.verb;
+    return button(text === 'Delete' ? 'link danger' : 'link', text, () => open(form));
+  });
+  return element('div', 'row-actions', ...buttons);
+}
+
+/** An input for any bytes, as text or as hex. */
+class FieldInput {
+  readonly element: HTMLElement;
+  private readonly field: Field;
+  private readonly input: HTMLInputElement | HTMLTextAreaElement;
+  private readonly toggle = button('link', '', () => this.switchFormat());
+  private isHex = false;
+  /** The value's lines end with CR LF. A browser turns those into LF, so they are restored. */
+  private hasCrLf = false;
+
+  constructor(field: Field) {
+    this.field = field;
+    this.input = element(field.kind === 'value' ? 'textarea' : 'input');
+    this.input.spellcheck = false;
+    this.input.autocapitalize = 'off';
+    this.input.setAttribute('aria-label', field.label);
+    this.toggle.hidden = field.kind === 'number';
+    const hint = field.hint === undefined ? '' : element('p', 'hint', field.hint);
+    const label = element('span', 'label', field.label);
+    this.element = element('div', 'field', label, this.input, this.toggle, hint);
+    this.fill(field.value, false);
+  }
+
+  /** @throws Error if the hex is invalid */
+  get bytes(): Bytes {
+    const { value } = this.input;
+    if (this.field.kind === 'number') return bytesOfText(value.trim());
+    const bytes = this.isHex
+      ? bytesOfHex(value)
+      : bytesOfText(this.hasCrLf ? value.replaceAll('\n', '\r\n') : value);
+    if (bytes === null) throw new Error(`${this.field.label}: hex needs two digits for each byte.`);
+    return bytes;
+  }
+
+  private switchFormat(): void {
+    const bytes = this.isHex ? bytesOfHex(this.input.value) : this.bytes;
+    if (bytes !== null) this.fill(bytes, !this.isHex);
+    this.input.focus();
+  }
+
+  /** Bytes that wouldn't come back unchanged from a text are shown as hex. */
+  private fill(bytes: Bytes, wantsHex: boolean): void {
+    this.hasCrLf = bytes.includes('\r\n');
+    this.isHex = false;
+    this.input.value = wantsHex ? '' : (textOf(bytes) ?? '');
+    this.isHex = wantsHex || this.bytes !== bytes;
+    if (this.isHex) this.input.value = hexOf(bytes);
+    this.toggle.textContent = this.isHex ? 'Hex: edit as text' : 'Edit as hex';
+  }
+}
+
+/** A modal dialog with a form. Live updates of the page don't touch what the visitor types. */
+export class Editor {
+  private readonly dialog = element('dialog');
+  private readonly onSaved: (values: readonly Bytes[]) => void;
+  private readonly fields = element('div', 'fields');
+  private readonly problem = element('div', 'problem');
+  private readonly submit = element('button');
+  private readonly more = button('link', 'Another field', () => this.add(this.form.repeated!));
+  private form: Form;
+  private inputs: FieldInput[] = [];
+  /** The newer value that the visitor has seen after a conflict, and may overwrite. */
+  private newer: Bytes | null = null;
+
+  /** @param choice shown above the fields; it may call `use` */
+  constructor(form: Form, onSaved: (values: readonly Bytes[]) => void, choice: Node | '' = '') {
+    this.form = form;
+    this.onSaved = onSaved;
+    const subject = form.subject === '' ? '' : element('p', 'subject', bytesLine(form.subject));
+    const cancel = button('', 'Cancel', () => this.dialog.close());
+    const buttons = element(
+      'div',
+      'toolbar',
+      this.more,
+      element('span', 'gap'),
+      cancel,
+      this.submit,
+    );
+    const title = element('h2', '', form.title);
+    const body = element('form', '', title, subject, choice, this.fields, this.problem, buttons);
+    body.addEventListener('submit', (event) => {
+      event.preventDefault();
+      void this.save();
+    });
+    this.problem.setAttribute('role', 'alert');
+    this.dialog.setAttribute('aria-label', form.title);
+    this.dialog.append(body);
+    this.dialog.addEventListener('close', () => this.dialog.remove());
+    this.use(form, 0);
+    document.body.append(this.dialog);
+    this.dialog.showModal();
+    this.fields.querySelector<HTMLElement>('input, textarea')?.focus();
+  }
+
+  /** Changes to another form. @param kept how many of the first fields stay as they are */
+  use(form: Form, kept: number): void {
+    this.form = form;
+    for (const input of this.inputs.splice(kept)) input.element.remove();
+    this.add(form.fields.slice(kept));
+    this.more.hidden = (form.repeated ?? []).length === 0;
+    this.submit.textContent = form.verb;
+    this.submit.className = form.verb === 'Delete' ? 'primary danger' : 'primary';
+  }
+
+  private add(fields: readonly Field[]): void {
+    const inputs = fields.map((field) => new FieldInput(field));
+    this.inputs.push(...inputs);
+    this.fields.append(...inputs.map((input) => input.element));
+  }
+
+  private async save(): Promise<void> {
+    this.submit.disabled = true;
+    this.problem.replaceChildren();
+    try {
+      const values = this.inputs.map(({ bytes }) => bytes);
+      const conflict = await this.send(this.form.edit(values));
+      if (conflict === null) {
+        this.dialog.close();
+        this.onSaved(values);
+      } else this.showConflict(conflict);
+    } catch (error) {
+      const isUnknown = error instanceof DataError && error.status === 0;
+      this.problem.append(
+        (error as Error).message,
+        isUnknown ? ' The change may have been saved.' : '',
+      );
+    }
+    this.submit.disabled = false;
+  }
+
+  private send(edit: Edit | JobEdit): Promise<Conflict | null> {
+    if ('action' in edit) return ask('job', edit);
+    const checks = edit.checks.map((one) => ({ ...one, expected: this.newer ?? one.expected }));
+    return ask('edit', { ...edit, checks });
+  }
+
+  private showConflict({ check, found }: Conflict): void {
+    const { canOverwrite = false, conflicts } = this.form;
+    const what = found === null ? 'deleted' : 'changed';
+    const text = `Another client has ${what} this meanwhile, so nothing was saved.`;
+    this.problem.append(conflicts?.[check] ?? text);
+    if (!canOverwrite || found === null) return;
+    this.newer = found;
+    this.problem.append(element('p', '', 'It is now: ', bytesLine(found)));
+    this.submit.textContent = 'Overwrite';
+  }
+}

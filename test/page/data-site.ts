@@ -1,0 +1,112 @@
+import {
+  type Browser,
+  type BrowserContextOptions,
+  chromium,
+  type Locator,
+  type Page,
+} from 'playwright-core';
+import { type Client, connect } from '../../src/api/client.ts';
+import { argumentsOf, type Plain, plainOf } from '../../src/server/http/data/node-reader.ts';
+import { Operator } from '../real/operator.ts';
+import { pathOfTool } from '../tools.ts';
+import { PATIENCE_MS, until } from '../until.ts';
+
+/** A real local cluster of one node with its live page, and a browser. */
+export class DataSite {
+  /** The window that `open` has opened last. */
+  page!: Page;
+  /** Errors of the page's scripts, requests to other hosts, and what the security policy has blocked. */
+  readonly offences: string[] = [];
+  readonly address: string;
+  readonly origin: string;
+  readonly token: string;
+  readonly client: Client;
+  private readonly operator: Operator;
+  private readonly browser: Browser;
+
+  private constructor(operator: Operator, browser: Browser, link: URL) {
+    this.operator = operator;
+    this.browser = browser;
+    this.origin = link.origin;
+    this.token = link.hash.slice(1);
+    this.address = operator.address(0);
+    this.client = connect([this.address], { deadlineMs: PATIENCE_MS });
+  }
+
+  static async start(): Promise<DataSite> {
+    const operator = await Operator.create();
+    const port = Number(operator.address(0).split(':')[1]);
+    const cluster = operator.type(`dkvs cluster --nodes 1 --port ${port} --http=${port + 5}`);
+    const options = { executablePath: pathOfTool('chromium')!, timeout: PATIENCE_MS };
+    const browser = await chromium.launch(options);
+    await cluster.prints(/Ctrl-C stops/);
+    return new DataSite(operator, browser, new URL(/http:\S+#\S+/.exec(cluster.output)![0]));
+  }
+
+  async close(): Promise<void> {
+    this.client.close();
+    await this.browser.close();
+    await this.operator.close();
+  }
+
+  /** Runs a command as another client. Each character is one byte. */
+  async run(...command: readonly string[]): Promise<Plain> {
+    return plainOf(await this.client.command([command[0]!, ...argumentsOf(command.slice(1))]));
+  }
+
+  /** Opens a new window in place of the last one. */
+  async open(path = `/data#${this.token}`, options: BrowserContextOptions = {}): Promise<Page> {
+    await this.page?.context().close();
+    const page = await this.browser.newPage({ reducedMotion: 'reduce', ...options });
+    page.setDefaultTimeout(PATIENCE_MS);
+    page.on('pageerror', (error) => this.offences.push(String(error)));
+    page.on('request', (request) => {
+      if (!request.url().startsWith(this.origin)) this.offences.push(request.url());
+    });
+    page.on('console', (message) => {
+      const isStatus = message.text().startsWith('Failed to load resource');
+      if (message.type() === 'error' && !isStatus) this.offences.push(message.text());
+    });
+    await page.goto(this.origin + path);
+    this.page = page;
+    return page;
+  }
+
+  /** The row of a key, folder or queue in the tree. */
+  row(label: string): Locator {
+    const name = this.page.locator('.bytes').getByText(label, { exact: true });
+    return this.page.locator('#tree button', { has: name });
+  }
+
+  /** Waits until the texts of these elements are the expected ones. */
+  async shows(selector: string, expected: readonly string[]): Promise<void> {
+    let found: readonly string[] = [];
+    const areThere = async () => {
+      found = await this.page.locator(selector).allTextContents();
+      return found.length === expected.length && found.every((text, i) => text === expected[i]);
+    };
+    await until(areThere, () => `${JSON.stringify(expected)}, not ${JSON.stringify(found)}`);
+  }
+
+  /** Clicks a button on the right side. @param row a text in the button's row of a table */
+  async click(name: string, row?: string): Promise<void> {
+    const detail = this.page.locator('#detail');
+    const place = row === undefined ? detail : detail.locator('tr:not(.opened)', { hasText: row });
+    await place.getByText(name, { exact: true }).click();
+  }
+
+  /** Fills the open form, and sends it. */
+  async send(values: Readonly<Record<string, string>> = {}): Promise<void> {
+    const dialog = this.page.locator('dialog');
+    for (const [label, value] of Object.entries(values)) {
+      await dialog.locator(`[aria-label="${label}"]`).last().fill(value);
+    }
+    await dialog.locator('.primary').click();
+  }
+
+  /** Like `send`, and waits until the edit has been applied. */
+  async save(values: Readonly<Record<string, string>> = {}): Promise<void> {
+    await this.send(values);
+    await this.shows('dialog .problem', []);
+  }
+}
