@@ -72,6 +72,10 @@ export const LEVEL_WITH = {
   markedResults: 8,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: 8,
+  /** XREADGROUP … CLAIM. */
+  claimingReads: 8,
+  /** Every command that creates or replaces a key publishes that, and HSETEX a field that it deletes. */
+  completeKeyEvents: 8,
   /** Above `maxmemory`, an entry that takes an element from a collection may add a few bytes. */
   maxmemoryMargin: 8,
   /** TIME in scripts counts microseconds, and never returns the same time twice. */

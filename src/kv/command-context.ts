@@ -334,6 +334,8 @@ export class CommandContext extends ReplicatedState {
       const item = isSmall
         ? { type, value: stored, large: null }
         : { type, value: summaryOf(stored), large: stored };
+      if (!keepsDeadline && this.hasCompleteKeyEvents)
+        this.notifyOverwritten(key, this.currentKeyspace.typeOf(key), type);
       this.put(key, item, (keepsDeadline ? this.deadlineOf(key) : null) ?? NO_DEADLINE);
     } else {
       const { set } = this.eventNames;

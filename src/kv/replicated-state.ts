@@ -333,7 +333,7 @@ export class ReplicatedState {
         if (code === EXPIRED) this.expired++;
     }
     const { awaitedKeys } = this;
-    if (awaitedKeys.names.size > 0) {
+    if (awaitedKeys.count > 0) {
       if (code === FLUSHALL) awaitedKeys.allChanged();
       else awaitedKeys.changed(byteString(key, keyFrom, keyTo));
     }
@@ -384,14 +384,24 @@ export class ReplicatedState {
       this.notifyKeyEvent('g', deadlineMs === NO_DEADLINE ? 'persist' : 'expire', key);
     else if (code === EXPIRED) this.notifyKeyEvent('x', 'expired', key);
     else if (code === DEL && del !== null) this.notifyKeyEvent('g', del, key);
-    else if ((code === SET || code === UPDATE) && set !== null) {
-      if (typeBefore === undefined) this.notifyKeyEvent('n', 'new', key);
-      else if (set === 'set') {
-        this.notifyKeyEvent('o', 'overwritten', key);
-        if (typeBefore !== type) this.notifyKeyEvent('c', 'type_changed', key);
-      }
-      this.notifyKeyEvent(groupOf(type), set, key);
+    else if (code === SET || code === UPDATE) {
+      const isNew = typeBefore === undefined && (set !== null || this.hasCompleteKeyEvents);
+      if (isNew) this.notifyKeyEvent('n', 'new', key);
+      if (set === 'set') this.notifyOverwritten(key, typeBefore, type);
+      if (set !== null) this.notifyKeyEvent(groupOf(type), set, key);
     }
+  }
+
+  /** Whether key events are on, and include those that older builds leave out. */
+  get hasCompleteKeyEvents(): boolean {
+    return this.parts.keyEvents !== 0 && this.level >= LEVEL_WITH.completeKeyEvents;
+  }
+
+  /** Publishes that a value replaces another as a whole. @param before undefined: the key is new */
+  notifyOverwritten(key: Uint8Array, before: ValueType | undefined, after: ValueType): void {
+    if (before === undefined) return;
+    this.notifyKeyEvent('o', 'overwritten', key);
+    if (typeName(before) !== typeName(after)) this.notifyKeyEvent('c', 'type_changed', key);
   }
 
   /** Publishes an event of a key, if the cluster is set to do so. */

@@ -13,7 +13,8 @@ import type { Changes, KeyVisitor } from './changes/history.ts';
 import { PLAIN_EVENTS } from './changes/key-events.ts';
 import type { Publications } from './changes/publications.ts';
 import type { ValueType } from './collections/value-type.ts';
-import { CommandContext, type ElementCount } from './command-context.ts';
+import { CommandContext } from './command-context.ts';
+import { KeySupply } from './commands/blocking/supply.ts';
 import {
   type CommandSession,
   findOperation,
@@ -22,12 +23,7 @@ import {
   userOf,
 } from './commands/command.ts';
 import { run } from './commands/definition.ts';
-import {
-  type AnyOperation,
-  type Command,
-  definitionOf,
-  definitionWithCode,
-} from './commands/definitions.ts';
+import { type AnyOperation, definitionWithCode } from './commands/definitions.ts';
 import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
@@ -200,19 +196,14 @@ export class StateMachine {
     return this.state.awaitedKeys;
   }
 
-  /** Whether a waiting read of streams would return something now. */
-  finds(command: Command): boolean {
-    return definitionOf(command).finds?.(this.state, command) ?? true;
+  /** What a key has for the commands that wait for it. */
+  supplyOf(key: Uint8Array): KeySupply {
+    return new KeySupply(this.state, key);
   }
 
   /** Whether the key exists and has a value of another type. */
   hasOtherType(key: Uint8Array, type: ValueType): boolean {
     return this.state.hasOtherType(key, type);
-  }
-
-  /** The type of a key's collection, and its number of elements. */
-  elementsOf(key: Uint8Array): ElementCount {
-    return this.state.elementsOf(key);
   }
 
   /** Reads the change feed from a revision on (`History.read`). */

@@ -32,6 +32,7 @@ const lines = [
   ...['GEORADIUSBYMEMBER zset 0 500 KM ASC WITHCOORD WITHDIST'],
   ...['ZRANDMEMBER zset -200000 WITHSCORES', `ZMPOP 1 zset MIN COUNT ${COUNT}`],
   ...['XRANGE stream - +', 'XGROUP CREATE stream g 0', 'XREADGROUP GROUP g c STREAMS stream >'],
+  ...['XREADGROUP GROUP g d CLAIM 0 STREAMS stream >'],
   ...[`XPENDING stream g - + ${COUNT}`, 'XINFO STREAM stream FULL COUNT 0'],
   ...['XTRIM stream MAXLEN 0 DELREF', `SPOP set ${COUNT}`, `LPOP list ${COUNT}`],
 ];

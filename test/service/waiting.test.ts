@@ -482,6 +482,80 @@ describe('clients that wait for entries of a stream', () => {
     assert.deepEqual(replies(world, consumers[2]!), ['[[$s [[$3-0 [$f $v]]]]]']);
   });
 
+  test('several entries wake as many consumers as they are enough for, at once', () => {
+    const { world, leader } = started(33);
+    const other = world.client(leader);
+    other.ask('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+    const consumers = ['a', 'b', 'c'].map((name) =>
+      waiting(
+        world,
+        leader,
+        ...`XREADGROUP GROUP g ${name} COUNT 2 BLOCK 0 STREAMS s >`.split(' '),
+      ),
+    );
+    const { lastIndex } = leader.replica!.view;
+    other.ask('EVAL', "for i = 1, 3 do redis.call('XADD', 's', i, 'f', 'v') end", '0');
+    world.run(1000);
+    const ids = consumers.map((each) => replies(world, each, 0).join().match(/\d-0/g));
+    assert.deepEqual(ids, [['1-0', '2-0'], ['3-0'], null]);
+    assert.equal(leader.replica!.view.lastIndex, lastIndex + 3);
+  });
+
+  for (const follower of ['redirect', 'proxy'] as const) {
+    test(`a consumer with CLAIM gets an entry once it has been idle long enough (${follower})`, () => {
+      const { world, leader } = started(34, follower);
+      const node = follower === 'proxy' ? world.nodes.find((each) => each !== leader)! : leader;
+      const other = world.client(leader);
+      other.ask('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+      const consumer = (name: string, options: string) =>
+        waiting(world, node, ...`XREADGROUP GROUP g ${name} BLOCK 0 ${options} s >`.split(' '));
+      const first = consumer('a', 'STREAMS');
+      world.run(100);
+      const patient = consumer('b', 'CLAIM 60000 STREAMS');
+      const eager = ['c', 'd'].map((name) => consumer(name, 'CLAIM 3000 STREAMS'));
+      world.run(5000);
+      other.ask('XADD', 's', '1-0', 'f', 'v');
+      assert.deepEqual(replies(world, first), ['[[$s [[$1-0 [$f $v]]]]]']);
+      for (const [i, next] of eager.entries()) {
+        world.run(100);
+        const { lastIndex } = leader.replica!.view;
+        world.run(2800);
+        assert.equal(leader.replica!.view.lastIndex, lastIndex, 'the log is at rest');
+        const expected = new RegExp(`\\$1-0 .* :30\\d\\d :${i + 1}\\]`);
+        assert.match(replies(world, next)[0]!, expected);
+      }
+      other.ask('XCLAIM', 's', 'g', 'a', '0', '1-0', 'IDLE', '59000', 'JUSTID');
+      assert.match(replies(world, patient)[0]!, /\$1-0 .* :600\d\d :3\]/);
+    });
+  }
+
+  test('a consumer with CLAIM makes no attempts for entries that are acknowledged or deleted', () => {
+    const { world, leader } = started(35);
+    const other = world.client(leader);
+    const ask = (line: string) => other.ask(...line.split(' '));
+    for (const line of ['XADD s 1 f v', 'XADD s 2 f v', 'XGROUP CREATE s g 0']) ask(line);
+    ask('XREADGROUP GROUP g a STREAMS s >');
+    const words = 'XREADGROUP GROUP g b BLOCK 9000 CLAIM 1000 STREAMS s >'.split(' ');
+    const consumer = waiting(world, leader, ...words);
+    for (const line of ['XACK s g 1', 'XDEL s 2']) ask(line);
+    world.run(2000); // one attempt finds out about the deleted entry
+    const { lastIndex } = leader.replica!.view;
+    world.run(8000);
+    assert.deepEqual(replies(world, consumer), ['(nil)']);
+    assert.equal(leader.replica!.view.lastIndex, lastIndex);
+  });
+
+  test('CLAIM needs the permission for its stream, also in a script', () => {
+    const { world, leader } = started(36);
+    const client = world.client(leader);
+    const ask = (line: string) => client.ask(...line.split(' '));
+    ask('ACL SETUSER ann on >pw ~own +@all');
+    assert.equal(ask('AUTH ann pw'), '+OK');
+    const line = 'XREADGROUP GROUP g a CLAIM 0 STREAMS s >';
+    assert.match(ask(line), /^-NOPERM /);
+    assert.match(ask(`EVAL return(redis.pcall(unpack(ARGV))) 0 ${line}`), /^-NOPERM /);
+  });
+
   test('a consumer learns that its group is gone', () => {
     const { world, leader } = started(32);
     const other = world.client(leader);

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
 import { isWord } from '../commands/keywords.ts';
@@ -23,6 +24,7 @@ export function missingRightIn(
 /**
  * The one check of permissions: whether a user may run a command with these arguments. The number of
  * arguments has been checked.
+ * @param level the feature level at which the command will be parsed: the cluster's for a script
  * @returns the error, or null if the user may run it
  */
 export function refusalOf(
@@ -30,21 +32,23 @@ export function refusalOf(
   rights: Rights,
   info: CommandInfo,
   args: readonly Uint8Array[],
+  level: FeatureLevel = FEATURE_LEVEL,
 ): ErrorReply | null {
   if (rights.areFull) return null;
   const { name } = info;
-  if (name === 'transaction') return transactionRefusal(user, rights, info, args);
+  if (name === 'transaction') return transactionRefusal(user, rights, info, args, level);
   // ONCE and READS only wrap another command, which is checked separately.
   if (name === 'once' || name === 'reads') return null;
   if (name === 'explain' && !isWord(args[1]!, 'recent')) return null;
   if (!rights.mayRun(info)) return noCommand(user, info);
-  return accessRefusal(rights, info, args);
+  return accessRefusal(rights, info, args, level);
 }
 
 function accessRefusal(
   rights: Rights,
   { access, keys }: CommandInfo,
   args: readonly Uint8Array[],
+  level: FeatureLevel,
 ): ErrorReply | null {
   if (access === 'none') return null;
   if (access === 'patterns') {
@@ -59,7 +63,7 @@ function accessRefusal(
     return rights.mayAccessAllKeys(access.allKeys) ? null : noKey;
   }
   const wanted = typeof access === 'function' ? access(args) : access;
-  const places = keyPlaces(keys, args).filter((place) => place < args.length);
+  const places = keyPlaces(keys, args, level).filter((place) => place < args.length);
   const mayAccessAll = places.every((place, i) => {
     const own = typeof wanted === 'number' ? wanted : (wanted[i] ?? wanted.at(-1)!);
     return rights.mayAccess(args[place]!, own);
@@ -74,6 +78,7 @@ function transactionRefusal(
   rights: Rights,
   info: CommandInfo,
   args: readonly Uint8Array[],
+  level: FeatureLevel,
 ): ErrorReply | null {
   let at = 1;
   for (; at + 2 < args.length && isWord(args[at]!, 'ifrev'); at += 3) {
@@ -86,7 +91,7 @@ function transactionRefusal(
     if (!Number.isSafeInteger(count) || count < 1 || command.length < count) return null;
     const inner = replicatedCommand(command);
     if (inner === undefined || inner.name === info.name) return null;
-    const refusal = refusalOf(user, rights, inner, command);
+    const refusal = refusalOf(user, rights, inner, command, level);
     if (refusal !== null) return refusal;
     at += 1 + count;
   }

@@ -1,26 +1,67 @@
-/** The keys for which clients of this node wait, and which of them have changed. Not part of the
- *  state. */
+import { byteString } from '../../base/bytes.ts';
+import { ChurnMap } from '../../base/churn-map.ts';
+
+/** The changed keys. A set has the consumer groups that have changed, if nothing else of a stream has. */
+export type KeyNews = ReadonlyMap<string, ReadonlySet<string> | 'all'>;
+
+/** The keys for which clients of this node wait, as byte strings, and which of them have changed. Not
+ *  part of the state. */
 export class AwaitedKeys {
-  /** The awaited keys, as byte strings. */
-  readonly names: Set<string> = new Set();
-  private news: Set<string> = new Set();
+  private readonly names = new ChurnMap<string, true>();
+  private size = 0;
+  private news = new Map<string, Set<string> | 'all'>();
+  private haveAllChanged = false;
+  /** Set only during `changeGroup`. */
+  private group: Uint8Array | null = null;
+
+  /** How many keys are awaited. */
+  get count(): number {
+    return this.size;
+  }
+
+  /** @param name isn't awaited yet */
+  add(name: string): void {
+    this.names.set(name, true);
+    this.size++;
+  }
+
+  /** @param name is awaited */
+  delete(name: string): void {
+    this.names.delete(name);
+    this.size--;
+  }
 
   changed(name: string): void {
-    if (this.names.has(name)) this.news.add(name);
+    if (this.names.get(name) === undefined) return;
+    const { group, news } = this;
+    const groups = news.get(name);
+    if (group === null) news.set(name, 'all');
+    else if (groups !== 'all') news.set(name, (groups ?? new Set<string>()).add(byteString(group)));
+  }
+
+  /** Runs an action that changes only one group of a stream, which no other reader has to notice. */
+  changeGroup(group: Uint8Array, action: () => void): void {
+    this.group = group;
+    try {
+      action();
+    } finally {
+      this.group = null;
+    }
   }
 
   allChanged(): void {
-    for (const name of this.names) this.news.add(name);
+    this.haveAllChanged = true;
   }
 
   get hasChanged(): boolean {
-    return this.news.size > 0;
+    return this.haveAllChanged || this.news.size > 0;
   }
 
-  /** Returns the keys that have changed since the last call. */
-  take(): Iterable<string> {
-    const { news } = this;
-    this.news = new Set();
+  /** Returns what has changed since the last call. */
+  take(): KeyNews | 'all' {
+    const news = this.haveAllChanged ? 'all' : this.news;
+    this.news = new Map();
+    this.haveAllChanged = false;
     return news;
   }
 }

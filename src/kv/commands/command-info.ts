@@ -1,4 +1,5 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
 import type { KeyAccess } from '../access/user.ts';
 import type { ExitRule } from './exit-rules.ts';
 
@@ -109,8 +110,8 @@ export interface WordBeforeKeys {
   /** The first position among the arguments at which the word can be. */
   readonly from: number;
   /** Finds the position of the word, which an earlier operand may equal by chance. -1 if it is
-   *  missing. */
-  find(args: readonly Uint8Array[]): number;
+   *  missing, or comes after an option that this feature level lacks. */
+  find(args: readonly Uint8Array[], level: FeatureLevel): number;
   /** How many keys follow it. Absent: the first half of the remaining arguments are keys. */
   readonly keys?: number;
 }
@@ -123,11 +124,12 @@ export const hasKeys = ({ first, countAt, after }: KeyPositions): boolean =>
 export function keyPlaces(
   { first, last, step, countAt, countedStep = 1, after }: KeyPositions,
   args: readonly Uint8Array[],
+  level: FeatureLevel = FEATURE_LEVEL,
 ): readonly number[] {
   const places: number[] = [];
   const end = last < 0 ? args.length + last : last;
   if (first > 0) for (let at = first; at <= end; at += step) places.push(at);
-  const wordAt = after?.find(args) ?? -1;
+  const wordAt = after?.find(args, level) ?? -1;
   if (wordAt !== -1) {
     const count = after!.keys ?? Math.floor((args.length - wordAt - 1) / 2);
     for (let at = wordAt + 1; at <= wordAt + count; at++) places.push(at);

@@ -15,7 +15,7 @@ import {
   NO_KEYS,
   ONE_KEY,
 } from './command-info.ts';
-import type { Encoding, SetCondition } from './encoding.ts';
+import type { Encoding, Pair, SetCondition } from './encoding.ts';
 import { wrongType } from './errors.ts';
 import type { ExitRule } from './exit-rules.ts';
 import type { ExpiryFields } from './keys/deadlines.ts';
@@ -49,8 +49,6 @@ export interface Operation<K extends string, T> {
   readonly valueType: ValueType | null;
   /** The names of the key events for the command's changes. Default: `set` and `del`. */
   readonly events?: EventNames;
-  /** For a blocking read of streams: whether it would return something now. */
-  finds?(state: CommandContext, command: T): boolean;
   /** The result may depend only on the state and the command, because every node must come to the same
    *  one: no clock, no randomness, no settings of this node. */
   apply(state: CommandContext, command: T): Reply;
@@ -99,6 +97,7 @@ type Parsed<K, T> =
   | DeleteKeys
   | ({ readonly kind: 'delrev' } & DeleteAtRevision)
   | SetExpiring
+  | ({ readonly kind: 'xreadgroupclaim'; readonly minIdleMs: number } & GroupRead)
   | ({ readonly kind: 'settings' } & Settings)
   | ({ readonly kind: 'newersettings' } & SettingsV2)
   | ({ readonly kind: 'settingsv3' } & SettingsV2);
@@ -120,6 +119,14 @@ export interface SetFields {
 
 export type SetexFields = SetFields & ExpiryFields;
 export type SetExpiring = { readonly kind: 'setex' } & SetexFields;
+
+export interface GroupRead {
+  readonly noAck: boolean;
+  readonly countMax: number;
+  readonly group: Uint8Array;
+  readonly consumer: Uint8Array;
+  readonly streams: readonly Pair[];
+}
 
 export interface Settings {
   readonly changesLimit: boolean;
@@ -170,7 +177,6 @@ interface NewCommand<K extends string, T> extends Description {
   readonly valueType?: ValueType | null;
   readonly waiting?: Waiting;
   earlierForm?(command: NoInfer<T>): EarlierForm;
-  finds?(state: CommandContext, command: NoInfer<T>): boolean;
   apply(state: CommandContext, command: NoInfer<T>): Reply;
 }
 
@@ -234,7 +240,10 @@ const operationDefaults = {
 
 /** Defines an operation that only nodes append. Clients can't send it. */
 export const defineOperation = <const K extends string, T>(
-  operation: Omit<Operation<K, T>, OperationDefaults> & { readonly changesSettings?: true },
+  operation: Omit<Operation<K, T>, OperationDefaults> & {
+    readonly changesSettings?: true;
+    readonly returnsValues?: true;
+  },
 ): Operation<K, T> => ({ ...operationDefaults, ...operation });
 
 /**

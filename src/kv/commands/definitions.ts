@@ -40,6 +40,7 @@ import * as sortedSets from './sorted-sets/single-sorted-set.ts';
 import * as streamClaims from './streams/claims.ts';
 import * as streamDeletes from './streams/conditional-deletes.ts';
 import * as streams from './streams/entries.ts';
+import * as groupReads from './streams/group-reads.ts';
 import * as streamGroups from './streams/groups.ts';
 import * as streamInfo from './streams/info.ts';
 import * as streamReads from './streams/reads.ts';
@@ -217,7 +218,7 @@ const definitions = [
   streamGroups.xgroupDestroy,
   streamGroups.xgroupCreateconsumer,
   streamGroups.xgroupDelconsumer,
-  streamReads.xreadgroup,
+  groupReads.xreadgroup,
   streamGroups.xack,
   streamDeletes.xackdel,
   streamClaims.xpending,
@@ -281,6 +282,7 @@ const internalOperations = [
   once.outcome,
   transaction.atomic,
   values.delrev,
+  groupReads.xreadgroupClaim,
   settings,
   settingsV2,
   settingsV3,

@@ -200,7 +200,8 @@ export class ScriptHost implements ScriptEngine {
     if (!arityFits(spec, args.length)) return wrongCount;
     if (spec.flags.includes('noscript')) return notAllowed;
     const { actor } = state;
-    const refusal = actor === null ? null : refusalOf(actor.name, actor.rights, spec, args);
+    const refusal =
+      actor === null ? null : refusalOf(actor.name, actor.rights, spec, args, state.featureLevel);
     if (refusal !== null) return refusal;
     if (isReadOnly && !spec.isRead) return onlyReads;
     const isLimited = this.lacksMemory && spec.flags.includes('denyoom');

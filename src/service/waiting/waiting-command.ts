@@ -2,9 +2,8 @@ import { byteString, bytesOf } from '../../base/bytes.ts';
 import type { Index } from '../../base/ids.ts';
 import { unpack } from '../../base/packed-reply.ts';
 import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
-import type { ValueType } from '../../kv/collections/value-type.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
-import type { Command, ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { REPLY_BYTES_MAX, replyBytes } from '../../kv/commands/reply-size.ts';
 import { commandSlot } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
@@ -15,17 +14,16 @@ import { newRequest } from '../requests/new-request.ts';
 import { readLevelOf } from '../requests/read-level.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
+import { type Demand, demandOf } from './demand.ts';
+import type { WaitQueue } from './wait-queues.ts';
 import type { WaitingCommands } from './waiting-commands.ts';
 
 /** A blocking command as the client has sent it. */
 export interface BlockingCommand {
   readonly spec: ReplicatedCommand;
   readonly args: readonly Uint8Array[];
-  readonly parsed: Command;
   readonly inline: boolean;
-  /** The keys that it waits for, as byte strings. */
-  readonly keys: readonly string[];
-  readonly type: ValueType;
+  readonly demand: Demand;
 }
 
 /**
@@ -61,14 +59,15 @@ function firstOf(reply: Reply | undefined): Reply | undefined {
   return list?.kind === 'array' ? list.items[0] : undefined;
 }
 
-/** The ID of the last entry of a stream, in the reply to XREAD; undefined if it isn't there. */
-function lastIdIn(reply: Reply, key: Uint8Array): string | undefined {
+/** The ID of the last entry of each stream in the reply to XREAD, by key. */
+function lastIdsFound(reply: Reply): ReadonlyMap<string, string> {
   const streams = unpack(reply);
-  const found = streams.kind === 'by-key' ? streams.entries : [];
-  const name = byteString(key);
-  const [, entries] = found.find(([own]) => own.kind === 'bulk' && own.bytes === name) ?? [];
-  const id = firstOf(firstOf(entries));
-  return id?.kind === 'bulk' ? id.bytes : undefined;
+  const ids = new Map<string, string>();
+  for (const [key, entries] of streams.kind === 'by-key' ? streams.entries : []) {
+    const id = firstOf(firstOf(entries));
+    if (key.kind === 'bulk' && id?.kind === 'bulk') ids.set(key.bytes, id.bytes);
+  }
+  return ids;
 }
 
 /**
@@ -90,6 +89,8 @@ export class WaitingCommand implements Deferred, Requester {
   readonly wakeAtMs = Number.POSITIVE_INFINITY;
   readonly client: RequestingClient;
   command: BlockingCommand;
+  /** The queues that it has joined. `WaitingCommands` sets them. */
+  queues: readonly WaitQueue[] = [];
   /** The `$` arguments whose IDs aren't known yet. */
   private lastIds: readonly LastId[];
   /** The attempt in flight; null if there is none. */
@@ -177,12 +178,12 @@ export class WaitingCommand implements Deferred, Requester {
     }
     const isNothing = reply.kind === 'null' || reply.kind === 'null-array';
     // A key may still have an element for which no other waiting command was woken.
-    const mayBeLeft =
-      this.hasNews || request.isWithdrawn || (!isNothing && this.command.keys.length > 1);
+    const mayBeLeft = this.hasNews || request.isWithdrawn || (!isNothing && this.queues.length > 1);
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
     if (this.isOver) return;
     if (isNothing) {
       this.state = 'blocked';
+      if (!this.command.spec.isRead) this.others.foundNothing();
       if (this.ending !== null) this.end(this.nothing);
       else this.others.paused(this, request.level !== 'stale');
       return;
@@ -201,14 +202,17 @@ export class WaitingCommand implements Deferred, Requester {
     const args = [...command.args];
     // A reply that is too long lacks the last streams.
     const isCut = replyBytes(found) > REPLY_BYTES_MAX;
+    const ids = lastIdsFound(found);
     this.lastIds = lastIds.filter(({ at, key }) => {
-      const id = lastIdIn(found, key);
+      const id = ids.get(byteString(key));
       if (id === undefined && isCut) return true;
       args[at] = bytesOf(id ?? '0-0');
       return false;
     });
     const parsed = command.spec.parse(args, services.limits);
-    if (parsed.kind !== 'error') this.command = { ...command, args, parsed };
+    if (parsed.kind === 'error') return;
+    this.command = { ...command, args, demand: demandOf(command.spec, args, parsed) };
+    this.others.enqueue(this);
   }
 
   /**

@@ -1,44 +1,53 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
-import { ValueType } from '../../kv/collections/value-type.ts';
-import { keyPlaces } from '../../kv/commands/command-info.ts';
+import type { KeyNews } from '../../kv/changes/awaited-keys.ts';
+import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { demandOf } from './demand.ts';
+import { LogTime } from './log-time.ts';
+import { type WaitQueue, WaitQueues } from './wait-queues.ts';
 import { WaitingCommand } from './waiting-command.ts';
 
+/** The shortest wait for a pending entry to become idle. It limits the rate of attempts while the
+ *  log's clock stands still. */
+const CLAIM_DELAY_MIN_MS = 10;
+
 /**
- * Schedules the blocking commands of this node's clients. Each key has a queue of the commands that
- * wait for it, oldest first. When a key gets N elements, the first N commands are woken, and each
- * tries to take one through the log. So waiting causes no log entries.
+ * Schedules the blocking commands of this node's clients. The commands that want the same of a key
+ * form a queue, oldest first. When the key gets N elements, as many commands are woken as can take
+ * them, and each tries that through the log. So waiting causes no log entries, and a change costs
+ * nothing for the commands that keep waiting.
  *
  * No element is overlooked: either an attempt began after the element arrived, or the key is
  * checked again when an earlier attempt ends.
  */
 export class WaitingCommands {
   private readonly context: ServiceContext;
-  /** The waiting commands of each key, oldest first. */
-  private readonly queues = new Map<string, Set<WaitingCommand>>();
+  private readonly queues: WaitQueues;
+  private readonly logTime = new LogTime();
   /** The commands without an attempt in flight. */
   private readonly idle = new Set<WaitingCommand>();
   /** The idle commands whose next attempt needs a leader. */
   private readonly dependent = new Set<WaitingCommand>();
   private readonly timers = new Map<WaitingCommand, Timer>();
-  /** The keys to look at in this turn, besides those that have changed. */
-  private toCheck = new Set<string>();
+  /** The queues to look at in this turn, besides those whose keys have changed. */
+  private toCheck = new Set<WaitQueue>();
   private due: WaitingCommand[] = [];
   /** The commands whose clients have to act: they have their reply, or have begun to wait. */
   private toProceed: WaitingCommand[] = [];
 
   constructor(context: ServiceContext) {
     this.context = context;
+    this.queues = new WaitQueues(context.machine.awaitedKeys);
   }
 
   /** How many keys clients are waiting for. */
   get keyCount(): number {
-    return this.queues.size;
+    return this.context.machine.awaitedKeys.count;
   }
 
   /**
@@ -57,19 +66,21 @@ export class WaitingCommands {
     const kept = args.map((arg) => arg.slice());
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
-    const { keysMax, type } = spec.waiting!;
-    const places = keyPlaces(spec.keys, kept).slice(0, keysMax);
-    const keys = [...new Set(places.map((at) => byteString(kept[at]!)))];
-    const command = { spec, args: kept, parsed, inline, keys, type };
+    const demand = demandOf(spec, kept, parsed);
+    const command = { spec, args: kept, inline, demand };
     const waits = new WaitingCommand(client, services, this, command);
     const { machine, view } = this.context;
     // Earlier commands wait for all these keys, so the keys are empty and those commands are served
     // first. Only a key of another type needs an attempt, to get its error.
     const isBehind =
-      type !== ValueType.Stream &&
       (view.role === 'leader' || routeOf(client, services) === 'proxy') &&
-      keys.every((key) => this.queues.has(key) && !machine.hasOtherType(bytesOf(key), type));
-    for (const key of keys) this.enqueue(key, waits);
+      demand.wants.every(
+        ([key, want]) =>
+          want.kind === 'elements' &&
+          this.queues.find(key, want) !== undefined &&
+          !machine.hasOtherType(bytesOf(key), want.type),
+      );
+    this.enqueue(waits);
     const timeoutMs = spec.waiting!.timeoutMs(kept);
     if (timeoutMs !== null && timeoutMs < Number.POSITIVE_INFINITY) {
       const timer = clock.timer(clock.now() + timeoutMs, () => {
@@ -85,16 +96,14 @@ export class WaitingCommands {
     return waits;
   }
 
-  private enqueue(key: string, waits: WaitingCommand): void {
-    const queue = this.queues.get(key);
-    if (queue !== undefined) queue.add(waits);
-    else {
-      this.queues.set(key, new Set([waits]));
-      this.context.machine.awaitedKeys.names.add(key);
-    }
-  }
-
   // The methods that a `WaitingCommand` calls.
+
+  /** Puts a command into the queues for its demand, instead of those that it was in. */
+  enqueue(waits: WaitingCommand): void {
+    for (const queue of waits.queues) this.queues.leave(queue, waits);
+    const { wants } = waits.command.demand;
+    waits.queues = wants.map(([key, want]) => this.queues.join(key, want, waits));
+  }
 
   began(waits: WaitingCommand): void {
     this.idle.delete(waits);
@@ -111,9 +120,18 @@ export class WaitingCommands {
    * Checks the command's keys again in this turn, because another command may find an element
    * there.
    */
-  recheck({ command }: WaitingCommand): void {
-    for (const key of command.keys) this.toCheck.add(key);
+  recheck(waits: WaitingCommand): void {
+    // A command that has ended is in no queue, and its queues may have been replaced since.
+    for (const [key, want] of waits.command.demand.wants) {
+      const queue = this.queues.find(key, want);
+      if (queue !== undefined) this.toCheck.add(queue);
+    }
     this.context.turns.soon();
+  }
+
+  /** Called when an attempt through the log has found nothing. */
+  foundNothing(): void {
+    this.logTime.confirm(this.context.options.clock.now());
   }
 
   ended(waits: WaitingCommand): void {
@@ -126,12 +144,7 @@ export class WaitingCommands {
     this.began(waits);
     this.timers.get(waits)?.cancel();
     this.timers.delete(waits);
-    for (const key of waits.command.keys) {
-      const queue = this.queues.get(key);
-      if (queue?.delete(waits) !== true || queue.size > 0) continue;
-      this.queues.delete(key);
-      this.context.machine.awaitedKeys.names.delete(key);
-    }
+    for (const queue of waits.queues) this.queues.leave(queue, waits);
   }
 
   // The methods that the node calls in its turns and on events.
@@ -143,7 +156,7 @@ export class WaitingCommands {
 
   /** Called when a snapshot has replaced the state, so any key may have changed. */
   stateReplaced(): void {
-    for (const key of this.queues.keys()) this.toCheck.add(key);
+    for (const queue of this.queues.all) this.toCheck.add(queue);
   }
 
   /** When a turn is needed, even if nothing happens. */
@@ -153,12 +166,14 @@ export class WaitingCommands {
 
   /** Starts an attempt for each command whose key has changed, or whose time is up. */
   run(nowMs: number): void {
-    const { awaitedKeys } = this.context.machine;
-    if (awaitedKeys.hasChanged) for (const key of awaitedKeys.take()) this.serve(key);
+    const { machine } = this.context;
+    this.logTime.observe(machine.clockMs, nowMs);
+    if (machine.awaitedKeys.hasChanged) this.serveChanged(machine.awaitedKeys.take(), nowMs);
     if (this.toCheck.size > 0) {
-      const keys = this.toCheck;
+      const queues = this.toCheck;
       this.toCheck = new Set();
-      for (const key of keys) this.serve(key);
+      for (const queue of queues)
+        this.serve(queue, machine.supplyOf(bytesOf(queue.key)).for(queue.want), nowMs);
     }
     if (this.due.length > 0) {
       const { due } = this;
@@ -170,29 +185,41 @@ export class WaitingCommands {
     if (nowMs >= this.nextDeadlineMs) for (const waits of this.dependent) waits.try();
   }
 
-  /** Wakes as many commands as the key has elements, or those for which a stream has entries. */
-  private serve(key: string): void {
-    const queue = this.queues.get(key);
-    if (queue === undefined) return;
-    const { machine } = this.context;
-    const found = machine.elementsOf(bytesOf(key));
-    let left = found.count;
-    const groups = new Set<string>();
-    for (const waits of queue) {
-      const { parsed, type } = waits.command;
-      if (type === ValueType.Stream) {
-        if (!machine.finds(parsed)) continue;
-        // Each stream entry goes to only one consumer of a group, so only one is woken.
-        const group = parsed.kind === 'xreadgroup' ? byteString(parsed.group) : null;
-        if (group !== null && groups.has(group)) continue;
-        if (group !== null) groups.add(group);
-        waits.wake();
-      } else if (left === 0) return;
-      else if (type === found.type) {
-        left--;
-        waits.wake();
-      }
+  private serveChanged(news: KeyNews | 'all', nowMs: number): void {
+    if (news === 'all') {
+      this.stateReplaced();
+      return;
     }
+    for (const [key, groups] of news) {
+      const supply = this.context.machine.supplyOf(bytesOf(key));
+      for (const queue of this.queues.concernedBy(key, groups))
+        this.serve(queue, supply.for(queue.want), nowMs);
+    }
+  }
+
+  /** Wakes as many commands of a queue as its key can serve. */
+  private serve(queue: WaitQueue, { count, claimableAtMs }: Supply, nowMs: number): void {
+    const claimDelayMs = claimableAtMs - this.logTime.estimate(nowMs);
+    this.checkAfter(queue, claimDelayMs, nowMs);
+    // A claim changes the key, which then wakes the next command if more can be claimed.
+    let left = claimDelayMs <= 0 ? Math.max(count, 1) : count;
+    for (const waits of queue.commands) {
+      if (left <= 0) return;
+      left -= waits.command.demand.portion;
+      waits.wake();
+    }
+  }
+
+  /** Replaces the timer of a queue. It needs one only if a pending entry will become claimable. */
+  private checkAfter(queue: WaitQueue, delayMs: number, nowMs: number): void {
+    queue.claimTimer?.cancel();
+    queue.claimTimer = null;
+    if (delayMs <= 0 || delayMs === Number.POSITIVE_INFINITY || queue.commands.size === 0) return;
+    const { options, turns } = this.context;
+    queue.claimTimer = options.clock.timer(nowMs + Math.max(delayMs, CLAIM_DELAY_MIN_MS), () => {
+      this.toCheck.add(queue);
+      turns.soon();
+    });
   }
 
   /** Gives the clients their replies. A connection whose command waits reads its input again. */

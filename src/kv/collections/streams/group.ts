@@ -24,6 +24,9 @@ export interface Pending {
   readonly deliveries: number;
 }
 
+/** No consumer has this number. The records under it sort all pending entries by their idle time. */
+const BY_IDLE_TIME = 0;
+
 /** Consumers that share the entries of a stream: each entry goes to one of them. */
 export class Group {
   readonly name: Uint8Array;
@@ -34,6 +37,8 @@ export class Group {
   private readonly records: Records;
   private readonly number: number;
   private consumersCreated = 0;
+  /** Whether the pending entries are also sorted by their idle time. */
+  private isIndexed = false;
 
   /** @param from the record of an existing group, or the name and number of a new one */
   constructor(
@@ -52,12 +57,14 @@ export class Group {
     this.lastId = reader.id();
     this.entriesRead = optional(reader.number());
     this.consumersCreated = reader.number();
+    this.isIndexed = reader.at < from.to;
   }
 
   /** Writes the properties of this object to the group's record. */
   save(): void {
     const { name, number, lastId, entriesRead, consumersCreated } = this;
-    const value = join(number, lastId, stored(entriesRead), consumersCreated);
+    const mark = this.isIndexed ? [1] : [];
+    const value = join(number, lastId, stored(entriesRead), consumersCreated, ...mark);
     this.records.set(keyOf(Kind.Group, name), value);
   }
 
@@ -151,12 +158,16 @@ export class Group {
   }
 
   /** Gives an entry to a consumer, which has to acknowledge it. */
-  deliver({ id, consumer, deliveredMs, deliveries }: Pending): void {
+  deliver(pending: Pending): void {
+    const { id, consumer, deliveredMs, deliveries } = pending;
     const { records, number } = this;
     const key = keyOf(Kind.Pending, number, id);
-    const before = records.get(key);
-    const holder = before === undefined ? undefined : pendingIn(before).consumer;
+    const entry = records.get(key);
+    const before = entry === undefined ? undefined : pendingIn(entry);
+    const holder = before?.consumer;
     records.set(key, join(consumer, deliveredMs, deliveries));
+    if (before !== undefined) this.forgetIdleTime(before);
+    if (this.isIndexed) records.set(this.idleKey(pending), EMPTY_BYTES);
     if (holder === consumer) return;
     if (holder !== undefined) records.delete(keyOf(Kind.Held, number, holder, id));
     records.set(keyOf(Kind.Held, number, consumer, id), EMPTY_BYTES);
@@ -169,7 +180,36 @@ export class Group {
     if (pending === undefined) return false;
     records.delete(keyOf(Kind.Pending, number, id));
     records.delete(keyOf(Kind.Held, number, pending.consumer, id));
+    this.forgetIdleTime(pending);
     return true;
+  }
+
+  /** From now on, keeps the pending entries sorted by their idle time. Only groups that XREADGROUP reads
+   *  with CLAIM pay for that. */
+  indexIdleTimes(): void {
+    if (this.isIndexed) return;
+    this.isIndexed = true;
+    this.save();
+    for (const pending of this.pendingFrom(0n))
+      this.records.set(this.idleKey(pending), EMPTY_BYTES);
+  }
+
+  /** The pending entry at this position, from the one with the longest idle time on. It finds only
+   *  indexed entries. */
+  longestIdle(position: number): Pending | undefined {
+    const { from, to } = this.ranks(Kind.Held, BY_IDLE_TIME);
+    return from + position < to
+      ? this.pending(idleId(this.records.at(from + position)))
+      : undefined;
+  }
+
+  /** Removes a pending entry from that index, until it is delivered again. */
+  forgetIdleTime(pending: Pending): void {
+    if (this.isIndexed) this.records.delete(this.idleKey(pending));
+  }
+
+  private idleKey({ deliveredMs, id }: Pending): Uint8Array {
+    return keyOf(Kind.Held, this.number, BY_IDLE_TIME, deliveredMs, id);
   }
 
   private pendingRanks(consumer?: number): { readonly from: number; readonly to: number } {
@@ -216,5 +256,11 @@ function heldId({ bytes, keyFrom }: Entry): StreamId {
   const key = new PartReader(bytes, keyFrom, true);
   key.number();
   key.number();
+  return key.id();
+}
+
+function idleId({ bytes, keyFrom }: Entry): StreamId {
+  const key = new PartReader(bytes, keyFrom, true);
+  for (let numbers = 3; numbers > 0; numbers--) key.number();
   return key.id();
 }

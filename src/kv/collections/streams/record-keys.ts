@@ -5,11 +5,12 @@ import { keyOf } from './parts.ts';
  * their names are stored once. Entries are last, so new ones fill the last block.
  *
  *   header                    last ID · highest deleted ID · entries added · groups created
- *   group name                number · last ID · entries read + 1, or 0 · consumers created
- *   consumer group · name     number · seen at ms · active at ms + 1, or 0
+ *   group name                number · last ID · entries read + 1, or 0 · consumers created · 1, if
+ *   indexed consumer group · name     number · seen at ms · active at ms + 1, or 0
  *   name     group · consumer name
  *   pending  group · ID       consumer · delivered at ms · deliveries
  *   held     group · consumer · ID
+ *   held     group · 0 · delivered at ms · ID       only if the group is indexed (`indexIdleTimes`)
  *   entry    ID               fields
  */
 export const Kind = {

@@ -453,8 +453,27 @@ export const hsetex = defineCommand({
       if (after === NO_DEADLINE || after > state.clockMs) setField(state, hash, name, value, after);
       else isDeleted = hash.delete(name) || isDeleted;
     }
-    if (hash.count > 0 || isDeleted) store(state, key, hash);
-    if (expiry === 'after' || expiry === 'at') state.notifyKeyEvent('h', 'hexpire', key);
+    const hasTime = expiry === 'after' || expiry === 'at';
+    const isPast = hasTime && deadlineAfter(state, command, NO_DEADLINE) <= state.clockMs;
+    const hasKey = hash.count > 0 || isDeleted;
+    if (isPast && state.hasCompleteKeyEvents) storeExpired(state, key, hasKey ? hash : null);
+    else {
+      if (hasKey) store(state, key, hash);
+      if (hasTime) state.notifyKeyEvent('h', 'hexpire', key);
+    }
     return integer(1);
   },
 });
+
+/** Ends an HSETEX whose time has passed. As in Redis, the events say that the fields were set and then
+ *  deleted. @param hash null: the key doesn't exist */
+function storeExpired(state: CommandContext, key: Uint8Array, hash: Fields | null): void {
+  if (hash === null) state.notifyKeyEvent('n', 'new', key);
+  state.notifyKeyEvent('h', 'hset', key);
+  state.eventNames = { set: 'hdel', del: 'del' };
+  if (hash !== null) store(state, key, hash);
+  else {
+    state.notifyKeyEvent('h', 'hdel', key);
+    state.notifyKeyEvent('g', 'del', key);
+  }
+}

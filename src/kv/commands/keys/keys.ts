@@ -5,6 +5,7 @@ import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import type { KeptItem } from '../../memory/keyspace.ts';
 import { keyError } from '../checks.ts';
 import { NO_KEYS, TWO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
@@ -95,10 +96,21 @@ function move(state: CommandContext, key: Uint8Array, newKey: Uint8Array): void 
   state.spendOnCell(key);
   const item = state.copyOf(key);
   state.delete(key);
-  state.put(newKey, item, item.deadlineMs);
-  state.notifyKeyEvent('n', 'new', newKey);
-  state.notifyKeyEvent('g', 'rename_from', key);
-  state.notifyKeyEvent('g', 'rename_to', newKey);
+  putCopy(state, newKey, item, () => {
+    state.notifyKeyEvent('g', 'rename_from', key);
+    state.notifyKeyEvent('g', 'rename_to', newKey);
+  });
+}
+
+/** Gives a key the value and the deadline of another. As in Redis, the key counts as new even if it is
+ *  overwritten. @param notify publishes the events of the command */
+function putCopy(state: CommandContext, key: Uint8Array, item: KeptItem, notify: () => void): void {
+  const { hasCompleteKeyEvents } = state;
+  const before = hasCompleteKeyEvents ? state.keyspace.typeOf(key) : undefined;
+  state.put(key, item, item.deadlineMs);
+  if (!hasCompleteKeyEvents || before !== undefined) state.notifyKeyEvent('n', 'new', key);
+  notify();
+  state.notifyOverwritten(key, before, item.type);
 }
 
 const INT_MAX = 2 ** 31 - 1;
@@ -137,10 +149,8 @@ export const copy = defineCommand({
     if (!state.keyspace.has(source)) return integer(0);
     if (state.keyspace.has(destination) && !replace) return integer(0);
     state.spendOnCell(source);
-    const item = state.copyOf(source);
-    state.put(destination, item, item.deadlineMs);
-    state.notifyKeyEvent('n', 'new', destination);
-    state.notifyKeyEvent('g', 'copy_to', destination);
+    const notify = () => state.notifyKeyEvent('g', 'copy_to', destination);
+    putCopy(state, destination, state.copyOf(source), notify);
     return integer(1);
   },
 });

@@ -12,6 +12,7 @@ import {
   type Reply,
 } from '../../../base/reply.ts';
 import { METADATA, READ, WRITE } from '../../access/user.ts';
+import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { keysError } from '../checks.ts';
 import { ALL_KEYS, KEYS_AND_VALUES, NO_KEYS } from '../command-info.ts';
@@ -134,7 +135,9 @@ export const msetex = defineCommand({
   flags: ['write', 'movablekeys'],
   keys: { ...NO_KEYS, countAt: 1, countedStep: 2 },
   featureLevel: 8,
+  remark: `${AT_ONCE} A time that has passed deletes the keys at once.`,
   opcode: 135,
+  events: { set: null, del: 'del' },
   encoding: fields({ condition: 'condition', expiry: 'expiry', ms: 'u64', pairs: 'pairs' }),
   parse(args, limits) {
     const count = parseInt64(byteString(args[1]!));
@@ -161,10 +164,25 @@ export const msetex = defineCommand({
     const exists = ({ key }: Pair) => state.keyspace.has(key);
     if (condition === 'nx' && pairs.some(exists)) return integer(0);
     if (condition === 'xx' && !pairs.every(exists)) return integer(0);
-    const reply = setAll(state, pairs, command);
-    return reply === OK ? integer(1) : reply;
+    state.spend(WRITE_UNITS * pairs.length);
+    for (const pair of pairs) {
+      if (state.keepsTooMuch) return outOfMemory;
+      setWithTime(state, pair, command);
+    }
+    return integer(1);
   },
 });
+
+/** Sets one key of MSETEX. Unlike SET, it publishes `expire` before `set`, as in Redis. */
+function setWithTime(state: CommandContext, { key, value }: Pair, time: ExpiryFields): void {
+  const before = state.keyspace.typeOf(key);
+  const deadlineMs = deadlineAfter(state, key, time);
+  state.setExpiring(key, value, deadlineMs);
+  if (deadlineMs !== null && deadlineMs <= state.clockMs) return; // it was deleted
+  state.notifyOverwritten(key, before, ValueType.String);
+  if (deadlineMs !== null && time.expiry !== 'keep') state.notifyKeyEvent('g', 'expire', key);
+  state.notifyKeyEvent('$', 'set', key);
+}
 
 /** Parses the keys and values after the first argument. */
 function parsePairs(
@@ -181,11 +199,11 @@ function parsePairs(
 }
 
 /** A key that is named twice gets its last value, as in Redis. */
-function setAll(state: CommandContext, pairs: readonly Pair[], time: ExpiryFields = NEVER): Reply {
+function setAll(state: CommandContext, pairs: readonly Pair[]): Reply {
   state.spend(WRITE_UNITS * pairs.length);
   for (const { key, value } of pairs) {
     if (state.keepsTooMuch) return outOfMemory;
-    state.setExpiring(key, value, deadlineAfter(state, key, time));
+    state.set(key, value);
   }
   return OK;
 }

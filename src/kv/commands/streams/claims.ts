@@ -31,11 +31,10 @@ import {
   parseRange,
   parseStart,
   safe,
-  storeStream,
   streamCommand,
   streamOf,
 } from './arguments.ts';
-import { findConsumer } from './consumers.ts';
+import { findConsumer, storeGroup } from './consumers.ts';
 
 /** Commands about pending entries: those that consumers have received but not acknowledged. */
 
@@ -281,7 +280,7 @@ export const xclaim = defineCommand({
       }
     }
     group.saveConsumer(consumer);
-    storeStream(state, key, stream);
+    storeGroup(state, key, stream, group);
     return claimed.finish();
   },
 });
@@ -368,7 +367,7 @@ export const xautoclaim = defineCommand({
     }
     if (claimed.length > 0) consumer.activeMs = now;
     group.saveConsumer(consumer);
-    storeStream(state, key, stream);
+    storeGroup(state, key, stream, group);
     return array([bulk(formatId(cursor)), claimed.finish(), removed.finish()]);
   },
 });

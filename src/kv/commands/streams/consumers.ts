@@ -1,5 +1,17 @@
 import type { Consumer, Group } from '../../collections/streams/group.ts';
+import type { Stream } from '../../collections/streams/stream.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { storeStream } from './arguments.ts';
+
+/** Stores a stream of which only this group has changed, so that other waiting readers aren't checked. */
+export function storeGroup(
+  state: CommandContext,
+  key: Uint8Array,
+  stream: Stream,
+  group: Group,
+): void {
+  state.awaitedKeys.changeGroup(group.name, () => storeStream(state, key, stream));
+}
 
 /** Finds or creates the consumer with this name, and sets the time at which it was last seen to now. */
 export function findConsumer(

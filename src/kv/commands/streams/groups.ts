@@ -22,7 +22,7 @@ import {
   storeStream,
   streamCommand,
 } from './arguments.ts';
-import { createConsumer } from './consumers.ts';
+import { createConsumer, storeGroup } from './consumers.ts';
 
 /** XGROUP and XACK. */
 
@@ -258,7 +258,7 @@ export const xack = defineCommand({
     if (group === undefined) return integer(0);
     state.spend(ACK_UNITS * ids.length);
     const acknowledged = ids.filter((id) => group.acknowledge(id)).length;
-    if (acknowledged > 0) storeStream(state, key, stream);
+    if (acknowledged > 0) storeGroup(state, key, stream, group);
     return integer(acknowledged);
   },
 });

@@ -1,0 +1,229 @@
+import { byteString } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  error,
+  integer,
+  NULL_ARRAY,
+  type Reply,
+} from '../../../base/reply.ts';
+import { OWN_EVENTS } from '../../changes/key-events.ts';
+import type { Entry } from '../../collections/entry.ts';
+import type { Consumer, Group } from '../../collections/streams/group.ts';
+import { advance, countsOf } from '../../collections/streams/progress.ts';
+import { fieldsIn, idTextIn, type Stream } from '../../collections/streams/stream.ts';
+import { formatId, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
+import { ValueType } from '../../collections/value-type.ts';
+import type { CommandContext } from '../../command-context.ts';
+import { elementsError } from '../checks.ts';
+import { defineCommand, defineOperation, type GroupRead } from '../definition.ts';
+import { fields } from '../encoding.ts';
+import { wrongType } from '../errors.ts';
+import { unlessFound } from '../exit-rules.ts';
+import { ReplyList } from '../reply-list.ts';
+import { ITEM_BYTES, REPLY_BYTES_MAX, replyBytes } from '../reply-size.ts';
+import { entryReply, invalidId, isSign, openStream, streamOf } from './arguments.ts';
+import { findConsumer, storeGroup } from './consumers.ts';
+import { parseRead, reading, streamKeys } from './read-options.ts';
+import { entriesAfter } from './reads.ts';
+
+/** XREADGROUP delivers entries to one consumer of a group, and can wait for new ones. */
+
+const DELIVER_UNITS = 4;
+
+const noGroup = (key: Uint8Array, group: Uint8Array): ErrorReply =>
+  error(
+    `NOGROUP No such key '${byteString(key)}' or consumer group '${byteString(group)}' in XREADGROUP with GROUP option`,
+  );
+
+const readFields = {
+  noAck: 'flag',
+  countMax: 'u64',
+  group: 'bytes',
+  consumer: 'bytes',
+  streams: 'pairs',
+} as const;
+
+export const xreadgroup = defineCommand({
+  ...reading,
+  name: 'xreadgroup',
+  syntax:
+    'XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-ms] ' +
+    '[NOACK] STREAMS key [key ...] id [id ...]',
+  summary: 'Returns new entries to one consumer of a group, or those that it still has.',
+  examples: ["xreadgroup GROUP workers w1 COUNT 10 STREAMS events '>'"],
+  notes: ['CLAIM: first takes over entries that have been pending for this long.'],
+  exits: [unlessFound(null, 'Exits with 3 if there are none.')],
+  flags: ['write', 'blocking', 'movablekeys'],
+  keys: streamKeys(4),
+  needsMemory: false,
+  complexity: 'O(N log M + K log M) for K returned entries of N streams with M entries.',
+  remark: 'The first CLAIM in a group takes time for each of its pending entries.',
+  opcode: 242,
+  encoding: fields(readFields),
+  events: OWN_EVENTS,
+  parse(args, limits) {
+    const read = parseRead('xreadgroup', args, limits);
+    if ('kind' in read) return read;
+    const { groupAt, minIdleMs, ...others } = read;
+    const [group, consumer] = [args[groupAt!]!, args[groupAt! + 1]!];
+    const wrong = elementsError([args[0]!, others.streams[0]!.key, group, consumer], limits);
+    if (wrong !== null) return wrong;
+    if (minIdleMs === null) return { kind: 'xreadgroup', ...others, group, consumer };
+    return { kind: 'xreadgroupclaim', minIdleMs, ...others, group, consumer };
+  },
+  apply: (state, command) => readGroup(state, command, null),
+});
+
+/** XREADGROUP with CLAIM has an opcode of its own, because the released encoding can't change. */
+export const xreadgroupClaim = defineOperation({
+  name: 'xreadgroupclaim',
+  examples: ["xreadgroup GROUP workers w1 CLAIM 60000 STREAMS events '>'"],
+  featureLevel: LEVEL_WITH.claimingReads,
+  returnsValues: true,
+  opcode: 136,
+  encoding: fields({ minIdleMs: 'u64', ...readFields }),
+  events: OWN_EVENTS,
+  apply: (state, command) => readGroup(state, command, command.minIdleMs),
+});
+
+/** @param minIdleMs of CLAIM; null without that option */
+function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number | null): Reply {
+  const { streams, group: name, countMax } = command;
+  for (const { key, value: id } of streams) {
+    if (state.hasOtherType(key, ValueType.Stream)) return wrongType;
+    if (streamOf(state, key).group(name) === undefined) return noGroup(key, name);
+    if (!isSign(id, '>') && parseId(id) === null) return invalidId;
+  }
+  const found = ReplyList.limitedFromLevel8(state, 'by-key');
+  let bytes = 0;
+  for (const { key, value } of streams) {
+    if (bytes > REPLY_BYTES_MAX) break; // the next call returns the others
+    const stream = openStream(state, key);
+    const group = stream.group(name)!;
+    const consumer = findConsumer(state, key, group, command.consumer);
+    const isNew = isSign(value, '>');
+    const reader = { state, stream, group, consumer };
+    const entries = isNew
+      ? nextEntries(reader, command, minIdleMs)
+      : heldEntries(reader, parseId(value)!, countMax);
+    if (isNew && entries.length > 0) consumer.activeMs = state.clockMs;
+    group.saveConsumer(consumer);
+    if (!isNew || entries.length > 0) {
+      bytes += ITEM_BYTES + entries.bytes;
+      found.add(bulk(byteString(key)));
+      found.add(entries.finish());
+    }
+    storeGroup(state, key, stream, group);
+  }
+  return found.length === 0 ? NULL_ARRAY : found.finish();
+}
+
+/** One consumer, reading from one stream. */
+interface Reader {
+  readonly state: CommandContext;
+  readonly stream: Stream;
+  readonly group: Group;
+  readonly consumer: Consumer;
+}
+
+/** An entry as CLAIM returns it: with how long it was idle, and how often it was delivered before. */
+const claimReply = (entry: Entry, idleMs = 0, deliveries = 0): Reply =>
+  array([
+    bulk(idTextIn(entry)),
+    array(fieldsIn(entry).map(bulk)),
+    integer(idleMs),
+    integer(deliveries),
+  ]);
+
+/** Reads the entries that can be claimed, and then those that are new to the group. */
+function nextEntries(
+  reader: Reader,
+  { countMax, noAck }: GroupRead,
+  minIdleMs: number | null,
+): ReplyList {
+  const { state, stream, group, consumer } = reader;
+  const replies = new ReplyList(state, 'array');
+  if (minIdleMs !== null) claimIdle(reader, replies, countMax, minIdleMs);
+  const claimed = replies.length;
+  if (claimed > 0 && claimed === countMax) return replies;
+  const { from } = stream.range(group.lastId + 1n);
+  for (const entry of entriesAfter(state, stream, group.lastId, countMax && countMax - claimed)) {
+    if (replies.bytes > REPLY_BYTES_MAX) break;
+    replies.add(minIdleMs === null ? entryReply(entry) : claimReply(entry));
+  }
+  const counts = countsOf(stream);
+  for (const id of stream.ids({ from, to: from + replies.length - claimed })) {
+    advance(counts, group, id);
+    if (noAck) continue;
+    state.spend(DELIVER_UNITS);
+    group.deliver({ id, consumer: consumer.number, deliveredMs: state.clockMs, deliveries: 1 });
+  }
+  if (replies.length > claimed) group.save();
+  return replies;
+}
+
+/** Takes over the pending entries that have been idle for `minIdleMs`, the longest idle first. As in
+ *  Redis, NOACK doesn't apply to them, and deleted ones stay pending. */
+function claimIdle(
+  { state, stream, group, consumer }: Reader,
+  replies: ReplyList,
+  countMax: number,
+  minIdleMs: number,
+): void {
+  const now = state.clockMs;
+  group.indexIdleTimes();
+  let passed = 0;
+  for (
+    ;
+    replies.bytes <= REPLY_BYTES_MAX && (countMax === 0 || replies.length < countMax);
+    passed++
+  ) {
+    const pending = group.longestIdle(passed);
+    if (pending === undefined || now - pending.deliveredMs < minIdleMs) break;
+    const entry = stream.entry(pending.id);
+    if (entry !== undefined)
+      replies.add(claimReply(entry, now - pending.deliveredMs, pending.deliveries));
+  }
+  // A delivery moves an entry towards the end of that order, so going backwards meets each one once.
+  while (passed > 0) {
+    state.spend(DELIVER_UNITS);
+    const pending = group.longestIdle(--passed)!;
+    const { id, deliveries } = pending;
+    if (stream.entry(id) === undefined) group.forgetIdleTime(pending);
+    else
+      group.deliver({
+        id,
+        consumer: consumer.number,
+        deliveredMs: now,
+        deliveries: deliveries + 1,
+      });
+  }
+}
+
+/** Reads the consumer's pending entries again, and increments their delivery counts. */
+function heldEntries(
+  { state, stream, group, consumer }: Reader,
+  after: StreamId,
+  countMax: number,
+): ReplyList {
+  const replies = ReplyList.limitedFromLevel8(state, 'array');
+  let bytes = 0;
+  if (after === ID_MAX) return replies;
+  for (const pending of group.pendingFrom(after + 1n, consumer.number)) {
+    state.spend(DELIVER_UNITS);
+    const { id, deliveries } = pending;
+    const entry = stream.entry(id);
+    if (entry === undefined) replies.add(array([bulk(formatId(id)), NULL_ARRAY]));
+    else {
+      const reply = entryReply(entry);
+      bytes += replyBytes(reply);
+      replies.add(reply);
+      group.deliver({ ...pending, deliveredMs: state.clockMs, deliveries: deliveries + 1 });
+    }
+    if (replies.length === countMax || bytes > REPLY_BYTES_MAX) break;
+  }
+  return replies;
+}

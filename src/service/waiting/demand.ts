@@ -1,0 +1,41 @@
+import { byteString } from '../../base/bytes.ts';
+import { ID_MAX, parseId } from '../../kv/collections/streams/stream-id.ts';
+import type { Want } from '../../kv/commands/blocking/supply.ts';
+import { keyPlaces } from '../../kv/commands/command-info.ts';
+import type { Command, ReplicatedCommand } from '../../kv/commands/definitions.ts';
+
+/** What a blocking command waits for. */
+export interface Demand {
+  /** Each key, as a byte string, with what the command wants of it. */
+  readonly wants: readonly (readonly [key: string, want: Want])[];
+  /** How many elements one attempt is expected to take from a key. */
+  readonly portion: number;
+}
+
+export function demandOf(
+  spec: ReplicatedCommand,
+  args: readonly Uint8Array[],
+  parsed: Command,
+): Demand {
+  if (parsed.kind === 'xread') {
+    const wants = parsed.streams.map(({ key, value }) => {
+      // Nothing comes after `$`, and `+` stands for any last entry.
+      const after = parseId(value) ?? (byteString(value) === '$' ? ID_MAX : 0n);
+      return [byteString(key), { kind: 'entries', after }] as const;
+    });
+    return { wants, portion: 0 };
+  }
+  if (parsed.kind === 'xreadgroup' || parsed.kind === 'xreadgroupclaim') {
+    const { group } = parsed;
+    const ofEach: Want[] = [{ kind: 'deliveries', group }];
+    if ('minIdleMs' in parsed) ofEach.push({ kind: 'claims', group, minIdleMs: parsed.minIdleMs });
+    const wants = parsed.streams.flatMap(({ key }) =>
+      ofEach.map((want) => [byteString(key), want] as const),
+    );
+    return { wants, portion: parsed.countMax || Number.MAX_SAFE_INTEGER };
+  }
+  const { keysMax, type } = spec.waiting!;
+  const want: Want = { kind: 'elements', type };
+  const places = keyPlaces(spec.keys, args).slice(0, keysMax);
+  return { wants: places.map((at) => [byteString(args[at]!), want] as const), portion: 1 };
+}

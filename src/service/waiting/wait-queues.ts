@@ -1,0 +1,108 @@
+import { unreachable } from '../../base/assert.ts';
+import { byteString } from '../../base/bytes.ts';
+import { ChurnMap } from '../../base/churn-map.ts';
+import type { AwaitedKeys } from '../../kv/changes/awaited-keys.ts';
+import type { Want } from '../../kv/commands/blocking/supply.ts';
+import type { Timer } from '../../platform/clock.ts';
+import type { WaitingCommand } from './waiting-command.ts';
+
+/** The commands that want the same of one key. One look at the key answers for all of them. */
+export interface WaitQueue {
+  readonly key: string;
+  readonly want: Want;
+  /** Oldest first. A queue without commands has been removed. */
+  readonly commands: Set<WaitingCommand>;
+  /** Fires when a pending entry has been idle long enough for XREADGROUP … CLAIM. */
+  claimTimer: Timer | null;
+}
+
+interface KeyQueues {
+  readonly byWant: Map<string, WaitQueue>;
+  /** The queues of each consumer group; null until there is one. */
+  byGroup: Map<string, Set<WaitQueue>> | null;
+}
+
+/** A text that only equal wants share. */
+function nameOf(want: Want): string {
+  switch (want.kind) {
+    case 'elements':
+      return `elements ${want.type}`;
+    case 'entries':
+      return `entries ${want.after}`;
+    case 'deliveries':
+      return `deliveries ${byteString(want.group)}`;
+    case 'claims':
+      return `claims ${want.minIdleMs} ${byteString(want.group)}`;
+    default:
+      return unreachable(want);
+  }
+}
+
+/** All queues of a node, by key. It tells the state machine which keys are awaited. */
+export class WaitQueues {
+  private readonly byKey = new ChurnMap<string, KeyQueues>();
+  private readonly queues = new Set<WaitQueue>();
+  private readonly awaitedKeys: AwaitedKeys;
+
+  constructor(awaitedKeys: AwaitedKeys) {
+    this.awaitedKeys = awaitedKeys;
+  }
+
+  get all(): Iterable<WaitQueue> {
+    return this.queues;
+  }
+
+  find(key: string, want: Want): WaitQueue | undefined {
+    return this.byKey.get(key)?.byWant.get(nameOf(want));
+  }
+
+  /** The queues that a change of a key concerns. @param groups see `KeyNews` */
+  concernedBy(key: string, groups: ReadonlySet<string> | 'all'): readonly WaitQueue[] {
+    const own = this.byKey.get(key);
+    if (own === undefined) return [];
+    if (groups === 'all') return [...own.byWant.values()];
+    return [...groups].flatMap((group) => [...(own.byGroup?.get(group) ?? [])]);
+  }
+
+  /** Puts a command at the end of a queue, unless it is already in it. */
+  join(key: string, want: Want, waits: WaitingCommand): WaitQueue {
+    let own = this.byKey.get(key);
+    if (own === undefined) {
+      own = { byWant: new Map(), byGroup: null };
+      this.byKey.set(key, own);
+      this.awaitedKeys.add(key);
+    }
+    const name = nameOf(want);
+    let queue = own.byWant.get(name);
+    if (queue === undefined) {
+      queue = { key, want, commands: new Set(), claimTimer: null };
+      own.byWant.set(name, queue);
+      this.queues.add(queue);
+      if ('group' in want) {
+        const group = byteString(want.group);
+        own.byGroup ??= new Map();
+        own.byGroup.set(group, (own.byGroup.get(group) ?? new Set<WaitQueue>()).add(queue));
+      }
+    }
+    queue.commands.add(waits);
+    return queue;
+  }
+
+  leave(queue: WaitQueue, waits: WaitingCommand): void {
+    const { commands, key, want } = queue;
+    if (!commands.delete(waits) || commands.size > 0) return;
+    queue.claimTimer?.cancel();
+    this.queues.delete(queue);
+    const { byGroup, byWant } = this.byKey.get(key)!;
+    byWant.delete(nameOf(want));
+    if ('group' in want) {
+      const group = byteString(want.group);
+      const ofGroup = byGroup!.get(group)!;
+      ofGroup.delete(queue);
+      if (ofGroup.size === 0) byGroup!.delete(group);
+    }
+    if (byWant.size > 0) return;
+    this.byKey.delete(key);
+    this.awaitedKeys.delete(key);
+  }
+}
