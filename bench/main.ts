@@ -7,6 +7,7 @@ import { CliError, usageError } from '../src/host/exit.ts';
 import type { OptionSpec } from '../src/host/settings/options.ts';
 import { resolveSettings, type Settings } from '../src/host/settings/settings.ts';
 import { client } from './client/client.ts';
+import { complexity } from './complexity/complexity.ts';
 import { cost } from './cost.ts';
 import { failover } from './failover/failover.ts';
 import { catchUp } from './follower/catch-up.ts';
@@ -42,6 +43,7 @@ export const benchmarks: readonly Benchmark[] = [
   throughput,
   latency,
   cost,
+  complexity,
   client,
   jobs,
   replication,

@@ -1,0 +1,80 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { openSocket } from '../load/open-socket.ts';
+import { RespCounter } from '../load/resp-counter.ts';
+import type { BenchContext } from '../runner/benchmark.ts';
+
+/** How many commands are sent at once. */
+const PIPELINE = 500;
+
+/** The server has answered a command with an error. */
+export class CommandRefused extends Error {
+  override readonly name = 'CommandRefused';
+}
+
+/** A connection to one server, which tells how much CPU time the server needs for commands (Linux). */
+export class MeteredServer {
+  readonly name: string;
+  private readonly pid: number;
+  private readonly socket: Socket;
+
+  private constructor(name: string, pid: number, socket: Socket) {
+    this.name = name;
+    this.pid = pid;
+    this.socket = socket;
+  }
+
+  static async open(
+    context: BenchContext,
+    name: string,
+    { port, pid }: { readonly port: number; readonly pid: number },
+  ): Promise<MeteredServer> {
+    const socket = await openSocket(port, null);
+    context.onEnd(async () => void socket.destroy());
+    return new MeteredServer(name, pid, socket);
+  }
+
+  /**
+   * Sends commands in a pipeline.
+   * @param commands each with single spaces between its words
+   * @returns the CPU time of all threads of the server, in µs
+   * @throws CommandRefused
+   */
+  async run(commands: readonly string[]): Promise<number> {
+    const before = this.cpuUs();
+    for (let from = 0; from < commands.length; from += PIPELINE)
+      await this.exchange(commands.slice(from, from + PIPELINE));
+    return this.cpuUs() - before;
+  }
+
+  private exchange(commands: readonly string[]): Promise<void> {
+    const { name, socket } = this;
+    return new Promise((resolve, reject) => {
+      let left = commands.length;
+      const replies = new RespCounter(() => {
+        if (--left > 0) return;
+        socket.off('data', feed).off('close', fail);
+        if (replies.firstError === '') resolve();
+        else reject(new CommandRefused(`${name}: ${replies.firstError}`));
+      });
+      const feed = (chunk: Buffer) => replies.feed(chunk);
+      const fail = () => reject(new Error(`${name} closed the connection`));
+      socket.on('data', feed).on('close', fail);
+      socket.write(commands.map(encode).join(''), 'latin1');
+    });
+  }
+
+  /** The scheduler counts nanoseconds, while /proc/PID/stat has only hundredths of a second. */
+  private cpuUs(): number {
+    const folder = `/proc/${this.pid}/task`;
+    const nanoseconds = readdirSync(folder).map((thread) =>
+      Number.parseInt(readFileSync(`${folder}/${thread}/schedstat`, 'latin1'), 10),
+    );
+    return nanoseconds.reduce((sum, one) => sum + one) / 1000;
+  }
+}
+
+function encode(command: string): string {
+  const words = command.split(' ');
+  return `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
+}
