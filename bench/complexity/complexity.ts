@@ -13,7 +13,8 @@ import { type Costs, causesOfGrowth, GROWTH_MAX } from './growth.ts';
 import { type Effort, measure, type Requests, requestsOf, unlessUnknown } from './measure.ts';
 import { MeteredServer } from './metered-server.ts';
 
-/** For the first size. V8 compiles the code of a command only once, so later sizes need no long warm-up. */
+/** For the first size. V8 compiles the code of a command only once, so later sizes need no long
+ *  warm-up. */
 const COLD: Effort = { warmUpMs: 60, roundMs: 8, rounds: 3 };
 const WARM: Effort = { ...COLD, warmUpMs: 6 };
 const RATIO: Effort = { warmUpMs: 600, roundMs: 40, rounds: 5 };

@@ -12,7 +12,9 @@ const FIRST_BLOCK_BYTES = 4 * 1024;
 export class Arena {
   private readonly blockBytes: number;
   private nextBlockBytes: number;
-  private block: Uint8Array = new Uint8Array(0);
+  private block = new ArrayBuffer(0);
+  /** The block's length, because its getter is slow. */
+  private length = 0;
   private used = 0;
 
   constructor(blockBytes = 64 * 1024) {
@@ -23,16 +25,28 @@ export class Arena {
   /** Returns a zeroed piece of this length. */
   take(length: number): Uint8Array {
     if (length > this.blockBytes * SHARE_MAX) return new Uint8Array(length);
-    if (this.used + length > this.block.length) this.nextBlock(length);
-    const piece = new Uint8Array(this.block.buffer, this.used, length);
+    if (this.used + length > this.length) this.nextBlock(length);
+    const piece = new Uint8Array(this.block, this.used, length);
     this.used += length;
     return piece;
   }
 
   private nextBlock(lengthMin: number): void {
     while (this.nextBlockBytes * SHARE_MAX < lengthMin) this.nextBlockBytes *= 2;
-    this.block = new Uint8Array(Math.min(this.nextBlockBytes, this.blockBytes));
+    this.length = Math.min(this.nextBlockBytes, this.blockBytes);
+    this.block = new ArrayBuffer(this.length);
     this.nextBlockBytes = Math.min(2 * this.nextBlockBytes, this.blockBytes);
     this.used = 0;
   }
 }
+
+const shared = new Arena();
+
+/**
+ * Returns zeros that are needed only for a moment, such as during one command. Don't store them, because
+ * they keep a whole block in memory.
+ *
+ * `new Uint8Array` costs ten times as much: above 64 bytes it calls `malloc`, and below, V8 has to move
+ * the array off its heap as soon as `subarray`, `buffer` or native code touches it.
+ */
+export const shortLived = (length: number): Uint8Array => shared.take(length);

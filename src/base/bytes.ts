@@ -1,3 +1,4 @@
+import { shortLived } from './arena.ts';
 import { native } from './native.ts';
 
 export const EMPTY_BYTES = new Uint8Array(0);
@@ -18,6 +19,48 @@ export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
+}
+
+/** Compares a[aFrom, aTo) with b[bFrom, bTo), byte by byte: negative if the first sorts before the
+ *  second, 0 if they are equal. */
+export function compareBytes(
+  a: Uint8Array,
+  aFrom: number,
+  aTo: number,
+  b: Uint8Array,
+  bFrom: number,
+  bTo: number,
+): number {
+  const shared = Math.min(aTo - aFrom, bTo - bFrom);
+  for (let i = 0; i < shared; i++) {
+    const difference = a[aFrom + i]! - b[bFrom + i]!;
+    if (difference !== 0) return difference;
+  }
+  return aTo - aFrom - (bTo - bFrom);
+}
+
+/** Up to this length, a loop copies faster than a view and a call of native code. */
+export const LOOP_BYTES_MAX = 48;
+
+/** Copies source[from, to) to target[at]. @returns where the copy ends */
+export function copyBytes(
+  source: Uint8Array,
+  from: number,
+  to: number,
+  target: Uint8Array,
+  at: number,
+): number {
+  const length = to - from;
+  if (length <= LOOP_BYTES_MAX) for (let i = 0; i < length; i++) target[at + i] = source[from + i]!;
+  else target.set(length === source.length ? source : source.subarray(from, to), at);
+  return at + length;
+}
+
+/** A copy of bytes[from, to) that must not be stored (`shortLived`). */
+export function shortLivedCopy(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  const copy = shortLived(to - from);
+  copyBytes(bytes, from, to, copy, 0);
+  return copy;
 }
 
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
@@ -142,8 +185,9 @@ export class ByteWriter {
   /** The number of bytes written. */
   length = 0;
 
-  constructor(capacity = 256) {
-    this.bytes = new Uint8Array(capacity);
+  /** @param first the first buffer, or its length */
+  constructor(first: number | Uint8Array = 256) {
+    this.bytes = typeof first === 'number' ? new Uint8Array(first) : first;
   }
 
   u8(value: number): this {

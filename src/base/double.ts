@@ -9,6 +9,7 @@ export function formatDouble(value: number): string {
   if (Number.isNaN(value)) return 'nan';
   if (!Number.isFinite(value)) return value > 0 ? 'inf' : '-inf';
   if (value === 0) return Object.is(value, -0) ? '-0' : '0';
+  if (Number.isSafeInteger(value)) return String(value);
   if (Number.isInteger(value) && Math.abs(value) < INTEGER_MAX) return String(BigInt(value));
   const [, sign = '', first = '', rest = '', exponentText = '0'] =
     /^(-?)(\d)(?:\.(\d+))?e([+-]\d+)$/.exec(value.toExponential()) ?? [];
@@ -38,11 +39,18 @@ function place(digits: string, exponent: number): string {
  */
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** Encodes a double as 8 bytes, big-endian. */
-export function doubleBytes(value: number): Uint8Array {
-  const bytes = new Uint8Array(8);
+export const DOUBLE_BYTES = 8;
+
+/** Writes a double as 8 bytes, big-endian. */
+export function writeDouble(bytes: Uint8Array, at: number, value: number): void {
   scratch.setFloat64(0, value);
-  for (let i = 0; i < 8; i++) bytes[i] = scratch.getUint8(i);
+  for (let i = 0; i < DOUBLE_BYTES; i++) bytes[at + i] = scratch.getUint8(i);
+}
+
+/** The bytes that `writeDouble` writes. */
+export function doubleBytes(value: number): Uint8Array {
+  const bytes = new Uint8Array(DOUBLE_BYTES);
+  writeDouble(bytes, 0, value);
   return bytes;
 }
 

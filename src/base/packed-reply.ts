@@ -1,6 +1,6 @@
 import { assert, unreachable } from './assert.ts';
-import { ByteReader, ByteWriter, byteString } from './bytes.ts';
-import { doubleBytes, readDouble } from './double.ts';
+import { ByteReader, ByteWriter, byteString, copyBytes, readU32, writeU32 } from './bytes.ts';
+import { DOUBLE_BYTES, doubleBytes, readDouble, writeDouble } from './double.ts';
 import { readInt64, writeInt64 } from './int64.ts';
 import {
   asResult,
@@ -45,8 +45,10 @@ const CODES = [
   'boolean',
 ] as const;
 const BULK = CODES.indexOf('bulk');
-/** Up to this length, a loop copies faster than a view and a call of native code. */
-const LOOP_BYTES_MAX = 48;
+const ARRAY = CODES.indexOf('array');
+const DOUBLE = CODES.indexOf('double');
+/** The code and the length of a text, or the code and the count of a list. */
+const HEAD_BYTES = 5;
 
 export type ListKind = 'array' | 'set' | 'map' | 'pairs' | 'by-key';
 
@@ -63,26 +65,26 @@ export function listOf(kind: ListKind, items: readonly Reply[]): Reply {
 
 /** Starts a list. Its items have to follow. @param count of items, or of pairs */
 export function writeHead(writer: ByteWriter, kind: ListKind, count: number): void {
-  writer.u8(CODES.indexOf(kind)).u32(count);
+  writer.u8(kind === 'array' ? ARRAY : CODES.indexOf(kind)).u32(count);
 }
 
 export function writeBulk(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
-  writer.u8(BULK).u32(to - from);
-  writer.reserve(to - from);
-  writer.length = copyBytes(bytes, from, to, writer.bytes, writer.length);
+  writer.reserve(HEAD_BYTES + to - from);
+  const { bytes: target, length: at } = writer;
+  target[at] = BULK;
+  writeU32(target, at + 1, to - from);
+  writer.length = copyBytes(bytes, from, to, target, at + HEAD_BYTES);
 }
 
-/** Copies source[from, to) to target[at]. @returns where the copy ends */
-export function copyBytes(
-  source: Uint8Array,
-  from: number,
-  to: number,
-  target: Uint8Array,
-  at: number,
-): number {
-  if (to - from > LOOP_BYTES_MAX) target.set(source.subarray(from, to), at);
-  else for (let i = from, j = at; i < to; ) target[j++] = source[i++]!;
-  return at + to - from;
+/** Writes a byte string as a bulk. */
+export function writeText(writer: ByteWriter, text: string): void {
+  writer.u8(BULK).u32(text.length).rawText(text);
+}
+
+export function writeScore(writer: ByteWriter, value: number): void {
+  writer.u8(DOUBLE).reserve(DOUBLE_BYTES);
+  writeDouble(writer.bytes, writer.length, value);
+  writer.length += DOUBLE_BYTES;
 }
 
 export function writeReply(writer: ByteWriter, reply: Reply): void {
@@ -171,6 +173,23 @@ export class ReplyCursor {
 
   /** Goes to the next value. */
   next(): void {
+    const { bytes, reader } = this;
+    const from = reader.at + HEAD_BYTES;
+    // Most values are bulks, so they take the shortest way.
+    const to =
+      from <= reader.end && bytes[reader.at] === BULK ? from + readU32(bytes, reader.at + 1) : -1;
+    if (to === -1 || to > reader.end || !reader.ok) {
+      this.nextOther();
+      return;
+    }
+    this.code = 'bulk';
+    this.list = null;
+    this.from = from;
+    this.to = to;
+    reader.at = to;
+  }
+
+  private nextOther(): void {
     const { reader } = this;
     const code = CODES[reader.u8()];
     let textBytes = 0;

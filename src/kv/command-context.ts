@@ -348,7 +348,8 @@ export class CommandContext extends ReplicatedState {
 
   /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */
   copyOf(key: Uint8Array): KeptItem {
-    return this.currentKeyspace.copyOf(key)!;
+    const item = this.currentKeyspace.itemOf(key)!;
+    return { ...item, value: item.value.slice() };
   }
 
   /** Gives a key a value of any type. @param deadlineMs later than the clock, or NO_DEADLINE */

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { byteString, bytesOf, EMPTY_BYTES } from '../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../base/bytes.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
@@ -18,7 +18,7 @@ import {
 import { Publications } from './changes/publications.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import type { LargeCollection } from './collections/stored.ts';
-import { typeName, ValueType } from './collections/value-type.ts';
+import { typeWord, ValueType } from './collections/value-type.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import { KEY_OVERHEAD_BYTES, Keyspace } from './memory/keyspace.ts';
@@ -350,7 +350,7 @@ export class ReplicatedState {
   private recordUpdate(at: Revision, key: Uint8Array, type: ValueType): void {
     if (!this.updated.add(byteString(key))) return;
     this.held += UPDATED_BYTES + key.length;
-    const word = bytesOf(typeName(type));
+    const word = typeWord(type);
     this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
   }
 

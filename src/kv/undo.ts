@@ -44,7 +44,7 @@ export class Undo {
     if (this.cleared !== null) return 0;
     const name = byteString(key);
     if (this.changed.has(name)) return 0;
-    const item = this.keyspace.copyOf(key);
+    const item = this.keyspace.itemOf(key);
     const removal = this.parts.removals.recorded(key);
     this.add(name, { item: item && compact(item), removal });
     const bytes = key.length + (item?.value.length ?? 0);
@@ -90,8 +90,18 @@ export class Undo {
   }
 }
 
-const compact = (item: KeptItem): Before['item'] =>
-  item.value.length < ARRAY_BYTES ? { ...item, value: byteString(item.value) } : item;
+/** Copies the item's value. */
+function compact({
+  value,
+  type,
+  large,
+  modRevision,
+  serial,
+  deadlineMs,
+}: KeptItem): Before['item'] {
+  const copy = value.length < ARRAY_BYTES ? byteString(value) : value.slice();
+  return { value: copy, type, large, modRevision, serial, deadlineMs };
+}
 
 const expand = (value: string | Uint8Array): Uint8Array =>
   typeof value === 'string' ? bytesOf(value) : value;

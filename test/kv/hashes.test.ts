@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { unpack } from '../../src/base/packed-reply.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { asResult, bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
@@ -12,7 +13,8 @@ const WRONG_TYPE = asResult(
 const newKv = () => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
 
 /** The fields in a reply to HGETALL, sorted. */
-function fieldsIn(reply: Reply): readonly string[] {
+function fieldsIn(packed: Reply): readonly string[] {
+  const reply = unpack(packed);
   assert.ok(reply.kind === 'map');
   const text = (item: Reply) => (item.kind === 'bulk' ? item.bytes : '');
   return reply.entries.map(([field, value]) => `${text(field)}=${text(value)}`).sort();

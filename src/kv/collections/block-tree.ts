@@ -1,7 +1,8 @@
-import { assert } from '../../base/assert.ts';
-import { concatBytes } from '../../base/bytes.ts';
+import { shortLived } from '../../base/arena.ts';
+import { compareBytes, concatBytes, copyBytes, shortLivedCopy } from '../../base/bytes.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import {
+  type Allocate,
   BLOCK_BYTES,
   type Block,
   blocksOf,
@@ -9,6 +10,7 @@ import {
   changeable,
   firstBlock,
   type Inner,
+  isBorrowed,
   isSparse,
   makeRoom,
   mergeSparse,
@@ -16,19 +18,36 @@ import {
   NO_ENTRIES,
   type Node,
   newInner,
+  ownBytes,
   replaceChildren,
+  skip,
   splitBlock,
   splitInner,
   startOf,
 } from './block.ts';
 import type { BlockAge } from './block-age.ts';
-import { Entry, entryBytes, NO_DEADLINE, writeEntry } from './entry.ts';
+import {
+  Entry,
+  entryBytes,
+  entryEnd,
+  isShort,
+  NO_DEADLINE,
+  SHORT_HEAD_BYTES,
+  writeEntry,
+} from './entry.ts';
+import { EntryRange, VISIT_UNITS } from './entry-range.ts';
 import type { Journal } from './journal.ts';
+import { PACKED_BYTES_MAX } from './stored.ts';
+import { checkTree } from './tree-check.ts';
 
 // What the operations on one entry cost, besides its bytes (kv/work.ts).
-const VISIT_UNITS = 1 / 32;
 const SEARCH_UNITS = 3 / 16;
 const CHANGE_UNITS = 5 / 16;
+
+/** A small collection is copied back to the cell of its key, so its block can be short-lived. The block
+ *  is too short for a large collection, so none keeps it. */
+const packedBytes: Allocate = (length) =>
+  length <= PACKED_BYTES_MAX ? shortLived(length) : ownBytes(length);
 
 /**
  * The entries of a collection in a fixed order: a tree of packed blocks with counts (a B+tree, and a
@@ -59,6 +78,10 @@ export class BlockTree {
   private block: Block = NO_ENTRIES;
   private at = 0;
   private index = 0;
+  /** After `find`, where the entry before the current place starts; otherwise 0. */
+  private passed = 0;
+  /** Provides the bytes of blocks that are copied or grow. */
+  private allocate: Allocate;
 
   /** @param sortBytes how many bytes each key has before the element's own (`Entry.name`)
    *  @param bytes the length of all entries */
@@ -69,6 +92,7 @@ export class BlockTree {
     this.bytes = bytes;
     this.sortBytes = sortBytes;
     this.entry = new Entry(sortBytes, age.work);
+    this.allocate = isBorrowed(root) ? packedBytes : ownBytes;
   }
 
   get root(): Node {
@@ -89,27 +113,38 @@ export class BlockTree {
     return rank;
   }
 
-  /** Goes to this key, or to where it belongs. @returns whether it is there. */
-  find(key: Uint8Array): boolean {
-    this.measure(SEARCH_UNITS, key.length);
+  /** Goes to key[from, to), or to where it belongs. @returns whether it is there. */
+  find(key: Uint8Array, from = 0, to = key.length): boolean {
+    this.measure(SEARCH_UNITS, to - from);
     const { entry } = this;
     this.depth = 0;
     let node = this.top;
-    const start = node.isBlock ? 0 : startOf(key, 0, key.length);
-    while (!node.isBlock) node = this.descend(node, childFor(node, key, start, entry));
-    this.block = node;
+    while (!node.isBlock) node = this.descend(node, childFor(node, key, from, to, entry));
     const { bytes, length } = node;
-    this.index = 0;
-    let at = 0;
-    for (; at < length; at = entry.to, this.index++) {
-      entry.read(bytes, at);
-      const order = entry.compare(key);
-      if (order < 0) continue;
-      this.at = at;
-      return order === 0;
+    // A search for the same key or a later one continues where the last search ended.
+    const continues =
+      this.passed > 0 &&
+      node === this.block &&
+      compareAt(bytes, this.passed, key, from, to, entry) < 0;
+    let passed = continues ? this.passed : 0;
+    let index = continues ? this.index - 1 : 0;
+    let at = passed;
+    for (; at < length && compareAt(bytes, at, key, from, to, entry) < 0; index++) {
+      passed = at;
+      at = entryEnd(bytes, at);
     }
+    this.block = node;
+    this.passed = passed;
+    this.index = index;
     this.at = at;
-    return false;
+    if (at === length) return false;
+    entry.read(bytes, at);
+    return entry.compare(key, from, to) === 0;
+  }
+
+  /** `find` with the key of an entry of another tree. */
+  findKeyOf({ bytes, keyFrom, valueFrom }: Entry): boolean {
+    return this.find(bytes, keyFrom, valueFrom);
   }
 
   /** Looks at each entry of a tree without keys that has a single block. @returns whether one has this
@@ -143,8 +178,8 @@ export class BlockTree {
     }
     this.block = node;
     this.index = rest;
-    this.at = 0;
-    for (; rest > 0; rest--) this.step();
+    this.passed = 0;
+    this.at = rest === node.count ? node.length : skip(node, 0, rest);
     if (this.at < node.length) this.entry.read(node.bytes, this.at);
   }
 
@@ -154,47 +189,14 @@ export class BlockTree {
     return inner.children[slot]!;
   }
 
-  private step(): void {
-    this.entry.read(this.block.bytes, this.at);
-    this.at = this.entry.to;
-  }
-
-  /** The entries with these ranks. The tree must not change during the iteration, and each entry is
-   *  valid until the next one. */
-  *entries(from = 0, to = this.count): Generator<Entry, void> {
-    const reader = new BlockTree(this.age, this.sortBytes, this.top);
-    const { entry } = reader;
-    for (let rank = from; rank < to; ) {
-      reader.seek(rank);
-      const { bytes, length } = reader.block;
-      this.measure(VISIT_UNITS);
-      yield entry;
-      for (rank++; rank < to && entry.to < length; rank++) {
-        entry.read(bytes, entry.to);
-        this.measure(VISIT_UNITS);
-        yield entry;
-      }
-    }
+  /** The entries with these ranks. */
+  entries(from = 0, to = this.count): EntryRange {
+    return new EntryRange(this.top, this.sortBytes, this.age.work, from, to, false);
   }
 
   /** The same entries as `entries`, in reverse order. */
-  *reversed(from = 0, to = this.count): Generator<Entry, void> {
-    const reader = new BlockTree(this.age, this.sortBytes, this.top);
-    const { entry } = reader;
-    for (let rank = to - 1; rank >= from; ) {
-      reader.seek(rank);
-      const { bytes } = reader.block;
-      const starts: number[] = [];
-      for (let at = 0; at <= reader.at; at = entry.to) {
-        entry.read(bytes, at);
-        starts.push(at);
-      }
-      for (; rank >= from && starts.length > 0; rank--) {
-        entry.read(bytes, starts.pop()!);
-        this.measure(VISIT_UNITS);
-        yield entry;
-      }
-    }
+  reversed(from = 0, to = this.count): EntryRange {
+    return new EntryRange(this.top, this.sortBytes, this.age.work, from, to, true);
   }
 
   /** All entries, packed one after another. Valid until the next change. */
@@ -247,10 +249,15 @@ export class BlockTree {
   /** Gives the current entry another value and deadline. */
   replace(value: Uint8Array, deadlineMs = NO_DEADLINE): void {
     const { from, to, bytes, keyFrom, valueFrom } = this.entry;
-    const key = bytes.slice(keyFrom, valueFrom);
-    const length = entryBytes(key.length, value.length, deadlineMs);
+    const length = entryBytes(valueFrom - keyFrom, value.length, deadlineMs);
     this.measure(CHANGE_UNITS, length);
-    const block = this.change(length, 0);
+    const block = this.change(Math.max(0, length - (to - from)), 0);
+    if (value.length === to - valueFrom && deadlineMs === this.entry.deadlineMs) {
+      this.resize(valueFrom, to, value.length);
+      copyBytes(value, 0, value.length, block.bytes, valueFrom);
+      return;
+    }
+    const key = shortLivedCopy(bytes, keyFrom, valueFrom);
     this.resize(from, to, length);
     writeEntry(block.bytes, from, key, value, deadlineMs);
     if (block.length <= BLOCK_BYTES || block.count === 1) return;
@@ -283,10 +290,8 @@ export class BlockTree {
       this.replaceNode(this.depth, []);
       return;
     }
-    const { at } = this;
-    for (let i = 0; i < count; i++) this.step();
     this.change(0, -count);
-    this.resize(at, this.at, 0);
+    this.resize(this.at, skip(this.block, this.at, count), 0);
     if (this.depth === 0 || !isSparse(this.block)) return;
     const parent = this.parents[this.depth - 1]!;
     this.journal?.allChildren(parent);
@@ -304,10 +309,12 @@ export class BlockTree {
     const { parents, slots, depth } = this;
     const journal = this.age.beforeChange(this.stored);
     this.journal = journal;
+    this.passed = 0;
     const age = this.age.now;
     for (let d = 0; d <= depth; d++) {
       const before = d < depth ? parents[d]! : this.block;
-      const node = changeable(before, age, moreBytes);
+      const node = changeable(before, age, moreBytes, this.allocate);
+      if (node === before && moreEntries === 0) continue;
       journal?.count(node);
       node.count += moreEntries;
       if (node.isBlock) this.block = node;
@@ -325,8 +332,9 @@ export class BlockTree {
   /** Replaces bytes[from, to) of the current block by `length` others, which the caller writes. */
   private resize(from: number, to: number, length: number): void {
     this.journal?.bytes(this.block, from, to, length);
-    makeRoom(this.block, from, to, length);
     this.bytes += length - (to - from);
+    if (this.bytes > PACKED_BYTES_MAX) this.allocate = ownBytes;
+    makeRoom(this.block, from, to, length, this.allocate);
   }
 
   /** Whether the current block is the first one of the tree (`isFirst`), or else the last one. */
@@ -358,62 +366,44 @@ export class BlockTree {
     while (!this.top.isBlock && this.top.children.length === 1) this.top = this.top.children[0]!;
   }
 
-  /** Throws an AssertionError if the tree is malformed. For tests, because it visits every entry.
-   *  @param isSorted whether it has keys
-   *  @returns the length of all entries */
+  /** See `checkTree`. */
   check(isSorted: boolean): number {
-    const depths = new Set<number>();
-    const entry = new Entry();
-    let last: Uint8Array | null = null;
-    let bytes = 0;
-    const visit = (node: Node, depth: number): number => {
-      let count = 0;
-      if (!node.isBlock) {
-        assert(node.children.length > 0, () => 'an inner node without children');
-        assert(node.children.length === node.starts.length, () => 'children and starts differ');
-        node.children.forEach((child, i) => {
-          assert(child.count === node.counts[i], () => 'a child with another count');
-          count += visit(child, depth + 1);
-        });
-        assert(node.children.length === node.counts.length, () => 'children and counts differ');
-      } else {
-        depths.add(depth);
-        bytes += node.length;
-        for (let at = 0; at < node.length; at = entry.to, count++) {
-          entry.read(node.bytes, at);
-          const isInOrder = !isSorted || last === null || entry.compare(last) > 0;
-          assert(isInOrder, () => 'keys that are not in order');
-          last = entry.bytes.slice(entry.keyFrom, entry.valueFrom);
-          assert(entry.to <= node.length, () => 'an entry beyond the end of its block');
-        }
-        assert(node.length <= BLOCK_BYTES || count === 1, () => `a block of ${node.length} bytes`);
-        assert(count > 0 || node === this.top, () => 'an empty block');
-      }
-      assert(count === node.count, () => `${count} entries, but a count of ${node.count}`);
-      return count;
-    };
-    visit(this.top, 0);
-    assert(depths.size === 1, () => 'blocks at different depths');
-    return bytes;
+    return checkTree(this.top, isSorted);
   }
+}
+
+/** Negative if the key of the entry at bytes[at] sorts before key[from, to), 0 if they are equal.
+ *  @param entry may be changed */
+function compareAt(
+  bytes: Uint8Array,
+  at: number,
+  key: Uint8Array,
+  from: number,
+  to: number,
+  entry: Entry,
+): number {
+  const keyFrom = at + SHORT_HEAD_BYTES;
+  if (isShort(bytes, at)) return compareBytes(bytes, keyFrom, keyFrom + bytes[at]!, key, from, to);
+  entry.read(bytes, at);
+  return entry.compare(key, from, to);
 }
 
 /** The last child whose keys can be at or before this one; 0 if there is none. */
 function childFor(
   { children, starts }: Inner,
   key: Uint8Array,
-  start: number,
+  from: number,
+  to: number,
   entry: Entry,
 ): number {
+  const start = startOf(key, from, to);
   let low = 0;
   let high = children.length - 1;
   while (low < high) {
     const middle = (low + high + 1) >> 1;
     let isAfter = starts[middle]! > start;
-    if (starts[middle] === start) {
-      entry.read(firstBlock(children[middle]!).bytes, 0);
-      isAfter = entry.compare(key) > 0;
-    }
+    if (starts[middle] === start)
+      isAfter = compareAt(firstBlock(children[middle]!).bytes, 0, key, from, to, entry) > 0;
     if (isAfter) high = middle - 1;
     else low = middle;
   }

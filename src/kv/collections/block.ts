@@ -1,5 +1,5 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { Entry } from './entry.ts';
+import { copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { Entry, entryEnd } from './entry.ts';
 
 /** Entries share a block up to this length. A longer entry has a block of its own. */
 export const BLOCK_BYTES = 2048;
@@ -52,14 +52,14 @@ export const NO_ENTRIES: Block = {
 /** A block over bytes that belong to its caller, copied before the first change. @returns null if
  *  they aren't packed entries */
 export function borrowedBlock(packed: Uint8Array): Block | null {
-  const entry = new Entry();
   let count = 0;
-  for (let at = 0; at < packed.length; at = entry.to, count++) {
-    entry.read(packed, at);
-    if (!(entry.to <= packed.length)) return null;
-  }
+  let at = 0;
+  for (; at < packed.length; count++) at = entryEnd(packed, at);
+  if (at !== packed.length) return null;
   return { isBlock: true, age: -1, count, bytes: packed, length: packed.length };
 }
+
+export const isBorrowed = (node: Node): boolean => node.age === -1 && node !== NO_ENTRIES;
 
 /** The packed entries in or below a node, in pieces that never change after `BlockAge.protect`. */
 export function* blocksOf(node: Node): Generator<Uint8Array, void> {
@@ -73,6 +73,15 @@ export function newInner(age: number, children: Node[]): Inner {
   return { isBlock: false, age, count, children, counts, starts: children.map(startBelow) };
 }
 
+/** The root of a new tree that has these nodes, which are equally high, in this order. */
+export function treeOver(age: number, nodes: readonly Node[]): Node {
+  if (nodes.length < 2) return nodes[0] ?? NO_ENTRIES;
+  const parents: Node[] = [];
+  for (let from = 0; from < nodes.length; from += CHILDREN_MAX)
+    parents.push(newInner(age, nodes.slice(from, from + CHILDREN_MAX)));
+  return treeOver(age, parents);
+}
+
 /** Puts nodes in place of `removed` children. */
 export function replaceChildren(
   inner: Inner,
@@ -83,6 +92,13 @@ export function replaceChildren(
   inner.children.splice(at, removed, ...nodes);
   inner.counts.splice(at, removed, ...nodes.map(({ count }) => count));
   inner.starts.splice(at, removed, ...nodes.map(startBelow));
+}
+
+/** Where the entry starts that comes `count` entries after the one at `from`. */
+export function skip({ bytes }: Block, from: number, count: number): number {
+  let at = from;
+  for (let left = count; left > 0; left--) at = entryEnd(bytes, at);
+  return at;
 }
 
 /** The block with the first entry in or below a node. */
@@ -107,9 +123,14 @@ export function startOf(bytes: Uint8Array, from: number, to: number): number {
   return start;
 }
 
+/** Allocates the bytes of a block. */
+export type Allocate = (length: number) => Uint8Array;
+
+export const ownBytes: Allocate = (length) => new Uint8Array(length);
+
 /** Returns the node itself, or a copy if it is too old to be changed.
  *  @param more how many bytes a block will need in addition */
-export function changeable(node: Node, age: number, more: number): Node {
+export function changeable(node: Node, age: number, more: number, allocate = ownBytes): Node {
   if (node.age === age) return node;
   const { count } = node;
   if (!node.isBlock) {
@@ -124,21 +145,28 @@ export function changeable(node: Node, age: number, more: number): Node {
     };
   }
   const { length } = node;
-  const bytes = new Uint8Array(roomFor(length + more));
-  bytes.set(node.bytes.subarray(0, length));
+  const bytes = allocate(roomFor(length + more));
+  copyBytes(node.bytes, 0, length, bytes, 0);
   return { isBlock: true, age, count, bytes, length };
 }
 
 /** Replaces bytes[from, to) by others of this length, which the caller has to write. */
-export function makeRoom(block: Block, from: number, to: number, length: number): void {
+export function makeRoom(
+  block: Block,
+  from: number,
+  to: number,
+  length: number,
+  allocate = ownBytes,
+): void {
   const { bytes } = block;
   const end = block.length + length - (to - from);
   const isTooLong = 2 * end < bytes.length && bytes.length > SPARSE_BYTES;
   if (end > bytes.length || isTooLong) {
-    block.bytes = new Uint8Array(roomFor(end));
-    block.bytes.set(bytes.subarray(0, from));
-    block.bytes.set(bytes.subarray(to, block.length), from + length);
-  } else if (from + length !== to) bytes.copyWithin(from + length, to, block.length);
+    block.bytes = allocate(roomFor(end));
+    copyBytes(bytes, 0, from, block.bytes, 0);
+    copyBytes(bytes, to, block.length, block.bytes, from + length);
+  } else if (from + length !== to && to < block.length)
+    bytes.copyWithin(from + length, to, block.length);
   block.length = end;
 }
 
@@ -150,9 +178,8 @@ function roomFor(length: number): number {
 
 /** Splits a block at a boundary of its entries, and then each part that is still too long. */
 export function splitBlock(block: Block, at: number): readonly Block[] {
-  const entry = new Entry();
   let count = 0;
-  for (let next = 0; next < at; next = entry.to, count++) entry.read(block.bytes, next);
+  for (let next = 0; next < at; count++) next = entryEnd(block.bytes, next);
   const left = part(block, 0, at, count);
   const right = part(block, at, block.length, block.count - count);
   return [left, right].flatMap((half) => {

@@ -3,6 +3,7 @@ import { borrowedBlock } from './block.ts';
 import type { BlockAge } from './block-age.ts';
 import { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
+import type { EntryRange } from './entry-range.ts';
 import type { Stored } from './stored.ts';
 
 /** What all collections have: elements with ranks, packed while they are few, and otherwise in a tree of
@@ -29,12 +30,12 @@ export abstract class Elements {
   }
 
   /** The elements with these ranks, or all. Nothing may change during the iteration. */
-  entries(from?: number, to?: number): Generator<Entry, void> {
+  entries(from?: number, to?: number): EntryRange {
     return this.tree.entries(from, to);
   }
 
   /** The same as `entries`, the last one first. */
-  reversed(from?: number, to?: number): Generator<Entry, void> {
+  reversed(from?: number, to?: number): EntryRange {
     return this.tree.reversed(from, to);
   }
 

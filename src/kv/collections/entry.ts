@@ -1,4 +1,10 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import {
+  byteString,
+  compareBytes,
+  copyBytes,
+  EMPTY_BYTES,
+  shortLivedCopy,
+} from '../../base/bytes.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { writeVarint } from '../snapshot/state-stream.ts';
 import type { Work } from '../work.ts';
@@ -16,6 +22,12 @@ import type { Work } from '../work.ts';
  */
 
 export const NO_DEADLINE = 0;
+
+export const SHORT_HEAD_BYTES = 2;
+
+/** Whether the entry at bytes[at] has one byte for each length, and no deadline. Most entries do. */
+export const isShort = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at]! < 0x80 && (bytes[at + 1]! & 0x81) === 0;
 
 /** A cursor that points at one packed entry and its parts. A change of the collection may overwrite these
  *  bytes, so read them at once. */
@@ -42,6 +54,17 @@ export class Entry {
   read(bytes: Uint8Array, from: number): void {
     this.bytes = bytes;
     this.from = from;
+    if (!isShort(bytes, from)) {
+      this.readLong(bytes, from);
+      return;
+    }
+    this.deadlineMs = NO_DEADLINE;
+    this.keyFrom = from + SHORT_HEAD_BYTES;
+    this.valueFrom = this.keyFrom + bytes[from]!;
+    this.to = this.valueFrom + (bytes[from + 1]! >> 1);
+  }
+
+  private readLong(bytes: Uint8Array, from: number): void {
     let at = from;
     let keyBytes = bytes[at++]!;
     if (keyBytes >= 0x80) {
@@ -70,9 +93,10 @@ export class Entry {
     return byteString(this.bytes, this.nameFrom, this.valueFrom);
   }
 
+  /** A short-lived copy of the name, like `valueBytes`. */
   get nameBytes(): Uint8Array {
     this.work?.measureBytes(this.valueFrom - this.keyFrom);
-    return this.bytes.slice(this.nameFrom, this.valueFrom);
+    return shortLivedCopy(this.bytes, this.nameFrom, this.valueFrom);
   }
 
   /** The value as a byte string. */
@@ -83,7 +107,7 @@ export class Entry {
 
   get valueBytes(): Uint8Array {
     this.work?.measureBytes(this.valueLength);
-    return this.bytes.slice(this.valueFrom, this.to);
+    return shortLivedCopy(this.bytes, this.valueFrom, this.to);
   }
 
   /** Where `name` starts. */
@@ -104,15 +128,14 @@ export class Entry {
     return true;
   }
 
-  /** Negative if the key sorts before `key`, byte by byte, 0 if they are equal. */
-  compare(key: Uint8Array): number {
-    const { bytes, keyFrom, valueFrom } = this;
-    const shared = Math.min(valueFrom - keyFrom, key.length);
-    for (let i = 0; i < shared; i++) {
-      const difference = bytes[keyFrom + i]! - key[i]!;
-      if (difference !== 0) return difference;
-    }
-    return valueFrom - keyFrom - key.length;
+  /** Negative if the key sorts before key[from, to), byte by byte, 0 if they are equal. */
+  compare(key: Uint8Array, from = 0, to = key.length): number {
+    return compareBytes(this.bytes, this.keyFrom, this.valueFrom, key, from, to);
+  }
+
+  /** `compare` with the key of another entry. */
+  compareTo({ bytes, keyFrom, valueFrom }: Entry): number {
+    return this.compare(bytes, keyFrom, valueFrom);
   }
 
   /** A hash of the key, the value and the deadline (`entryHash`). */
@@ -121,6 +144,16 @@ export class Entry {
     this.work?.measureBytes(to - keyFrom);
     return murmur3(bytes, valueFrom, to, murmur3(bytes, keyFrom, valueFrom, seedOf(deadlineMs)));
   }
+}
+
+const passed = new Entry();
+
+/** Where the entry at bytes[at] ends. */
+export function entryEnd(bytes: Uint8Array, at: number): number {
+  if (isShort(bytes, at)) return at + SHORT_HEAD_BYTES + bytes[at]! + (bytes[at + 1]! >> 1);
+  passed.read(bytes, at);
+  passed.bytes = EMPTY_BYTES;
+  return passed.to;
 }
 
 /** A signed 32-bit hash of a key with its value and deadline. */
@@ -146,12 +179,22 @@ export function writeEntry(
   value: Uint8Array,
   deadlineMs: number,
 ): void {
+  const keyAt = writeEntryHead(bytes, at, key.length, value.length, deadlineMs);
+  copyBytes(value, 0, value.length, bytes, copyBytes(key, 0, key.length, bytes, keyAt));
+}
+
+/** Writes what an entry has before its key. @returns where the key has to be written */
+export function writeEntryHead(
+  bytes: Uint8Array,
+  at: number,
+  keyLength: number,
+  valueLength: number,
+  deadlineMs: number,
+): number {
   const hasDeadline = deadlineMs !== NO_DEADLINE;
-  let to = writeVarint(bytes, at, key.length);
-  to = writeVarint(bytes, to, 2 * value.length + (hasDeadline ? 1 : 0));
-  if (hasDeadline) to = writeVarint(bytes, to, deadlineMs);
-  bytes.set(key, to);
-  bytes.set(value, to + key.length);
+  const lengthAt = writeVarint(bytes, at, keyLength);
+  const to = writeVarint(bytes, lengthAt, 2 * valueLength + (hasDeadline ? 1 : 0));
+  return hasDeadline ? writeVarint(bytes, to, deadlineMs) : to;
 }
 
 function readVarint(bytes: Uint8Array, from: number): number {

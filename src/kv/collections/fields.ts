@@ -5,6 +5,7 @@ import { Elements } from './elements.ts';
 import { type Entry, entryHash, NO_DEADLINE } from './entry.ts';
 import { scan } from './scan.ts';
 import { byDeadline, byHash, DEADLINE_BYTES, HASH_BYTES } from './sort-keys.ts';
+import { Sorter } from './sorter.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 
 /**
@@ -16,8 +17,9 @@ import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
  */
 export class Fields extends Elements {
   private readonly age: BlockAge;
-  /** For a large collection, an index of the names that have a deadline, sorted by the deadline. */
-  private deadlines: BlockTree;
+  /** For a large collection, an index of the names that have a deadline, sorted by the deadline.
+   *  Null until it is needed. */
+  private index: BlockTree | null = null;
   private isLarge: boolean;
   /** The hash of the content (`LargeCollection.digest`); 0 while the collection is small. */
   private digest = 0;
@@ -26,25 +28,28 @@ export class Fields extends Elements {
     super(age, stored instanceof Uint8Array ? 0 : HASH_BYTES, stored);
     this.age = age;
     this.isLarge = !(stored instanceof Uint8Array);
-    if (stored instanceof Uint8Array) this.deadlines = new BlockTree(age, DEADLINE_BYTES);
-    else {
-      this.deadlines = new BlockTree(age, DEADLINE_BYTES, stored.index ?? undefined);
-      this.digest = stored.digest;
-    }
+    if (stored instanceof Uint8Array) return;
+    if (stored.index !== null) this.index = new BlockTree(age, DEADLINE_BYTES, stored.index);
+    this.digest = stored.digest;
+  }
+
+  private get deadlines(): BlockTree {
+    this.index ??= new BlockTree(this.age, DEADLINE_BYTES);
+    return this.index;
   }
 
   /** The form in which the keyspace stores the collection. Packed elements are valid until the next
    *  change. */
   get stored(): Stored {
-    const { tree, deadlines, digest } = this;
+    const { tree, index, digest } = this;
     if (!this.isLarge) return tree.packed;
-    const index = deadlines.count === 0 ? null : deadlines.root;
-    return { root: tree.root, index, bytes: tree.bytes, digest };
+    const hasIndex = index !== null && index.count > 0;
+    return { root: tree.root, index: hasIndex ? index.root : null, bytes: tree.bytes, digest };
   }
 
   /** The element with this name. Valid until the next call of any method, like all entries here. */
   get(name: Uint8Array): Entry | undefined {
-    return this.find(name) ? this.tree.entry : undefined;
+    return this.find(this.keyOf(name)) ? this.tree.entry : undefined;
   }
 
   /** Adds an element, or gives it another value and deadline. The bytes are copied, and must not belong
@@ -52,8 +57,8 @@ export class Fields extends Elements {
    *  @returns whether the name is new. */
   set(name: Uint8Array, value: Uint8Array = EMPTY_BYTES, deadlineMs = NO_DEADLINE): boolean {
     const { tree } = this;
-    const isNew = !this.find(name);
     const key = this.keyOf(name);
+    const isNew = !this.find(key);
     if (isNew) tree.insert(key, value, deadlineMs);
     else {
       this.leaving(tree.entry);
@@ -66,7 +71,7 @@ export class Fields extends Elements {
 
   /** @returns whether the name was there. */
   delete(name: Uint8Array): boolean {
-    if (!this.find(name)) return false;
+    if (!this.find(this.keyOf(name))) return false;
     this.leaving(this.tree.entry);
     this.tree.removeHere();
     this.convert();
@@ -83,6 +88,14 @@ export class Fields extends Elements {
   /** Whether the elements are packed into the key's cell, where they aren't sorted by hash. */
   get isSmall(): boolean {
     return !this.isLarge;
+  }
+
+  /** A tree whose keys are the names `byHash`, to be read. */
+  inHashOrder(): BlockTree {
+    if (this.isLarge) return this.tree;
+    const sorter = new Sorter(this.age);
+    for (const entry of this.tree.entries()) sorter.addByHash(entry, null);
+    return sorter.finish(HASH_BYTES);
   }
 
   /** Visits the next elements of a scan. A small collection is visited at once, a large one by hash
@@ -138,9 +151,9 @@ export class Fields extends Elements {
     this.deadlines.check(true);
   }
 
-  /** Goes to a name, or to where it belongs. */
-  private find(name: Uint8Array): boolean {
-    return this.isLarge ? this.tree.find(byHash(name)) : this.tree.findName(name);
+  /** Goes to the key of a name (`keyOf`), or to where it belongs. */
+  private find(key: Uint8Array): boolean {
+    return this.isLarge ? this.tree.find(key) : this.tree.findName(key);
   }
 
   private keyOf(name: Uint8Array): Uint8Array {
@@ -167,11 +180,11 @@ export class Fields extends Elements {
     if (isLarge ? tree.bytes > SHRUNK_BYTES_MAX : tree.bytes <= PACKED_BYTES_MAX) return;
     this.isLarge = !isLarge;
     this.tree = new BlockTree(age, isLarge ? 0 : HASH_BYTES);
-    this.deadlines = new BlockTree(age, DEADLINE_BYTES);
+    this.index = null;
     this.digest = 0;
     for (const { nameBytes: name, valueBytes: value, deadlineMs } of tree.entries()) {
       const key = this.keyOf(name);
-      this.find(name);
+      this.find(key);
       this.tree.insert(key, value, deadlineMs);
       this.came(key, name, value, deadlineMs);
     }

@@ -1,3 +1,4 @@
+import { shortLivedCopy } from '../../base/bytes.ts';
 import { type Block, type Inner, makeRoom, type Node } from './block.ts';
 
 /**
@@ -43,7 +44,7 @@ export class Journal {
 
   /** bytes[from, to) will be replaced by `length` others. */
   bytes(block: Block, from: number, to: number, length: number): void {
-    const before = from === to ? null : block.bytes.slice(from, to);
+    const before = from === to ? null : shortLivedCopy(block.bytes, from, to);
     this.inverses.push(() => {
       makeRoom(block, from, from + length, to - from);
       if (before !== null) block.bytes.set(before, from);

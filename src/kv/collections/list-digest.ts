@@ -53,6 +53,8 @@ export class ListDigest {
 
   /** The part of the hash that comes from the elements with lower ranks. */
   private below(tree: BlockTree, rank: number): number {
+    if (rank === 0) return 0;
+    if (rank === tree.count) return this.value;
     if (2 * rank <= tree.count) return share(tree.entries(0, rank), 0);
     return (this.value - share(tree.entries(rank), rank)) | 0;
   }

@@ -1,9 +1,12 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../base/int64.ts';
 import type { BlockAge } from './block-age.ts';
+import type { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
+import type { EntryRange } from './entry-range.ts';
 import { Fields } from './fields.ts';
-import type { Stored } from './stored.ts';
+import { HASH_BYTES } from './sort-keys.ts';
+import { PACKED_BYTES_MAX, type Stored } from './stored.ts';
 import { ValueType } from './value-type.ts';
 
 /**
@@ -18,6 +21,26 @@ export class Members {
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES, areSorted = true) {
     this.fields = new Fields(age, stored);
     this.areSorted = areSorted;
+  }
+
+  /** The large set with these members, which are keys `byHash`; null if they might fit into a small one,
+   *  whose order depends on how they are added. */
+  static ifLarge(age: BlockAge, members: BlockTree): Members | null {
+    const { root, bytes, count } = members;
+    // Without the hash, the length of a key may also need one byte less.
+    if (bytes - count * (HASH_BYTES + 1) <= PACKED_BYTES_MAX) return null;
+    let digest = 0;
+    for (const { hash } of members.entries()) digest = (digest + hash) | 0;
+    return new Members(age, { root, index: null, bytes, digest }, false);
+  }
+
+  get isSmall(): boolean {
+    return this.fields.isSmall;
+  }
+
+  /** See `Fields.inHashOrder`. */
+  inHashOrder(): BlockTree {
+    return this.fields.inHashOrder();
   }
 
   get type(): ValueType {
@@ -62,7 +85,7 @@ export class Members {
   }
 
   /** The members with these ranks, or all. Nothing may change during the iteration. */
-  entries(from?: number, to?: number): Generator<Entry, void> {
+  entries(from?: number, to?: number): EntryRange {
     return this.fields.entries(from, to);
   }
 

@@ -1,28 +1,60 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { doubleBytes, readDouble } from '../../base/double.ts';
+import { shortLived } from '../../base/arena.ts';
+import { copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { readDouble, writeDouble } from '../../base/double.ts';
 import { murmur3 } from '../murmur3.ts';
 
 // A tree sorts keys by their bytes. To sort by a hash, a score or a deadline, these functions put that
-// number in front of the name, in a form whose bytes sort like the number.
+// number in front of the name, in a form whose bytes sort like the number. The keys that they return
+// are short-lived (base/arena.ts).
 
 /** The length of a hash in front of a name: a big-endian u32. */
 export const HASH_BYTES = 4;
 export const SCORE_BYTES = 8;
 export const DEADLINE_BYTES = 8;
 
-export const byHash = (name: Uint8Array): Uint8Array =>
-  after(hashPrefix(murmur3(name, 0, name.length, 0) >>> 0), name);
+export function byHash(name: Uint8Array): Uint8Array {
+  const key = shortLived(HASH_BYTES + name.length);
+  writeByHash(key, 0, name, 0, name.length);
+  return key;
+}
+
+/** Writes the key `byHash` of name[from, to) to key[at]. @returns where it ends */
+export function writeByHash(
+  key: Uint8Array,
+  at: number,
+  name: Uint8Array,
+  from: number,
+  to: number,
+): number {
+  const hash = murmur3(name, from, to, 0);
+  for (let i = 0; i < HASH_BYTES; i++) key[at + i] = hash >> (24 - 8 * i);
+  return copyBytes(name, from, to, key, at + HASH_BYTES);
+}
 
 export const byDeadline = (deadlineMs: number, name: Uint8Array): Uint8Array =>
-  after(bigEndian(deadlineMs, DEADLINE_BYTES), name);
+  byNumber(deadlineMs, DEADLINE_BYTES, name);
 
-export const hashPrefix = (hash: number): Uint8Array => bigEndian(hash, HASH_BYTES);
+export const hashPrefix = (hash: number): Uint8Array => byNumber(hash, HASH_BYTES, EMPTY_BYTES);
 
 /** @param score -0 becomes 0 */
 export function byScore(score: number, member: Uint8Array): Uint8Array {
-  const prefix = doubleBytes(score === 0 ? 0 : score);
-  flip(prefix, 0);
-  return after(prefix, member);
+  const key = shortLived(SCORE_BYTES + member.length);
+  writeByScore(key, 0, score, member, 0, member.length);
+  return key;
+}
+
+/** Writes the key `byScore` of member[from, to) to key[at]. */
+export function writeByScore(
+  key: Uint8Array,
+  at: number,
+  score: number,
+  member: Uint8Array,
+  from: number,
+  to: number,
+): void {
+  writeDouble(key, at, score === 0 ? 0 : score);
+  flip(key, at, 0);
+  copyBytes(member, from, to, key, at + SCORE_BYTES);
 }
 
 /** A key that sorts after all members with this score, and before those with a higher one. */
@@ -34,11 +66,13 @@ export function nextScore(score: number): Uint8Array {
   return key;
 }
 
+const scoreBytes = new Uint8Array(SCORE_BYTES);
+
 /** The score at the start of a key, which begins at bytes[from]. */
 export function readScore(bytes: Uint8Array, from: number): number {
-  const score = bytes.slice(from, from + SCORE_BYTES);
-  flip(score, 0x80);
-  return readDouble(score, 0);
+  copyBytes(bytes, from, from + SCORE_BYTES, scoreBytes, 0);
+  flip(scoreBytes, 0, 0x80);
+  return readDouble(scoreBytes, 0);
 }
 
 /** The hash at the start of a key, which begins at bytes[from]. */
@@ -50,27 +84,22 @@ export const readHash = (bytes: Uint8Array, from: number): number =>
  * the first bit, and negative ones are inverted.
  * @param positive the first bit of positive numbers
  */
-function flip(bytes: Uint8Array, positive: 0 | 0x80): void {
-  if ((bytes[0]! & 0x80) === positive) bytes[0]! ^= 0x80;
-  else for (let at = 0; at < SCORE_BYTES; at++) bytes[at]! ^= 0xff;
+function flip(bytes: Uint8Array, from: number, positive: 0 | 0x80): void {
+  if ((bytes[from]! & 0x80) === positive) bytes[from]! ^= 0x80;
+  else for (let at = from; at < from + SCORE_BYTES; at++) bytes[at]! ^= 0xff;
 }
 
 /** The deadline at the start of a key, which begins at bytes[from]. */
 export const readDeadline = (bytes: Uint8Array, from: number): number =>
   readBigEndian(bytes, from, DEADLINE_BYTES);
 
-function after(prefix: Uint8Array, name: Uint8Array): Uint8Array {
-  const key = new Uint8Array(prefix.length + name.length);
-  key.set(prefix);
-  key.set(name, prefix.length);
-  return key;
-}
-
-function bigEndian(value: number, length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
+/** A big-endian number of this length, and then the name. */
+function byNumber(value: number, length: number, name: Uint8Array): Uint8Array {
+  const key = shortLived(length + name.length);
   let rest = value;
-  for (let at = length - 1; rest > 0; at--, rest = Math.floor(rest / 256)) bytes[at] = rest % 256;
-  return bytes;
+  for (let at = length - 1; rest > 0; at--, rest = Math.floor(rest / 256)) key[at] = rest % 256;
+  key.set(name, length);
+  return key;
 }
 
 function readBigEndian(bytes: Uint8Array, from: number, length: number): number {

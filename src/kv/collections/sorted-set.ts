@@ -8,10 +8,14 @@ import { Elements } from './elements.ts';
 import { type Entry, entryHash } from './entry.ts';
 import { scan } from './scan.ts';
 import { byHash, byScore, HASH_BYTES, nextScore, readScore, SCORE_BYTES } from './sort-keys.ts';
+import { Sorter } from './sorter.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 
 /** The score of an element of a sorted set. */
 export const scoreIn = ({ bytes, keyFrom }: Entry): number => readScore(bytes, keyFrom);
+
+/** The score of an entry of `inHashOrder`. */
+export const indexedScoreIn = ({ bytes, valueFrom }: Entry): number => readDouble(bytes, valueFrom);
 
 /**
  * Members with scores, sorted by score and then by the members' bytes. A large one also has an index
@@ -33,6 +37,22 @@ export class SortedSet extends Elements {
     }
   }
 
+  /** The set with these members. @param tree its keys are `byScore`, and no member occurs twice */
+  static of(age: BlockAge, tree: BlockTree): SortedSet {
+    const set = new SortedSet(age);
+    set.tree = tree;
+    set.convert();
+    return set;
+  }
+
+  /** A tree whose keys are the members `byHash` and whose values are their scores, to be read. */
+  inHashOrder(): BlockTree {
+    if (this.members !== null) return this.members;
+    const sorter = new Sorter(this.age);
+    for (const entry of this.tree.entries()) sorter.addByHash(entry, scoreIn(entry));
+    return sorter.finish(HASH_BYTES);
+  }
+
   /** The form in which the keyspace stores the set. Packed elements are valid until the next change. */
   get stored(): Stored {
     const { tree, members, digest } = this;
@@ -44,9 +64,7 @@ export class SortedSet extends Elements {
   scoreOf(member: Uint8Array): number | undefined {
     const { tree, members } = this;
     if (members === null) return tree.findName(member) ? scoreIn(tree.entry) : undefined;
-    return members.find(byHash(member))
-      ? readDouble(members.entry.bytes, members.entry.valueFrom)
-      : undefined;
+    return members.find(byHash(member)) ? indexedScoreIn(members.entry) : undefined;
   }
 
   /** @returns undefined if the member isn't there. */
@@ -72,7 +90,12 @@ export class SortedSet extends Elements {
    *  @returns the score before; undefined if the member is new. */
   set(member: Uint8Array, score: number): number | undefined {
     const before = this.scoreOf(member);
-    if (before === score) return before;
+    if (before !== score) this.move(member, before, score);
+    return before;
+  }
+
+  /** `set` for a caller that has just got `before` from `scoreOf`, and has another score. */
+  move(member: Uint8Array, before: number | undefined, score: number): void {
     const { tree } = this;
     if (before !== undefined) {
       tree.find(byScore(before, member));
@@ -86,7 +109,6 @@ export class SortedSet extends Elements {
       this.members.put(byHash(member), doubleBytes(score + 0));
     }
     this.convert();
-    return before;
   }
 
   /** @returns whether the member was there. */
@@ -117,9 +139,7 @@ export class SortedSet extends Elements {
   scan(cursor: number, countMin: number, visit: (member: string, score: number) => void): number {
     const { members } = this;
     if (members !== null) {
-      return scan(members, cursor, countMin, (entry) =>
-        visit(entry.name, readDouble(entry.bytes, entry.valueFrom)),
-      );
+      return scan(members, cursor, countMin, (entry) => visit(entry.name, indexedScoreIn(entry)));
     }
     for (const entry of this.tree.entries()) visit(entry.name, scoreIn(entry));
     return 0;
@@ -160,8 +180,9 @@ export class SortedSet extends Elements {
     const { age, tree, members } = this;
     if (members === null ? tree.bytes <= PACKED_BYTES_MAX : tree.bytes > SHRUNK_BYTES_MAX) return;
     this.digest = 0;
-    this.members = members === null ? new BlockTree(age, HASH_BYTES) : null;
-    if (members === null) for (const entry of tree.entries()) this.comes(entry);
+    this.members = members === null ? this.inHashOrder() : null;
+    if (members === null)
+      for (const { hash } of tree.entries()) this.digest = (this.digest + hash) | 0;
     else this.tree = new BlockTree(age, SCORE_BYTES, borrowedBlock(tree.packed)!, tree.bytes);
   }
 }

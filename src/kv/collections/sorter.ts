@@ -1,41 +1,136 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { shortLived } from '../../base/arena.ts';
+import { ByteWriter, copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { DOUBLE_BYTES, writeDouble } from '../../base/double.ts';
+import { BYTES_PER_UNIT } from '../work.ts';
 import type { BlockAge } from './block-age.ts';
-import { BlockTree } from './block-tree.ts';
-import type { Entry } from './entry.ts';
+import type { BlockTree } from './block-tree.ts';
+import { Entry, entryBytes, NO_DEADLINE, writeEntryHead } from './entry.ts';
+import type { EntryRange } from './entry-range.ts';
+import { merge } from './merge.ts';
+import { BATCH_MAX, sortBatch } from './sort-batch.ts';
+import { HASH_BYTES, SCORE_BYTES, writeByHash, writeByScore } from './sort-keys.ts';
+import { TreeBuilder } from './tree-builder.ts';
+
+/** What it costs to sort an entry, besides its bytes (kv/work.ts). */
+const SORT_UNITS = 1 / 8;
+/** A batch of long entries ends at this length, so that sorting it never takes long. */
+const BATCH_BYTES_MAX = 256 * 1024;
+const FIRST_BATCH_BYTES = 1024;
+/** With a limit, this many entries above twice the limit are collected before the surplus is dropped. */
+const SURPLUS_MIN = 64;
 
 /**
  * Sorts entries by the bytes of their keys, off the heap, and keeps only the first `countMax` of them.
  * Equal keys may occur more than once.
+ *
+ * It collects entries in batches. Each batch is sorted into a tree of its own, a *run*, and the runs are
+ * merged at the end. So work is counted, and heartbeats are sent, all the time.
  */
 export class Sorter {
-  private readonly tree: BlockTree;
+  private readonly age: BlockAge;
   private readonly isDescending: boolean;
   private readonly countMax: number;
-  /** Once there are `countMax` entries, the key of the one that would be dropped next. */
+  private readonly batch = new ByteWriter(shortLived(FIRST_BATCH_BYTES));
+  private batchCount = 0;
+  private runs: BlockTree[] = [];
+  /** The number of entries in the batch and the runs. */
+  private count = 0;
+  /** Once entries were dropped, the last one that was kept. */
   private worst: Entry | null = null;
+  /** The entry that is being added. */
+  private readonly added = new Entry();
 
-  constructor(age: BlockAge, isDescending: boolean, countMax: number) {
-    this.tree = new BlockTree(age, 0);
+  constructor(age: BlockAge, isDescending = false, countMax = Number.POSITIVE_INFINITY) {
+    this.age = age;
     this.isDescending = isDescending;
     this.countMax = countMax;
   }
 
   add(key: Uint8Array, value: Uint8Array = EMPTY_BYTES): void {
-    const { countMax, isDescending, tree, worst } = this;
-    if (countMax === 0) return;
-    if (worst !== null && (isDescending ? worst.compare(key) >= 0 : worst.compare(key) <= 0))
-      return;
-    tree.find(key);
-    tree.insert(key, value);
-    if (tree.count > countMax) tree.remove(isDescending ? 0 : countMax);
-    if (tree.count < countMax) return;
-    tree.toRank(isDescending ? 0 : countMax - 1);
-    this.worst = tree.entry;
+    const at = this.begin(key.length, value.length);
+    const { bytes } = this.batch;
+    copyBytes(value, 0, value.length, bytes, copyBytes(key, 0, key.length, bytes, at));
+    this.end();
+  }
+
+  /** Adds the key `byScore` of an element's name. */
+  addByScore(score: number, { bytes, nameFrom, valueFrom }: Entry): void {
+    const at = this.begin(SCORE_BYTES + valueFrom - nameFrom, 0);
+    writeByScore(this.batch.bytes, at, score, bytes, nameFrom, valueFrom);
+    this.end();
+  }
+
+  /** Adds the key `byHash` of an element's name. @param score becomes the value, unless it is null */
+  addByHash({ bytes, nameFrom, valueFrom }: Entry, score: number | null): void {
+    const at = this.begin(HASH_BYTES + valueFrom - nameFrom, score === null ? 0 : DOUBLE_BYTES);
+    const valueAt = writeByHash(this.batch.bytes, at, bytes, nameFrom, valueFrom);
+    if (score !== null) writeDouble(this.batch.bytes, valueAt, score);
+    this.end();
   }
 
   /** The entries in order, after the first `skipped`. */
-  entries(skipped: number): Generator<Entry, void> {
-    const { tree } = this;
+  entries(skipped: number): EntryRange {
+    const tree = this.finish(0);
     return this.isDescending ? tree.reversed(0, tree.count - skipped) : tree.entries(skipped);
+  }
+
+  /** The entries that are kept, in ascending order. @param sortBytes see `Entry` */
+  finish(sortBytes: number): BlockTree {
+    const { count, countMax, runs } = this;
+    const last = this.sortBatch(sortBytes);
+    if (runs.length === 0 && count <= countMax) return last;
+    const builder = new TreeBuilder(this.age);
+    // In descending order, the entries with the lowest keys are dropped.
+    let rank = this.isDescending ? Math.min(0, countMax - count) : 0;
+    merge(
+      this.age.work,
+      [...runs, last].map((run) => run.entries()),
+      ({ bytes, from, to }) => {
+        if (rank >= 0 && rank < countMax) builder.add(bytes, from, to);
+        rank++;
+      },
+    );
+    return builder.finish(sortBytes);
+  }
+
+  /** Starts an entry after the end of the batch. @returns where its key and value have to be written */
+  private begin(keyLength: number, valueLength: number): number {
+    const { batch } = this;
+    const length = entryBytes(keyLength, valueLength, NO_DEADLINE);
+    this.age.work.measure(SORT_UNITS + length / BYTES_PER_UNIT);
+    batch.reserve(length);
+    return writeEntryHead(batch.bytes, batch.length, keyLength, valueLength, NO_DEADLINE);
+  }
+
+  /** Makes the entry that was written a part of the batch, unless it can't be among those that are
+   *  kept. */
+  private end(): void {
+    const { added, batch, countMax, isDescending, worst } = this;
+    added.read(batch.bytes, batch.length);
+    if (countMax === 0) return;
+    if (worst !== null && added.compareTo(worst) * (isDescending ? -1 : 1) >= 0) return;
+    batch.length = added.to;
+    this.batchCount++;
+    if (++this.count >= 2 * countMax + SURPLUS_MIN) this.dropSurplus();
+    else if (this.batchCount === BATCH_MAX || batch.length >= BATCH_BYTES_MAX)
+      this.runs.push(this.sortBatch(0));
+  }
+
+  private dropSurplus(): void {
+    const kept = this.finish(0);
+    this.runs = [kept];
+    this.count = kept.count;
+    kept.toRank(this.isDescending ? 0 : kept.count - 1);
+    this.worst = kept.entry;
+  }
+
+  /** Empties the batch. @returns its entries in order */
+  private sortBatch(sortBytes: number): BlockTree {
+    const { bytes, length } = this.batch;
+    const builder = new TreeBuilder(this.age);
+    sortBatch(bytes, length, (from, to) => builder.add(bytes, from, to));
+    this.batch.clear();
+    this.batchCount = 0;
+    return builder.finish(sortBytes);
   }
 }

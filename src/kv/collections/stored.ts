@@ -1,4 +1,5 @@
-import { ByteWriter, readU64 } from '../../base/bytes.ts';
+import { shortLived } from '../../base/arena.ts';
+import { readU64, writeU32, writeU64 } from '../../base/bytes.ts';
 import { NO_ENTRIES, type Node } from './block.ts';
 
 /** Up to this length, the packed elements of a collection are the value of their key, like a string. */
@@ -33,9 +34,13 @@ export type Stored = Uint8Array | LargeCollection;
 export const SUMMARY_BYTES = 20;
 
 /** Takes the place of packed elements in the cell of a large collection, so that the state's hash and
- *  the limit on data cover them: count u64 · bytes u64 · digest u32. */
+ *  the limit on data cover them: count u64 · bytes u64 · digest u32. It is short-lived. */
 export function summaryOf({ root, bytes, digest }: LargeCollection): Uint8Array {
-  return new ByteWriter(SUMMARY_BYTES).u64(root.count).u64(bytes).u32(digest).view();
+  const summary = shortLived(SUMMARY_BYTES);
+  writeU64(summary, 0, root.count);
+  writeU64(summary, 8, bytes);
+  writeU32(summary, 16, digest);
+  return summary;
 }
 
 /** The length of the elements in a summary that starts at `at`. */

@@ -1,3 +1,5 @@
+import { bytesOf } from '../../base/bytes.ts';
+
 /** The types of values. The numbers are stored in snapshots, and are part of the hash of the state. */
 export const ValueType = {
   String: 0,
@@ -16,5 +18,10 @@ const NAMES = ['string', 'hash', 'set', 'set', 'zset', 'list', 'stream'] as cons
 export type TypeName = (typeof NAMES)[number];
 
 export const typeName = (type: ValueType): TypeName => NAMES[type]!;
+
+const WORDS = NAMES.map(bytesOf);
+
+/** `typeName` as bytes, which must not be changed. */
+export const typeWord = (type: ValueType): Uint8Array => WORDS[type]!;
 
 export const isValueType = (value: number): value is ValueType => value < NAMES.length;

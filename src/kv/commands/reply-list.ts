@@ -1,3 +1,4 @@
+import { shortLived } from '../../base/arena.ts';
 import { ByteWriter, byteString } from '../../base/bytes.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import {
@@ -7,16 +8,23 @@ import {
   writeBulk,
   writeHead,
   writeReply,
+  writeScore,
 } from '../../base/packed-reply.ts';
-import { bulk, NULL, type Reply } from '../../base/reply.ts';
+import { bulk, double, NULL, type Reply } from '../../base/reply.ts';
 import type { Entry } from '../collections/entry.ts';
+import { EntryRange } from '../collections/entry-range.ts';
 import type { CommandContext } from '../command-context.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { ReplyTooLong } from './errors.ts';
 import { ITEM_BYTES, replyBytes } from './reply-size.ts';
 
-/** Above this size, a list is packed. Shorter ones are quicker as objects. */
+/** Above this size, a list is packed, so that it doesn't fill the heap. */
 const OBJECT_BYTES_MAX = 16 * 1024;
+/** More elements of a collection than this are packed from the start, which is quicker than a string for
+ *  each. */
+const OBJECT_ITEMS_MAX = 8;
+/** A guess at the length of a packed item, for the first buffer. */
+const PACKED_ITEM_BYTES = 24;
 /** What an item costs besides its bytes (kv/work.ts). */
 const ITEM_UNITS = 1 / 32;
 
@@ -60,7 +68,7 @@ export class ReplyList {
     return this.bytes - ITEM_BYTES * this.length;
   }
 
-  /** The first item; null if there is none. */
+  /** The first item; null if there is none. It is meant for lists of at most one item. */
   get first(): Reply {
     return this.items[0] ?? NULL;
   }
@@ -86,6 +94,27 @@ export class ReplyList {
     else writeBulk(writer, bytes, from, to);
   }
 
+  addDouble(value: number): void {
+    const writer = this.makeRoom(ITEM_BYTES);
+    if (writer === null) this.items.push(double(value));
+    else writeScore(writer, value);
+  }
+
+  /** Counts an item that the caller writes as packed bytes.
+   *  @param itemBytes its size, as `replyBytes` counts it */
+  addPacked(itemBytes: number): ByteWriter {
+    return this.makeRoom(itemBytes) ?? this.pack(OBJECT_BYTES_MAX);
+  }
+
+  /** Says what will be added, so that the list can choose its quickest form. A script needs a string for
+   *  each item anyway. @returns whether the list is packed */
+  prepareFor(entries: Iterable<Entry>, itemsEach: number): boolean {
+    const count = entries instanceof EntryRange ? entries.remaining : 0;
+    if (this.writer === null && count > OBJECT_ITEMS_MAX && !this.state.runsScript)
+      this.pack(Math.min(count * itemsEach * PACKED_ITEM_BYTES, 4 * OBJECT_BYTES_MAX));
+    return this.writer !== null;
+  }
+
   /** Adds each element as `show` returns it. */
   addAll<T>(elements: Iterable<T>, show: (element: T) => Reply): this {
     for (const element of elements) this.add(show(element));
@@ -93,6 +122,7 @@ export class ReplyList {
   }
 
   addNames(entries: Iterable<Entry>): this {
+    this.prepareFor(entries, 1);
     for (const entry of entries) this.addName(entry);
     return this;
   }
@@ -118,7 +148,8 @@ export class ReplyList {
 
   /** Counts an item of this size. @returns where it has to be written; null: it stays an object */
   private makeRoom(itemBytes: number): ByteWriter | null {
-    if (this.writer === null && this.length > 0 && this.bytes > OBJECT_BYTES_MAX) this.pack();
+    if (this.writer === null && this.length > 0 && this.bytes > OBJECT_BYTES_MAX)
+      this.pack(4 * OBJECT_BYTES_MAX);
     this.length++;
     this.bytes += itemBytes;
     this.check(this.bytes);
@@ -130,11 +161,12 @@ export class ReplyList {
     if (bytes > this.bytesMax && this.state.mayFail) throw new ReplyTooLong(this.bytesMax);
   }
 
-  private pack(): void {
-    const writer = new ByteWriter(4 * OBJECT_BYTES_MAX);
+  private pack(capacity: number): ByteWriter {
+    const writer = new ByteWriter(shortLived(capacity));
     writeHead(writer, this.kind, 0);
     for (const item of this.items) writeReply(writer, item);
-    this.items.length = 1;
+    if (this.items.length > 1) this.items.length = 1;
     this.writer = writer;
+    return writer;
   }
 }

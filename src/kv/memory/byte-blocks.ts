@@ -1,5 +1,5 @@
+import { copyBytes } from '../../base/bytes.ts';
 import { Queue } from '../../base/queue.ts';
-import { copyBytes } from './cells.ts';
 
 export const BLOCK_BYTES = 64 * 1024;
 /** Initial size of the first block, which grows, because many streams are short. */

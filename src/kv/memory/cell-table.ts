@@ -25,6 +25,10 @@ export class CellTable {
   private readonly shards: Int32Array[] = [];
   private readonly counts = new Int32Array(1 << SHARD_BITS);
   private count = 0;
+  /** The cell that was found last, or NOWHERE, and its hash. A command looks its key up several times,
+   *  and comparing the key is quicker than hashing it again. */
+  private recent: Address = NOWHERE;
+  private recentHash = 0;
 
   constructor(cells: Cells, hashKey: HashKey) {
     this.cells = cells;
@@ -38,6 +42,8 @@ export class CellTable {
   }
 
   hash(key: Uint8Array, from: number, to: number): number {
+    const { cells, recent } = this;
+    if (recent !== NOWHERE && cells.hasKey(recent, key, from, to)) return this.recentHash;
     return halfSipHash(key, from, to, this.hashKey);
   }
 
@@ -49,7 +55,10 @@ export class CellTable {
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
       const address = pairs[at + 1]!;
       if (address === NOWHERE) return NOWHERE;
-      if (pairs[at] === hash && this.cells.hasKey(address, key, from, to)) return address;
+      if (pairs[at] !== hash || !this.cells.hasKey(address, key, from, to)) continue;
+      this.recent = address;
+      this.recentHash = hash;
+      return address;
     }
   }
 
@@ -67,6 +76,7 @@ export class CellTable {
   move(hash: number, from: Address, to: Address): void {
     const pairs = this.shards[hash >>> SHARD_SHIFT]!;
     pairs[placeOf(pairs, hash, from) + 1] = to;
+    this.recent = NOWHERE;
   }
 
   remove(hash: number, address: Address): void {
@@ -74,6 +84,7 @@ export class CellTable {
     const pairs = this.shards[shard]!;
     close(pairs, placeOf(pairs, hash, address));
     this.count--;
+    this.recent = NOWHERE;
     const count = --this.counts[shard]!;
     if (pairs.length > 2 * PAIRS_MIN && 16 * count < pairs.length) {
       this.resize(shard, pairs.length >> 2);

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString, copyBytes } from '../../base/bytes.ts';
 import { type Revision, revision } from '../../base/ids.ts';
 import { type Address, offsetOf, pageOf, Slab } from './slab.ts';
 
@@ -30,9 +30,6 @@ const IS_LITTLE_ENDIAN = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
 /** The deadline of a key that has none. A key is deleted when it is given one that has passed, so
  *  every stored deadline is later than this. */
 export const NO_DEADLINE = 0;
-
-/** Up to this length, a loop copies faster than `set` with a new view. */
-const LOOP_BYTES_MAX = 48;
 
 /**
  * Keys with their values, as cells of a slab. Keys and values are copied from bytes[from, to) of a
@@ -240,9 +237,9 @@ export class Cells {
       return false;
     }
     const bytes = this.slab.pageBytes[pageOf(address)]!;
-    for (let i = from, at = offset + HEADER_BYTES; i < to; i++, at++) {
-      if (bytes[at] !== key[i]) return false;
-    }
+    // Keys often have a common prefix, so the comparison starts at the end.
+    const shift = offset + HEADER_BYTES - from;
+    for (let i = to - 1; i >= from; i--) if (bytes[i + shift] !== key[i]) return false;
     return true;
   }
 
@@ -343,19 +340,4 @@ function writeDeadline(words: Int32Array, at: number, deadlineMs: number): void 
   words[deadlineAt] = deadlineMs;
   words[deadlineAt + 1] = deadlineMs / WORD;
   words[at + SERIAL_HIGH]! |= HAS_DEADLINE;
-}
-
-/** Copies source[from, to) to `into`, starting at `intoAt`. */
-export function copyBytes(
-  source: Uint8Array,
-  from: number,
-  to: number,
-  into: Uint8Array,
-  intoAt: number,
-): void {
-  if (to - from > LOOP_BYTES_MAX) {
-    into.set(source.subarray(from, to), intoAt);
-    return;
-  }
-  for (let i = from, at = intoAt; i < to; i++, at++) into[at] = source[i]!;
 }

@@ -37,7 +37,7 @@ export interface CellWatch {
   putBack(serial: number, modRevision: Revision): void;
 }
 
-/** A copy of a key's cell. */
+/** The content of a key's cell. */
 export interface KeptItem {
   readonly value: Uint8Array;
   readonly type: ValueType;
@@ -390,8 +390,9 @@ export class Keyspace {
     this.watch = watch;
   }
 
-  /** @returns null if the key isn't stored. */
-  copyOf(key: Uint8Array): KeptItem | null {
+  /** @returns null if the key isn't stored. The value isn't copied, so it is valid only until the next
+   *  change. */
+  itemOf(key: Uint8Array): KeptItem | null {
     const address = this.findStored(key);
     if (address === NOWHERE) return null;
     const { cells } = this;
@@ -399,7 +400,7 @@ export class Keyspace {
     const large = this.collections.largeOf(cells.serial(address)) ?? null;
     if (large !== null) this.age.protect();
     return {
-      value: cells.bytes(address).slice(from, from + cells.valueLength(address)),
+      value: cells.bytes(address).subarray(from, from + cells.valueLength(address)),
       type: typeIn(cells.type(address)),
       large,
       modRevision: cells.modRevision(address),
@@ -408,7 +409,7 @@ export class Keyspace {
     };
   }
 
-  /** Restores a key to the state in which `copyOf` returned `item`. */
+  /** Restores a key to the state in which `itemOf` returned `item`. */
   putBack(key: Uint8Array, item: KeptItem | null): void {
     this.delete(key);
     if (item === null) return;

@@ -1,8 +1,8 @@
 import { unreachable } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
 import { native } from '../../base/native.ts';
-import { copyBytes, type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
+import { type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
 import type { ErrorReply, Reply } from '../../base/reply.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 
@@ -141,6 +141,8 @@ export class RespWriter {
         return;
       }
       case 'packed':
+        // RESP is a little longer than the packed form, and growing the block would copy it.
+        this.reserve(Math.min(PART_BYTES, reply.bytes.length + (reply.bytes.length >> 2)));
         this.writeNext(ReplyCursor.of(reply));
         return;
       case 'verbatim':
@@ -183,21 +185,31 @@ export class RespWriter {
   private writeNext(cursor: ReplyCursor): void {
     if (this.end - this.start >= PART_BYTES) this.startPart();
     cursor.next();
-    const { list, itemCount, from, to } = cursor;
-    if (list !== null) {
-      const arePairsArrays = this.writeHead(list, cursor.count);
-      for (let i = 0; i < itemCount; i++) {
-        if (arePairsArrays && i % 2 === 0) this.writeNumber(ASTERISK, 2);
-        this.writeNext(cursor);
-      }
-    } else if (!cursor.isBulk) this.write(cursor.leaf);
-    else if (to - from > BLOCK_MAX) this.writeBlob(cursor.bytes.subarray(from, to));
-    else {
-      this.writeNumber(DOLLAR, to - from);
-      this.reserve(to - from + 2);
-      this.end = copyBytes(cursor.bytes, from, to, this.block, this.end);
-      this.writeLineEnd();
+    if (cursor.isBulk) this.writeBytes(cursor.bytes, cursor.from, cursor.to);
+    else if (cursor.list === null) this.write(cursor.leaf);
+    else this.writeItems(cursor, cursor.list);
+  }
+
+  private writeItems(cursor: ReplyCursor, list: ListKind): void {
+    const { itemCount } = cursor;
+    const arePairsArrays = this.writeHead(list, cursor.count);
+    for (let i = 0; i < itemCount; i++) {
+      if (arePairsArrays && i % 2 === 0) this.writeNumber(ASTERISK, 2);
+      this.writeNext(cursor);
     }
+  }
+
+  /** Writes bytes[from, to) as a bulk. */
+  private writeBytes(bytes: Uint8Array, from: number, to: number): void {
+    if (to - from > BLOCK_MAX) {
+      this.writeBlob(bytes.subarray(from, to));
+      return;
+    }
+    this.reserve(NUMBER_LINE_MAX + to - from + 2);
+    const { block } = this;
+    block[this.end] = DOLLAR;
+    const at = endLine(block, writeDigits(block, this.end + 1, to - from));
+    this.end = endLine(block, copyBytes(bytes, from, to, block, at));
   }
 
   private startPart(): void {
@@ -259,25 +271,12 @@ export class RespWriter {
     this.reserve(NUMBER_LINE_MAX);
     const { block } = this;
     block[this.end++] = type;
-    let rest = value;
-    if (rest < 0) {
-      block[this.end++] = MINUS;
-      rest = -rest;
-    }
-    let digits = 1;
-    for (let limit = 10; rest >= limit; limit *= 10) digits++;
-    for (let at = this.end + digits - 1; at >= this.end; at--) {
-      const tenth = Math.floor(rest / 10);
-      block[at] = ZERO + (rest - tenth * 10);
-      rest = tenth;
-    }
-    this.end += digits;
-    this.writeLineEnd();
+    if (value < 0) block[this.end++] = MINUS;
+    this.end = endLine(block, writeDigits(block, this.end, Math.abs(value)));
   }
 
   private writeLineEnd(): void {
-    this.block[this.end++] = CR;
-    this.block[this.end++] = LF;
+    this.end = endLine(this.block, this.end);
   }
 
   /** Makes room for more bytes. If the block is too small, the pending bytes move to a new one. */
@@ -291,4 +290,34 @@ export class RespWriter {
     this.start = 0;
     this.end = written;
   }
+}
+
+/** @param value a safe integer that isn't negative @returns where the digits end */
+function writeDigits(block: Uint8Array, from: number, value: number): number {
+  if (value >= 100) return writeManyDigits(block, from, value);
+  // Most lengths are this short, and need no loop.
+  const tens = (value / 10) | 0;
+  let at = from;
+  if (tens > 0) block[at++] = ZERO + tens;
+  block[at] = ZERO + value - 10 * tens;
+  return at + 1;
+}
+
+function writeManyDigits(block: Uint8Array, from: number, value: number): number {
+  let digits = 1;
+  for (let limit = 10; value >= limit; limit *= 10) digits++;
+  let rest = value;
+  for (let at = from + digits - 1; at >= from; at--) {
+    const tenth = Math.floor(rest / 10);
+    block[at] = ZERO + (rest - tenth * 10);
+    rest = tenth;
+  }
+  return from + digits;
+}
+
+/** @returns where the next line starts */
+function endLine(block: Uint8Array, at: number): number {
+  block[at] = CR;
+  block[at + 1] = LF;
+  return at + 2;
 }

@@ -1,4 +1,6 @@
-import { idOf, msOf, type StreamId, sequenceOf } from './stream-id.ts';
+import { shortLived } from '../../../base/arena.ts';
+import { copyBytes, EMPTY_BYTES } from '../../../base/bytes.ts';
+import { idOf, msOf, type StreamId } from './stream-id.ts';
 
 /**
  * The keys and values in the tree of a stream are made of these parts. A number is its length in bytes,
@@ -10,22 +12,23 @@ const WORD = 2 ** 32;
 const WORD_BITS = 32n;
 const NUMBER_BYTES_MAX = 9;
 
-/** Joins parts. Bytes have no length, so they can only come last. */
+/** The numbers of the parts that are being joined. No record has more than this many. */
+const numbers = new Uint8Array(16 * NUMBER_BYTES_MAX);
+/** Splits an ID into words, which is quicker than arithmetic with bigints. */
+const idWords = new DataView(new ArrayBuffer(16));
+
+/** Joins parts into a short-lived array. Bytes have no length, so they can only come last. */
 export function join(...parts: readonly Part[]): Uint8Array {
-  const last = parts.at(-1);
-  const nameBytes = last instanceof Uint8Array ? last.length : 0;
-  const bytes = new Uint8Array(2 * NUMBER_BYTES_MAX * parts.length + nameBytes);
+  let name: Uint8Array = EMPTY_BYTES;
   let at = 0;
   for (const part of parts) {
-    if (typeof part === 'number') at = writeNumber(bytes, at, part);
-    else if (typeof part === 'bigint') {
-      at = writeHalf(bytes, writeHalf(bytes, at, msOf(part)), sequenceOf(part));
-    } else {
-      bytes.set(part, at);
-      at += part.length;
-    }
+    if (typeof part === 'number') at = writeNumber(numbers, at, part);
+    else if (typeof part === 'bigint') at = writeId(numbers, at, part);
+    else name = part;
   }
-  return bytes.subarray(0, at);
+  const bytes = shortLived(at + name.length);
+  copyBytes(name, 0, name.length, bytes, copyBytes(numbers, 0, at, bytes, 0));
+  return bytes;
 }
 
 /** A key of one kind. The first byte also has the length of the first number, so that a search, which
@@ -56,7 +59,9 @@ export class PartReader {
   }
 
   id(): StreamId {
-    return idOf(this.half(), this.half());
+    const ms = this.half();
+    const sequence = this.half();
+    return ms === 0 && sequence === 0 ? 0n : idOf(ms, sequence);
   }
 
   /** Reads an ID as text, without creating a bigint. */
@@ -78,10 +83,11 @@ export class PartReader {
   }
 }
 
-function writeHalf(bytes: Uint8Array, at: number, value: bigint): number {
-  const number = Number(value);
-  if (Number.isSafeInteger(number)) return writeNumber(bytes, at, number);
-  return writeWords(bytes, at, Number(value >> WORD_BITS), Number(BigInt.asUintN(32, value)));
+function writeId(bytes: Uint8Array, at: number, id: StreamId): number {
+  idWords.setBigUint64(0, msOf(id));
+  idWords.setBigUint64(8, id);
+  const sequenceAt = writeWords(bytes, at, idWords.getUint32(0), idWords.getUint32(4));
+  return writeWords(bytes, sequenceAt, idWords.getUint32(8), idWords.getUint32(12));
 }
 
 /** @returns where the next part starts */

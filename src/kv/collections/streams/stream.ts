@@ -1,3 +1,4 @@
+import { shortLived } from '../../../base/arena.ts';
 import { EMPTY_BYTES } from '../../../base/bytes.ts';
 import type { BlockAge } from '../block-age.ts';
 import { type Entry, entryBytes, NO_DEADLINE, packedEntries, writeEntry } from '../entry.ts';
@@ -169,7 +170,7 @@ function packFields(fields: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (let i = 0; i < fields.length; i += 2)
     length += entryBytes(fields[i]!.length, fields[i + 1]!.length, NO_DEADLINE);
-  const packed = new Uint8Array(length);
+  const packed = shortLived(length);
   let at = 0;
   for (let i = 0; i < fields.length; i += 2) {
     const [name, value] = [fields[i]!, fields[i + 1]!];

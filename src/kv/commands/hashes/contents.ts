@@ -1,3 +1,4 @@
+import { widthOf } from '../../../base/packed-reply.ts';
 import { bulk, integer, type Reply } from '../../../base/reply.ts';
 import { METADATA, READ } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
@@ -28,7 +29,9 @@ function allOf(
   const hash = hashOf(state, key);
   state.spend(READ_UNITS * hash.count);
   const found = new ReplyList(state, kind);
-  for (const entry of hash.entries()) if (!isDue(state, entry)) add(found, entry);
+  const entries = hash.entries();
+  found.prepareFor(entries, widthOf(kind));
+  for (const entry of entries) if (!isDue(state, entry)) add(found, entry);
   return found.finish();
 }
 

@@ -4,7 +4,7 @@ import { bulk, type ErrorReply, error, integer, NULL, type Reply } from '../../.
 import { READ, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { List } from '../../collections/list.ts';
-import { byScore, SCORE_BYTES } from '../../collections/sort-keys.ts';
+import { SCORE_BYTES } from '../../collections/sort-keys.ts';
 import { Sorter } from '../../collections/sorter.ts';
 import { typeName, ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -20,7 +20,7 @@ import type { Ranks } from '../ranks.ts';
 import { ReplyList } from '../reply-list.ts';
 import { ITEM_BYTES, REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
 import { setOf } from '../sets/single-set.ts';
-import { parseScore } from '../sorted-sets/scores.ts';
+import { digitsIn, parseScoreText } from '../sorted-sets/scores.ts';
 import { sortedSetOf } from '../sorted-sets/single-sorted-set.ts';
 
 /** SORT returns the elements of a collection, sorted by themselves or by the values of other keys. */
@@ -130,6 +130,13 @@ function lookUp(state: CommandContext, pattern: string, element: string): string
 const textKey = (text: string | null): string =>
   text === null ? '\0' : `\x01${text.replaceAll('\0', '\0\xff')}\0\0`;
 
+/** As in Redis, a missing or empty value counts as 0, and spaces may come first. */
+const numberIn = (text: string | null): number | null =>
+  text ? parseScoreText(text.trimStart()) : 0;
+
+const numberInName = (entry: Entry): number | null =>
+  digitsIn(entry.bytes, entry.nameFrom, entry.valueFrom) ?? numberIn(entry.name);
+
 /** Sorts elements by what `by` finds for them, and then by their bytes. @returns those at these ranks */
 function sorted(
   state: CommandContext,
@@ -140,25 +147,25 @@ function sorted(
   const sorter = new Sorter(state.blockAge, isDescending, to);
   let bytes = 0;
   let areNumbers = true;
-  for (const element of namesOf(elements.entries())) {
+  for (const entry of elements.entries()) {
     state.work.measure(ELEMENT_UNITS / 2);
-    const text = by === null ? element : lookUp(state, by, element);
-    if (by !== null) bytes += text?.length ?? 0;
+    const text = by === null ? null : lookUp(state, by, entry.name);
+    bytes += text?.length ?? 0;
     if (bytes > REPLY_BYTES_MAX) return REPLY_TOO_LONG;
     if (isAlphabetic) {
-      if (by === null) sorter.add(bytesOf(element));
-      else sorter.add(bytesOf(textKey(text) + element), bytesOf(element));
+      if (by === null) sorter.add(entry.nameBytes);
+      else sorter.add(bytesOf(textKey(text) + entry.name), entry.nameBytes);
       continue;
     }
-    // As in Redis, a missing or empty value counts as 0, and spaces may come first.
-    const number = text ? parseScore(bytesOf(text.trimStart())) : 0;
+    const number = by === null ? numberInName(entry) : numberIn(text);
     if (number === null) areNumbers = false;
-    else if (areNumbers) sorter.add(byScore(number, bytesOf(element)));
+    else if (areNumbers) sorter.addByScore(number, entry);
   }
   if (!areNumbers) return notNumbers;
   return (function* () {
     for (const entry of sorter.entries(from)) {
-      if (!isAlphabetic) yield entry.name.slice(SCORE_BYTES);
+      if (!isAlphabetic)
+        yield byteString(entry.bytes, entry.keyFrom + SCORE_BYTES, entry.valueFrom);
       else yield by === null ? entry.name : entry.value;
     }
   })();

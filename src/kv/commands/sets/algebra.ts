@@ -1,11 +1,15 @@
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
 import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { BlockAge } from '../../collections/block-age.ts';
+import type { BlockTree } from '../../collections/block-tree.ts';
+import { Entry } from '../../collections/entry.ts';
 import { Members } from '../../collections/member-set.ts';
+import { merge } from '../../collections/merge.ts';
+import { HASH_BYTES } from '../../collections/sort-keys.ts';
+import { TreeBuilder } from '../../collections/tree-builder.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { keysError } from '../checks.ts';
@@ -69,34 +73,98 @@ function* namesOf(entries: Iterable<Entry>): Generator<Uint8Array, void> {
 
 const membersOf = (set: Members): Iterable<Uint8Array> => namesOf(set.entries());
 
-/** The members that all sets have, in the order of the smallest one. */
-function* common(sets: readonly Members[]): Generator<Entry, void> {
-  const [smallest, ...others] = [...sets].sort((a, b) => a.count - b.count) as [
-    Members,
-    ...Members[],
-  ];
-  for (const entry of smallest.entries()) {
-    const member = others.length === 0 ? EMPTY_BYTES : entry.nameBytes;
-    if (others.every((set) => set.has(member))) yield entry;
+const bySize = (sets: readonly Members[]) =>
+  sets.toSorted((a, b) => a.count - b.count) as [Members, ...Members[]];
+
+/** The members of a set, in its order, that are in all of the others (`isShared`), or in none of them. */
+function* filtered(
+  set: Members,
+  others: readonly Members[],
+  isShared: boolean,
+): Generator<Entry, void> {
+  if (set.isSmall) {
+    for (const entry of set.entries()) {
+      const member = entry.nameBytes;
+      if (others.every((other) => other.has(member) === isShared)) yield entry;
+    }
+    return;
   }
+  // The members come in the order of their hashes, so each search continues after the last one.
+  const trees = others.map((other) => other.inHashOrder());
+  for (const entry of set.entries())
+    if (trees.every((tree) => tree.findKeyOf(entry) === isShared)) yield entry;
+}
+
+/** The members that all sets have, in the order of the smallest one. */
+function common(sets: readonly Members[]): Iterable<Entry> {
+  const [smallest, ...others] = bySize(sets);
+  return others.length === 0 ? smallest.entries() : filtered(smallest, others, true);
+}
+
+/**
+ * Creates a set of some members of another one. A large result of a large set is copied block by block.
+ * @param members returns them in the order of `source`
+ * @param addAll creates a set by adding one member after another
+ */
+function subset(
+  age: BlockAge,
+  source: Members,
+  members: () => Iterable<Entry>,
+  addAll: (members: () => Iterable<Entry>) => Members,
+): Members {
+  if (source.isSmall) return addAll(members);
+  const builder = new TreeBuilder(age);
+  for (const { bytes, from, to } of members()) builder.add(bytes, from, to);
+  const tree = builder.finish(HASH_BYTES);
+  return Members.ifLarge(age, tree) ?? addAll(() => tree.entries());
 }
 
 /** As in Redis, the result is sorted by number only if all of its members are integers. */
-const intersection: Combine = ({ blockAge }, sets) => {
-  const integers = new Members(blockAge);
-  for (const entry of common(sets)) {
+function sortedIfIntegers(age: BlockAge, members: () => Iterable<Entry>): Members {
+  const integers = new Members(age);
+  for (const entry of members()) {
     if (parseInt64(entry.name) === null)
-      return newSet(new Members(blockAge, undefined, false), namesOf(common(sets)));
+      return newSet(new Members(age, undefined, false), namesOf(members()));
     integers.add(entry.nameBytes);
   }
   return integers;
-};
+}
+
+const intersection: Combine = ({ blockAge }, sets) =>
+  subset(
+    blockAge,
+    bySize(sets)[0],
+    () => common(sets),
+    (members) => sortedIfIntegers(blockAge, members),
+  );
+
+/** Up to this many members, adding them one by one is quicker than a merge. */
+const ADDED_MAX = 64;
 
 const union: Combine = ({ blockAge }, sets) => {
-  const result = new Members(blockAge);
-  for (const set of sets) newSet(result, membersOf(set));
-  return result;
+  const isLong = sets.reduce((sum, { count }) => sum + count, 0) > ADDED_MAX;
+  const large = isLong ? Members.ifLarge(blockAge, merged(blockAge, sets)) : null;
+  return (
+    large ?? sets.reduce((result, set) => newSet(result, membersOf(set)), new Members(blockAge))
+  );
 };
+
+/** The members of all sets, each once, as keys `byHash`. */
+function merged(age: BlockAge, sets: readonly Members[]): BlockTree {
+  const builder = new TreeBuilder(age);
+  // Before the first member, its key is empty, which no key with a hash is.
+  const last = new Entry();
+  merge(
+    age.work,
+    sets.map((set) => set.inHashOrder().entries()),
+    (member) => {
+      if (member.compareTo(last) === 0) return;
+      builder.add(member.bytes, member.from, member.to);
+      last.read(member.bytes, member.from);
+    },
+  );
+  return builder.finish(HASH_BYTES);
+}
 
 const difference: Combine = ({ blockAge }, [first, ...others]) => {
   const result = new Members(blockAge);
@@ -104,9 +172,8 @@ const difference: Combine = ({ blockAge }, [first, ...others]) => {
   const present = others.filter(({ count }) => count > 0);
   const looksUp = Math.floor(((present.length + 1) * first.count) / 2);
   if (looksUp <= present.reduce((sum, { count }) => sum + count, first.count)) {
-    for (const member of membersOf(first))
-      if (!present.some((set) => set.has(member))) result.add(member);
-    return result;
+    const left = () => filtered(first, present, false);
+    return subset(blockAge, first, left, (members) => newSet(result, namesOf(members())));
   }
   newSet(result, membersOf(first));
   for (const set of present) for (const member of membersOf(set)) result.delete(member);

@@ -3,10 +3,15 @@ import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { array, bulk, type ErrorReply, error, integer, NULL_ARRAY } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
-import type { Entry } from '../../collections/entry.ts';
-import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
+import type { BlockTree } from '../../collections/block-tree.ts';
+import { Entry } from '../../collections/entry.ts';
+import { merge } from '../../collections/merge.ts';
+import { HASH_BYTES, SCORE_BYTES } from '../../collections/sort-keys.ts';
+import { indexedScoreIn, SortedSet } from '../../collections/sorted-set.ts';
+import { Sorter } from '../../collections/sorter.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import type { Work } from '../../work.ts';
 import { keyError, keysError, parseFirstPop } from '../checks.ts';
 import { defineAlias, defineCommand, type Parse } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
@@ -89,34 +94,21 @@ function parseCombine(
   return keysError(keys, 1, limits) ?? { operation, aggregate, withScores, pairs };
 }
 
-type Scored = readonly [member: Uint8Array, score: number];
-
 /** A set with a weight for its scores. */
 interface Source {
   readonly count: number;
   readonly weight: number;
-  scoreOf(member: Uint8Array): number | undefined;
-  members(): Iterable<Scored>;
+  /** The members in the order of their hashes, which is the same in all sets. So a union is a merge, and
+   *  each search for a member continues after the last one. */
+  readonly members: BlockTree;
+  scoreIn(member: Entry): number;
 }
 
 function sourceOf(state: CommandContext, { key, value }: Pair): Source {
+  const isSorted = !state.hasOtherType(key, ValueType.SortedSet);
+  const members = (isSorted ? sortedSetOf(state, key) : setOf(state, key)).inHashOrder();
   const weight = parseScore(value) ?? 1;
-  if (!state.hasOtherType(key, ValueType.SortedSet)) {
-    const set = sortedSetOf(state, key);
-    const members = () => scoredMembers(set.entries(), scoreIn);
-    return { count: set.count, weight, scoreOf: (member) => set.scoreOf(member), members };
-  }
-  const set = setOf(state, key);
-  const members = () => scoredMembers(set.entries(), () => 1);
-  const scoreOf = (member: Uint8Array) => (set.has(member) ? 1 : undefined);
-  return { count: set.count, weight, scoreOf, members };
-}
-
-function* scoredMembers(
-  entries: Iterable<Entry>,
-  scoreOf: (entry: Entry) => number,
-): Iterable<Scored> {
-  for (const entry of entries) yield [entry.nameBytes, scoreOf(entry)];
+  return { count: members.count, weight, members, scoreIn: isSorted ? indexedScoreIn : () => 1 };
 }
 
 /** @returns an error if a key is neither a sorted set nor a set. */
@@ -146,46 +138,62 @@ function aggregated(aggregate: number, a: number, b: number): number {
 const bySize = (sources: readonly Source[]): readonly Source[] =>
   [...sources].sort((a, b) => a.count - b.count);
 
-function unite(result: SortedSet, sources: readonly Source[], aggregate: number): void {
-  for (const { weight, members } of bySize(sources)) {
-    for (const [member, score] of members()) {
-      const before = result.scoreOf(member);
-      const weighted = orZero(weight * score);
-      result.set(member, before === undefined ? weighted : aggregated(aggregate, before, weighted));
-    }
-  }
+/** Gets a member of the result. @returns whether more are wanted */
+type Found = (member: Entry, score: number) => boolean;
+
+function unite(work: Work, sources: readonly Source[], aggregate: number, found: Found): void {
+  const sorted = bySize(sources);
+  // A member is complete when the merge reaches another one.
+  const last = new Entry(HASH_BYTES);
+  let sum: number | null = null;
+  merge(
+    work,
+    sorted.map(({ members }) => members.entries()),
+    (member, index) => {
+      const { weight, scoreIn } = sorted[index]!;
+      const weighted = orZero(weight * scoreIn(member));
+      if (sum !== null && member.compareTo(last) === 0) sum = aggregated(aggregate, sum, weighted);
+      else {
+        if (sum !== null) found(last, sum);
+        last.read(member.bytes, member.from);
+        sum = weighted;
+      }
+    },
+  );
+  if (sum !== null) found(last, sum);
 }
 
-function* intersection(sources: readonly Source[], aggregate: number): Iterable<Scored> {
+function intersect(sources: readonly Source[], aggregate: number, found: Found): void {
   const [smallest, ...others] = bySize(sources) as [Source, ...Source[]];
-  for (const [member, score] of smallest.members()) {
-    let sum = orZero(smallest.weight * score);
-    const isInAll = others.every(({ scoreOf, weight }) => {
-      const other = scoreOf(member);
-      if (other !== undefined) sum = aggregated(aggregate, sum, weight * other);
-      return other !== undefined;
-    });
-    if (isInAll) yield [member, sum];
+  for (const member of smallest.members.entries()) {
+    if (!others.every(({ members }) => members.findKeyOf(member))) continue;
+    let sum = orZero(smallest.weight * smallest.scoreIn(member));
+    for (const { members, scoreIn, weight } of others)
+      sum = aggregated(aggregate, sum, weight * scoreIn(members.entry));
+    if (!found(member, sum)) return;
   }
 }
 
-function* difference([first, ...others]: readonly Source[]): Iterable<Scored> {
-  for (const scored of first!.members())
-    if (others.every(({ scoreOf }) => scoreOf(scored[0]) === undefined)) yield scored;
+function subtract([first, ...others]: readonly Source[], found: Found): void {
+  for (const member of first!.members.entries())
+    if (!others.some(({ members }) => members.findKeyOf(member)))
+      found(member, first!.scoreIn(member));
 }
 
-/** The result is built in blocks from the start: a `Map` of millions of members would fill the heap. */
-function combined(state: CommandContext, command: CombineFields): SortedSet | ErrorReply {
+/** @returns the members of the result, as keys `byScore` */
+function combined(state: CommandContext, command: CombineFields): BlockTree | ErrorReply {
   const { operation, aggregate, pairs } = command;
   const sources = sourcesOf(state, pairs);
   if ('kind' in sources) return sources;
-  const result = new SortedSet(state.blockAge);
-  if (operation === UNION) unite(result, sources, aggregate);
-  else {
-    const found = operation === INTER ? intersection(sources, aggregate) : difference(sources);
-    for (const [member, score] of found) result.set(member, score);
-  }
-  return result;
+  const sorter = new Sorter(state.blockAge);
+  const found: Found = (member, score) => {
+    sorter.addByScore(score, member);
+    return true;
+  };
+  if (operation === UNION) unite(state.work, sources, aggregate, found);
+  else if (operation === INTER) intersect(sources, aggregate, found);
+  else subtract(sources, found);
+  return sorter.finish(SCORE_BYTES);
 }
 
 const algebra = {
@@ -264,7 +272,7 @@ export const zunionstore = defineCommand({
     const set = combined(state, command);
     if ('kind' in set) return set;
     state.eventNames = { set: `z${OPERATIONS[command.operation]}store`, del: 'del' };
-    return replaceSortedSet(state, destination, set);
+    return replaceSortedSet(state, destination, SortedSet.of(state.blockAge, set));
   },
 });
 
@@ -292,6 +300,7 @@ export const zintercard = defineCommand({
   syntax: 'ZINTERCARD numkeys key [key ...] [LIMIT limit]',
   summary: 'Returns how many members all of these sorted sets have, at most the limit.',
   examples: ['zintercard 2 week:1 week:2'],
+  complexity: 'O(N*M) where N is the size of the smallest set and M the number of sets.',
   opcode: 212,
   parse: (args, limits) => countError(args, 1) ?? commonKeys.parse(args, limits),
   apply(state, { keys, limit }) {
@@ -301,7 +310,7 @@ export const zintercard = defineCommand({
     );
     if ('kind' in sources) return sources;
     let count = 0;
-    for (const _member of intersection(sources, 0)) if (++count === limit) break;
+    intersect(sources, 0, () => ++count !== limit);
     return integer(count);
   },
 });

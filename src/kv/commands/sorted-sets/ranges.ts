@@ -2,7 +2,9 @@ import { byteString } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import { type ErrorReply, error, integer, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
-import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
+import { SCORE_BYTES } from '../../collections/sort-keys.ts';
+import { SortedSet } from '../../collections/sorted-set.ts';
+import { TreeBuilder } from '../../collections/tree-builder.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { elementsError, keyError } from '../checks.ts';
@@ -243,9 +245,13 @@ export const zrangestore = defineCommand({
     if ('kind' in ranks) return ranks;
     const { from, to } = ranks;
     state.spend(WRITE_UNITS * (to - from));
-    const copy = new SortedSet(state.blockAge);
-    for (const entry of set.entries(from, to)) copy.set(entry.nameBytes, scoreIn(entry));
-    return replaceSortedSet(state, destination, copy);
+    const copy = new TreeBuilder(state.blockAge);
+    for (const entry of set.entries(from, to)) copy.add(entry.bytes, entry.from, entry.to);
+    return replaceSortedSet(
+      state,
+      destination,
+      SortedSet.of(state.blockAge, copy.finish(SCORE_BYTES)),
+    );
   },
 });
 

@@ -12,7 +12,26 @@ const NOT_ZERO = /^[+-]?(?:0x)?[0.]*[1-9a-d]/i;
 
 /** @returns null if the text isn't a number, or one that a double can't hold, as 1e400 or 1e-400 */
 export function parseScore(bytes: Uint8Array): number | null {
-  const text = byteString(bytes);
+  return digitsIn(bytes, 0, bytes.length) ?? parseScoreText(byteString(bytes));
+}
+
+/** Up to this many digits, an integer is exact. */
+const EXACT_DIGITS = 15;
+
+/** The number in bytes[from, to) if it consists of a few digits, as most scores do; otherwise null. */
+export function digitsIn(bytes: Uint8Array, from: number, to: number): number | null {
+  if (from === to || to - from > EXACT_DIGITS) return null;
+  let value = 0;
+  for (let at = from; at < to; at++) {
+    const digit = bytes[at]! - 0x30;
+    if (digit < 0 || digit > 9) return null;
+    value = 10 * value + digit;
+  }
+  return value;
+}
+
+/** `parseScore` for a byte string. */
+export function parseScoreText(text: string): number | null {
   const value = numberIn(text);
   if (value === null || text.trim() !== text) return null;
   if (!Number.isFinite(value)) return INFINITE.test(text) ? value : null;

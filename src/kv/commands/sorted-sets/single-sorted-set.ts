@@ -46,7 +46,7 @@ export const storeSortedSet = (state: CommandContext, key: Uint8Array, set: Sort
 
 function addScored(list: ReplyList, entry: Entry): void {
   list.addName(entry);
-  list.add(double(scoreIn(entry)));
+  list.addDouble(scoreIn(entry));
 }
 
 /** How a reply lists members: alone, or with their scores in a flat list, as pairs, or as arrays of
@@ -60,6 +60,7 @@ export function membersReply(
   layout: Layout,
 ): Reply {
   const list = new ReplyList(state, layout === 'pairs' ? 'pairs' : 'array');
+  list.prepareFor(entries, layout === 'members' ? 1 : 2);
   for (const entry of entries) {
     if (layout === 'members') {
       list.charge(ITEM_BYTES);
@@ -149,7 +150,7 @@ export const zadd = defineCommand({
       if (!mayChange(options, before, score)) continue;
       last = double(score);
       if (before === score) continue;
-      set.set(member, score);
+      set.move(member, before, score);
       if (before === undefined) added++;
       else updated++;
     }

@@ -30,10 +30,8 @@ import { noSuchKey, notAnInteger, syntaxError, wrongArity } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
-import { ReplyList } from '../reply-list.ts';
 import {
   acknowledgeInAll,
-  entryReply,
   invalidId,
   isNeeded,
   isSign,
@@ -48,6 +46,7 @@ import {
   type Trimming,
   trimmingFields,
 } from './arguments.ts';
+import { entriesReply } from './entries-reply.ts';
 
 /** Commands that add, read or remove entries of a stream. */
 
@@ -190,7 +189,8 @@ export const xadd = defineCommand({
     const wrong = elementsError(args, limits);
     return wrong ?? { kind: 'xadd', mayCreate, ...trimming, key: args[1]!, id, fields };
   },
-  apply(state, { key, mayCreate, id: text, fields, ...trimming }) {
+  apply(state, command) {
+    const { key, mayCreate, id: text, fields } = command;
     if (!mayCreate && !state.keyspace.has(key)) return NULL;
     if (fields.length === 0 || fields.length % 2 === 1) return wrongArity('xadd');
     state.spend(WRITE_UNITS + fields.length / 10);
@@ -198,7 +198,7 @@ export const xadd = defineCommand({
     const id = nextId(stream, text, state.clockMs);
     if (typeof id !== 'bigint') return id;
     stream.add(id, fields);
-    const isTrimmed = trim(state, stream, trimming) > 0;
+    const isTrimmed = trim(state, stream, command) > 0;
     storeStream(state, key, stream);
     if (isTrimmed) state.notifyKeyEvent('t', 'xtrim', key);
     return bulk(formatId(id));
@@ -273,7 +273,7 @@ export const xrange = defineCommand({
     const entries = isReversed
       ? stream.records.reversed(to - count, to)
       : stream.records.entries(from, from + count);
-    return new ReplyList(state, 'array').addAll(entries, entryReply).finish();
+    return entriesReply(state, entries);
   },
 });
 

@@ -1,0 +1,48 @@
+import { BYTES_PER_UNIT, type Work } from '../work.ts';
+import type { Entry } from './entry.ts';
+import type { EntryRange } from './entry-range.ts';
+
+/** What it costs to compare two keys, besides their bytes (kv/work.ts). */
+const COMPARE_UNITS = 1 / 64;
+/** Stands for a range that has ended. */
+const ENDED = -1;
+
+/**
+ * Visits the entries of one or more sorted ranges in the order of their keys. Equal keys come in the
+ * order of their ranges.
+ *
+ * The next entries of the ranges play a tournament (Knuth, vol. 3, 5.4.1). Each match has a key that is
+ * new to that place, so a key pays for one comparison on each level. A heap could compare the same two
+ * long keys again and again.
+ * @param visit gets each entry with the index of its range
+ */
+export function merge(
+  work: Work,
+  ranges: readonly EntryRange[],
+  visit: (entry: Entry, range: number) => void,
+): void {
+  const { length } = ranges;
+  const levels = 32 - Math.clz32(length - 1);
+  /** The places from `length` on have the ranges. Place i has the winner of the places 2i and 2i + 1. */
+  const winners = new Array<number>(2 * length).fill(ENDED);
+  const advance = (index: number): void => {
+    const range = ranges[index]!;
+    const hasEntry = range.advance();
+    winners[length + index] = hasEntry ? index : ENDED;
+    const { keyFrom, valueFrom } = range.entry;
+    if (hasEntry) work.measure(levels * (COMPARE_UNITS + (valueFrom - keyFrom) / BYTES_PER_UNIT));
+  };
+  const play = (place: number): void => {
+    const a = winners[2 * place]!;
+    const b = winners[2 * place + 1]!;
+    if (a === ENDED || b === ENDED) winners[place] = a === ENDED ? b : a;
+    else winners[place] = (ranges[a]!.entry.compareTo(ranges[b]!.entry) || a - b) < 0 ? a : b;
+  };
+  for (let index = 0; index < length; index++) advance(index);
+  for (let place = length - 1; place > 0; place--) play(place);
+  for (let first = winners[1]!; first !== ENDED; first = winners[1]!) {
+    visit(ranges[first]!.entry, first);
+    advance(first);
+    for (let place = (length + first) >> 1; place > 0; place >>= 1) play(place);
+  }
+}

@@ -1,0 +1,42 @@
+import { assert } from '../../base/assert.ts';
+import { BLOCK_BYTES, type Node } from './block.ts';
+import { Entry } from './entry.ts';
+
+/** Throws an AssertionError if a tree is malformed. For tests, because it visits every entry.
+ *  @param isSorted whether it has keys
+ *  @returns the length of all entries */
+export function checkTree(root: Node, isSorted: boolean): number {
+  const depths = new Set<number>();
+  const entry = new Entry();
+  let last: Uint8Array | null = null;
+  let bytes = 0;
+  const visit = (node: Node, depth: number): number => {
+    let count = 0;
+    if (!node.isBlock) {
+      assert(node.children.length > 0, () => 'an inner node without children');
+      assert(node.children.length === node.starts.length, () => 'children and starts differ');
+      node.children.forEach((child, i) => {
+        assert(child.count === node.counts[i], () => 'a child with another count');
+        count += visit(child, depth + 1);
+      });
+      assert(node.children.length === node.counts.length, () => 'children and counts differ');
+    } else {
+      depths.add(depth);
+      bytes += node.length;
+      for (let at = 0; at < node.length; at = entry.to, count++) {
+        entry.read(node.bytes, at);
+        const isInOrder = !isSorted || last === null || entry.compare(last) > 0;
+        assert(isInOrder, () => 'keys that are not in order');
+        last = entry.bytes.slice(entry.keyFrom, entry.valueFrom);
+        assert(entry.to <= node.length, () => 'an entry beyond the end of its block');
+      }
+      assert(node.length <= BLOCK_BYTES || count === 1, () => `a block of ${node.length} bytes`);
+      assert(count > 0 || node === root, () => 'an empty block');
+    }
+    assert(count === node.count, () => `${count} entries, but a count of ${node.count}`);
+    return count;
+  };
+  visit(root, 0);
+  assert(depths.size === 1, () => 'blocks at different depths');
+  return bytes;
+}
