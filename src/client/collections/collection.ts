@@ -4,7 +4,7 @@ import { JsonValues } from '../database/json-values.ts';
 import type { Schema } from '../database/schema.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
 import type { OptionNames } from '../database/unknown-options.ts';
-import { UsageError } from '../errors.ts';
+import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 
 /*
@@ -48,11 +48,31 @@ export function jsonValuesOf<T>(
   return new JsonValues(caller, key, options.schema);
 }
 
+/** Reads the pages of an iteration. If the values are too long for one reply, it makes them smaller. */
+export class Pager {
+  /** How many elements the last page was asked for. */
+  size = 200;
+
+  async read<R>(page: (size: number) => Promise<R>): Promise<R> {
+    for (; ; this.size >>= 1) {
+      try {
+        return await page(this.size);
+      } catch (error) {
+        const mayBeTooLong = error instanceof ReplyError && error.replyCode === 'ERR';
+        if (!mayBeTooLong || this.size === 1) throw error;
+      }
+    }
+  }
+}
+
 /** The pages of HSCAN or SSCAN. An element that exists during the whole scan is returned once. */
 export async function* scanned(read: Read, name: string, key: string): AsyncGenerator<string[]> {
+  const pager = new Pager();
   let cursor = '0';
   do {
-    const [next, page] = await read<[string, string[]]>([name, key, cursor, 'COUNT', '200']);
+    const [next, page] = await pager.read((size) =>
+      read<[string, string[]]>([name, key, cursor, 'COUNT', String(size)]),
+    );
     yield page;
     cursor = next;
   } while (cursor !== '0');

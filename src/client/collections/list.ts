@@ -1,10 +1,7 @@
 import type { Caller } from '../database/caller.ts';
 import type { JsonValues, Write } from '../database/json-values.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
-import { Collection, integerOf } from './collection.ts';
-
-/** Even with the longest values, a page fits into one reply. */
-const PAGE_SIZE = 50;
+import { Collection, integerOf, Pager } from './collection.ts';
 
 class ListReads<T> extends Collection {
   protected readonly json: JsonValues<T>;
@@ -36,10 +33,13 @@ class ListReads<T> extends Collection {
 
   /** Iterates from first to last. It reads pages by index, so a change at the front shifts the rest. */
   async *values(): AsyncGenerator<T, void, undefined> {
-    for (let at = 0; ; at += PAGE_SIZE) {
-      const page = await this.slice(at, at + PAGE_SIZE);
-      yield* page;
-      if (page.length < PAGE_SIZE) return;
+    const pager = new Pager();
+    for (let at = 0; ; at += pager.size) {
+      const texts = await pager.read((size) =>
+        this.read<string[]>(['LRANGE', this.key, ...rangeOf(at, at + size)]),
+      );
+      for (const text of texts) yield await this.json.decode(text);
+      if (texts.length < pager.size) return;
     }
   }
 

@@ -142,7 +142,14 @@ export class Caller {
 
   /** Runs the loop of a worker or schedule. It keeps the process running, and `end` waits for it. */
   inForeground(loop: () => Promise<void>): Promise<void> {
-    return this.activity.during('lock', loop).finally(this.host.keepRunning());
+    const { activity, host } = this;
+    const release = host.keepRunning();
+    // A function that never returns must not keep the process running after `end` or `close`.
+    activity.ending.addEventListener('abort', release);
+    return activity.during('lock', loop).finally(() => {
+      activity.ending.removeEventListener('abort', release);
+      release();
+    });
   }
 
   /** Runs several commands in one step. Throws if one of them fails. */

@@ -39,6 +39,8 @@ export interface Claim {
   readonly renew: () => readonly Argument[];
   /** Records success, or fails with FENCED if the claim is lost. */
   readonly finish: readonly Argument[];
+  /** Called when a commit was sent that can't conflict, so that the function won't be called again. */
+  readonly onLastCommit?: () => void;
 }
 
 /**
@@ -92,6 +94,10 @@ export class Attempt {
       atMs,
       token: claim.attempt,
     });
+    // Unlike a lock, a claim is useless once the client is closed, because nothing can be committed.
+    const { ending } = caller.activity;
+    const onClose = () => caller.client.isClosed && holding.abandon(ending.reason);
+    ending.addEventListener('abort', onClose);
     try {
       await transact(caller, {
         conflict: `${claim.name}: other clients kept changing the keys of its transaction`,
@@ -102,6 +108,7 @@ export class Attempt {
     } catch (error) {
       return this.endingOf(holding, error);
     } finally {
+      ending.removeEventListener('abort', onClose);
       holding.abandon(ENDED);
     }
   }
@@ -146,26 +153,34 @@ export class Attempt {
   private async inTime(holding: Holding<Renewable>, run: () => Promise<unknown>): Promise<void> {
     const { name, timeoutMs } = this.claim;
     if (timeoutMs === null) return void (await run());
+    const { ending } = this.caller.activity;
     await new Promise((resolve, reject) => {
       const timer = this.caller.programTimer(timeoutMs, () => {
         this.timeout ??= new Error(`${name} has timed out after ${timeoutMs} ms`);
+        cancel();
         reject(this.timeout);
         holding.stop(this.timeout);
       });
-      void run()
-        .then(resolve, reject)
-        .finally(() => timer.cancel());
+      // An ending client has its own time limit, and this timer would keep the process running.
+      const cancel = () => {
+        timer.cancel();
+        ending.removeEventListener('abort', cancel);
+      };
+      ending.addEventListener('abort', cancel);
+      void run().then(resolve, reject).finally(cancel);
     });
   }
 
   /** A commit can be sent again, because the first one that is applied ends the claim. */
   private async commit(current: TransactionRun): Promise<boolean> {
-    const isCommitted = await this.trouble.persist(() =>
+    const committed = this.trouble.persist(() =>
       current.commit().catch((error: unknown) => {
         this.isInDoubt ||= error instanceof UnknownOutcomeError;
         throw error;
       }),
     );
+    if (current.keys.length === 0) this.claim.onLastCommit?.();
+    const isCommitted = await committed;
     if (isCommitted || !this.isInDoubt) return isCommitted;
     // The conflict may be with the earlier copy of this very commit.
     return !(await this.trouble.persist(() => this.renew()));

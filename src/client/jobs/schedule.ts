@@ -85,7 +85,7 @@ const FINISH = script(`if ${IS_NOT_HOLDER} then ${REFUSE} end
   call('HSET', key, 'done', call('HGET', key, 'due'))
   call('HDEL', key, 'due', 'attempt', 'holder', 'expires')`);
 
-/** Lets another instance repeat the run at once. Argument: holder. */
+/** Lets the next instance that asks repeat the run. Argument: holder. */
 const PUT_BACK = script(`if ${IS_NOT_HOLDER} then ${REFUSE} end
   call('HDEL', key, 'holder', 'expires')`);
 

@@ -51,7 +51,6 @@ export class Worker<T = unknown> {
   private readonly caller: Caller;
   private readonly queue: QueueSettings<T>;
   private readonly handler: JobHandler<T>;
-  private readonly concurrency: number;
   private readonly onProblem: WorkOptions['onProblem'];
   private readonly owner: string;
   private readonly leaving: Cancellation;
@@ -60,7 +59,10 @@ export class Worker<T = unknown> {
   private readonly waitTrouble: Trouble;
   private hasWaitFailed = false;
   private takes = 0;
+  /** The jobs that have been taken, until the cluster knows how they have ended. */
   private readonly running = new Set<Promise<void>>();
+  /** How many more handlers may run. */
+  private room: number;
   private onRoom: () => void = () => {};
 
   /** @throws UsageError */
@@ -74,7 +76,7 @@ export class Worker<T = unknown> {
     this.caller = caller;
     this.queue = queue;
     this.handler = handler;
-    this.concurrency = countOf(options.concurrency ?? 1, 'concurrency');
+    this.room = countOf(options.concurrency ?? 1, 'concurrency');
     this.onProblem = options.onProblem;
     this.owner = caller.host.newOwner();
     this.leaving = new Cancellation(options.signal, caller.activity.ending);
@@ -85,7 +87,7 @@ export class Worker<T = unknown> {
     this.ended = caller.inForeground(() => this.run());
   }
 
-  /** Takes no more jobs. Resolves once the running ones have ended. */
+  /** Takes no more jobs. Resolves once the running ones have ended, so a handler must not await it. */
   close(): Promise<void> {
     this.leaving.cancel(null);
     return this.ended;
@@ -98,18 +100,16 @@ export class Worker<T = unknown> {
   private async run(): Promise<void> {
     const { leaving, running } = this;
     while (!leaving.aborted) {
-      if (running.size >= this.concurrency) {
+      if (this.room === 0) {
         await new Promise<void>((resolve) => {
           this.onRoom = resolve;
         });
-        // The replies for several jobs often arrive together. One command then replaces them all.
-        await new Promise<void>((resolve) => this.caller.client.transport.clock.soon(resolve));
         continue;
       }
       try {
-        const waitMs = await this.take(Math.min(this.concurrency - running.size, BATCH_MAX));
+        const waitMs = await this.take(Math.min(this.room, BATCH_MAX));
         this.trouble.clear();
-        if (waitMs > 0 && running.size < this.concurrency) await this.wait(waitMs);
+        if (waitMs > 0) await this.wait(waitMs);
       } catch (error) {
         await this.trouble.endure(error);
       }
@@ -131,13 +131,7 @@ export class Worker<T = unknown> {
     for (const [id, attempt] of dead) {
       this.report(new Error(`job ${id} has failed for good: ${LEASE_EXPIRED}`), { id, attempt });
     }
-    for (const job of taken) {
-      const ended = this.runJob(job, holder, atMs).then(() => {
-        this.running.delete(ended);
-        this.onRoom();
-      });
-      this.running.add(ended);
-    }
+    for (const job of taken) this.start(job, holder, atMs);
     // A worker that got all it wanted is no watcher, so it has to ask again before it waits.
     return taken.length < wanted ? waitMs : 0;
   }
@@ -156,8 +150,31 @@ export class Worker<T = unknown> {
     }
   }
 
-  /** Never rejects. */
-  private async runJob([id, attempt, text]: Taken, holder: string, atMs: number): Promise<void> {
+  private start(job: Taken, holder: string, atMs: number): void {
+    let hasRoom = false;
+    const makeRoom = () => {
+      if (!hasRoom) this.room++;
+      hasRoom = true;
+      this.onRoom();
+    };
+    this.room--;
+    const ended = this.runJob(job, holder, atMs, makeRoom).then(() => {
+      this.running.delete(ended);
+      makeRoom();
+    });
+    this.running.add(ended);
+  }
+
+  /**
+   * Never rejects.
+   * @param onLastCommit lets the request for the next job follow the commit, in the same round trip
+   */
+  private async runJob(
+    [id, attempt, text]: Taken,
+    holder: string,
+    atMs: number,
+    onLastCommit: () => void,
+  ): Promise<void> {
     const { caller, handler, queue, trouble } = this;
     const { key, leaseMs, payloads, timeoutMs } = queue;
     const state = JSON.stringify({ attempts: attempt, holder } satisfies JobState);
@@ -170,6 +187,7 @@ export class Worker<T = unknown> {
       timeoutMs,
       renew: () => RENEW.command(key, [id, state, leaseMs]),
       finish: FINISH.command(key, [id, state]),
+      onLastCommit,
     };
     const handle = (context: RunContext) => {
       // Each run gets its own copy of the payload, because an earlier run may have changed it.

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { LockLostError, type StandardSchema, UsageError } from '../../../src/api/index.ts';
+import {
+  LockLostError,
+  ReplyError,
+  type StandardSchema,
+  UsageError,
+} from '../../../src/api/index.ts';
 import { allKeys, belowLevel8 } from '../jobs/helpers.ts';
 import { worlds } from '../test-world.ts';
 
@@ -61,6 +66,19 @@ describe('collections', () => {
     assert.deepEqual(await all(list.values()), range(500));
     await list.trim(0, 0);
     assert.deepEqual([await list.size(), await list.pop(), await list.at(0)], [0, null, null]);
+  });
+
+  it('an iteration makes its pages smaller if their values are too long for a reply', async () => {
+    const db = (await start()).cluster.connect();
+    const list = db.list<number>('l');
+    await list.push(...range(100));
+    const caller = db['caller'];
+    const call = caller.call.bind(caller);
+    caller.call = (args) =>
+      Number(args[3]) - Number(args[2]) >= 30
+        ? Promise.reject(new ReplyError('ERR the reply is too long'))
+        : call(args);
+    assert.deepEqual(await all(list.values()), range(100));
   });
 
   it('a set has distinct texts', async () => {

@@ -34,6 +34,19 @@ describe('a worker', () => {
     assert.deepEqual([started, running, most, warnings, await allKeys(db)], [7, 0, 4, [], []]);
   });
 
+  it('needs one round trip for each job', async () => {
+    const { cluster } = await start();
+    const db = cluster.connect();
+    const queue = db.queue('q');
+    const firstMs = nowOf(db);
+    for (let i = 0; i < 50; i++) await queue.add(i);
+    const addingMs = nowOf(db) - firstMs;
+    const times: number[] = [];
+    queue.work(() => times.push(nowOf(db)));
+    await cluster.advance('2s');
+    assert.ok(times.length === 50 && times.at(-1)! - times[0]! < 1.6 * addingMs);
+  });
+
   it('takes over the job of a dead worker when its lease ends', async () => {
     const { cluster } = await start();
     const [dying, db] = [cluster.connect(), cluster.connect()];

@@ -55,3 +55,14 @@ it('a worker and a schedule keep a program running until they are closed', async
     });`);
   assert.deepEqual([await program.exited, program.text], [[0, null], 'job\n']);
 });
+
+it("a handler that never returns doesn't keep a program running after close", async () => {
+  const program = node.program(`
+    const queue = db.queue('stuck', { lease: '1h', timeout: '1h' });
+    await queue.add(1);
+    queue.work((_, { signal }) => new Promise(() => {
+      db.close();
+      console.log(signal.aborted);
+    }));`);
+  assert.deepEqual([await program.exited, program.text], [[0, null], 'true\n']);
+});
