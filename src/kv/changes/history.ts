@@ -1,4 +1,4 @@
-import { byteString, readU32, readU64, writeU64 } from '../../base/bytes.ts';
+import { byteString, copyBytes, readU32, readU64, writeU64 } from '../../base/bytes.ts';
 import { type Revision, revision } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
@@ -56,6 +56,8 @@ const KEY_LENGTH_AT = 9;
 const VALUE_LENGTH_AT = 13;
 const HEAD_BYTES = 17;
 const WORD = 2 ** 32;
+/** A few bytes are copied in less time than it takes to find the view of their buffer. */
+const COPIED_BY_BYTES_MAX = 32;
 const COPIED_BY_WORDS_MAX = 512;
 
 const BLOCK_BYTES = 64 * 1024;
@@ -194,8 +196,8 @@ export class History {
 
   /** Copies source[from, to). Copying words takes a third of the time of `set`, if there are few. */
   private copy(source: Uint8Array, from: number, to: number, block: Block, into: number): void {
-    if (to - from > COPIED_BY_WORDS_MAX) {
-      block.bytes.set(source.subarray(from, to), into);
+    if (to - from <= COPIED_BY_BYTES_MAX || to - from > COPIED_BY_WORDS_MAX) {
+      copyBytes(source, from, to, block.bytes, into);
       return;
     }
     const sourceView = this.source.of(source);
