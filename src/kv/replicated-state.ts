@@ -18,7 +18,7 @@ import {
 import { Publications } from './changes/publications.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import type { LargeCollection } from './collections/stored.ts';
-import { typeWord, ValueType } from './collections/value-type.ts';
+import { typeName, typeWord, ValueType } from './collections/value-type.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import { KEY_OVERHEAD_BYTES, Keyspace } from './memory/keyspace.ts';
