@@ -15,7 +15,8 @@ import { patched, readPatch } from './patch.mjs';
 const WORKER = 'src/playground-page/worker.ts';
 const FILES = {
   'icon.svg': 'src/page/icon.svg',
-  'page.css': 'src/page/page.css',
+  'board.css': 'src/playground-page/board.css',
+  'panels.css': 'src/playground-page/panels.css',
   'playground.css': 'src/playground-page/playground.css',
 };
 /** Links of `dkvs sim` name it. */

@@ -1,17 +1,18 @@
 import { byId, element, setText } from '../page/views/dom.ts';
-import { showHeadline } from '../page/views/headline.ts';
-import { openPrompt } from '../page/views/prompt.ts';
 import type { Action } from '../playground/actions.ts';
+import type { RecordedMessage } from '../playground/recording.ts';
 import { isRuleName, type RuleName } from '../playground/rules.ts';
-import { SCENES, type SceneName } from '../playground/scenes/scenes.ts';
+import { SCENE_NAMES, SCENES, type SceneName } from '../playground/scenes/scenes.ts';
 import type { PlaybackState, Speed } from '../playground/worker-messages.ts';
 import { ClusterWorker } from './cluster-worker.ts';
-import { liveClusterOf } from './live-cluster-of.ts';
-import { Replies, VISITOR } from './replies.ts';
-import { Board } from './views/board.ts';
+import { Diagram } from './views/diagram.ts';
+import { Inspector } from './views/inspector.ts';
 import { NodeRows } from './views/node-rows.ts';
-import { Links, showRules, Traffic, Verdicts } from './views/side-panels.ts';
+import { Prompt, VISITOR } from './views/prompt.ts';
+import { narrow } from './views/screen.ts';
+import { showLinks, showMessages, showRules } from './views/side-panels.ts';
 import { StoryPanel } from './views/story-panel.ts';
+import { showVerdicts } from './views/verdicts.ts';
 
 /** Browsers limit how often a page may change its address. */
 const ADDRESS_MS = 500;
@@ -19,15 +20,23 @@ const COPIED_MS = 1500;
 
 const stillness = matchMedia('(prefers-reduced-motion: reduce)');
 const worker = new ClusterWorker(show, fail);
-const rows = new NodeRows(act);
-const board = new Board((node) => rows.laneOf(node));
-const storyPanel = new StoryPanel({ act, ask, open: openStory });
-const traffic = new Traffic(act);
-const links = new Links(act);
-const verdicts = new Verdicts(goTo);
-const replies = new Replies();
+const inspector = new Inspector(act, showAgain);
+const rows = new NodeRows(act, (node) => inspector.openNode(node));
+const diagram = new Diagram(inspect);
+const prompt = new Prompt((line) => {
+  act(['ask', VISITOR, line]);
+  worker.send({ kind: 'play', isPlaying: true });
+});
+const storyPanel = new StoryPanel({
+  act,
+  ask: (line) => prompt.run(line),
+  jump: (atMs) => worker.send({ kind: 'go', atMs }),
+  open: openScene,
+});
 const scenes = byId<HTMLSelectElement>('scene');
 const moment = byId<HTMLInputElement>('moment');
+/** It can be chosen only by a link. */
+const simRun = element('option', '', 'A run of dkvs sim');
 
 let latest: PlaybackState | null = null;
 let isFirst = true;
@@ -37,31 +46,42 @@ let written = '';
 
 function show(playback: PlaybackState): void {
   const { isPlaying, scene, view, without } = playback;
-  const cluster = liveClusterOf(view);
   if (isFirst) {
-    storyPanel.open(scene, without);
-    showRules(without, openStory);
+    simRun.hidden = scene !== null;
     scenes.value = scene ?? '';
     byId('try').hidden = scene === null;
-    document.body.classList.remove('starting');
+    document.title = `${scenes.selectedOptions[0]!.text} · Raft playground · DKVS`;
   }
   isFirst = false;
   latest = playback;
-  showHeadline(cluster);
-  document.title = `${document.title} playground`;
-  rows.update(view, cluster);
-  board.update(playback);
-  storyPanel.update(scene, without, view);
-  traffic.update(view);
-  links.update(view);
-  verdicts.update(view);
-  replies.update(view);
+  setText(byId('headline'), view.status.headline);
+  setText(byId('summary'), view.status.text);
+  byId('status').dataset['tone'] = view.status.tone;
+  storyPanel.update(playback);
+  showVerdicts(view, goTo);
+  rows.update(view);
+  inspector.update(playback);
+  diagram.update(playback, inspector.message?.id ?? null);
+  prompt.update(view);
+  showMessages(view, inspect);
+  showLinks(view, scene !== null, act);
+  showRules(without, openScene);
   setText(byId('play'), isPlaying ? 'Pause' : 'Play');
   moment.max = `${view.latestMs}`;
   if (document.activeElement !== moment || isPlaying) moment.value = `${view.atMs}`;
   setText(byId('clock'), `${(view.atMs / 1000).toFixed(3)} s`);
   setText(byId('proof'), `${view.events} events, hash ${view.hash}`);
   writeAddress(playback);
+}
+
+function showAgain(): void {
+  if (latest !== null && !isFirst) show(latest);
+}
+
+/** Opens a message. Time stops, because the message would soon leave the diagram. */
+function inspect(message: RecordedMessage): void {
+  worker.send({ kind: 'play', isPlaying: false });
+  inspector.openMessage(message);
 }
 
 /** Updates the URL, so that it always reproduces what the page shows. */
@@ -82,11 +102,6 @@ function act(action: Action): void {
   worker.send({ kind: 'do', action });
 }
 
-function ask(line: string): void {
-  byId<HTMLInputElement>('line').value = line;
-  byId<HTMLFormElement>('prompt').requestSubmit();
-}
-
 function goTo(atMs: number): void {
   worker.send({ kind: 'play', isPlaying: false });
   worker.send({ kind: 'go', atMs });
@@ -98,23 +113,21 @@ function openAddress(): void {
   if (fragment === written && latest !== null) return;
   written = fragment;
   isFirst = true;
+  inspector.close();
   if (fragment.includes('at=')) setText(byId('summary'), 'The story is played up to this moment.');
   const without = new URLSearchParams(fragment).get('without') ?? '';
   worker.open(fragment, isRuleName(without) ? without : null, stillness.matches);
   worker.send({ kind: 'speed', speed: speedOf(byId<HTMLSelectElement>('speed').value) });
 }
 
-function openStory({
-  begins,
-  without,
-}: {
-  readonly begins: unknown;
-  readonly without: RuleName | null;
-}): void {
+function openScene(scene: SceneName, without: RuleName | null): void {
   // Each scene gets a history entry, so that the browser's Back button returns to the previous one.
-  const story = `scene=${begins}${without === null ? '' : `&without=${without}`}`;
+  const story = `scene=${scene}${without === null ? '' : `&without=${without}`}`;
   history.pushState(null, '', `#${story}`);
+  written = '';
   openAddress();
+  // The button may be far below the scene.
+  scrollTo({ top: 0, behavior: stillness.matches ? 'instant' : 'smooth' });
 }
 
 const speedOf = (value: string): Speed => (value === 'auto' ? 'auto' : Number(value));
@@ -125,19 +138,17 @@ function togglePlaying(): void {
 
 const keys: Readonly<Record<string, () => void>> = {
   ' ': togglePlaying,
+  Escape: () => inspector.close(),
   ArrowLeft: () => worker.send({ kind: 'step', direction: 'back' }),
   ArrowRight: () => worker.send({ kind: 'step', direction: 'forward' }),
 };
 
-for (const [name, { title }] of Object.entries(SCENES)) {
-  scenes.append(element('option', '', title));
-  scenes.lastElementChild!.setAttribute('value', name);
+for (const [i, name] of SCENE_NAMES.entries()) {
+  scenes.append(new Option(`${i === 0 ? '' : `${i}. `}${SCENES[name].title}`, name));
 }
-scenes.append(element('option', '', 'A run of dkvs sim'));
-(scenes.lastElementChild as HTMLOptionElement).value = '';
-scenes.addEventListener('change', () => {
-  openStory({ begins: (scenes.value || 'free') as SceneName, without: null });
-});
+simRun.value = '';
+scenes.append(simRun);
+scenes.addEventListener('change', () => openScene((scenes.value || 'free') as SceneName, null));
 byId('play').addEventListener('click', togglePlaying);
 byId('back').addEventListener('click', () => keys['ArrowLeft']!());
 byId('step').addEventListener('click', () => keys['ArrowRight']!());
@@ -164,12 +175,7 @@ addEventListener('keydown', (event) => {
   event.preventDefault();
   key();
 });
-openPrompt((line) => {
-  const answer = replies.wait(line);
-  act(['ask', VISITOR, line]);
-  worker.send({ kind: 'play', isPlaying: true });
-  return answer;
-});
-byId('board').append(board.canvas.element);
+byId('diagram').append(diagram.canvas.element);
+narrow.addEventListener('change', showAgain);
 addEventListener('hashchange', openAddress);
 openAddress();

@@ -14,9 +14,9 @@ export interface ActionTarget {
 }
 
 /** How long a delayed message takes. */
-const DELAY_MS = 300;
+export const DELAY_MS = 300;
 /** The delay to a distant node: about that across a continent. */
-const FAR_MS = 60;
+export const FAR_MS = 60;
 
 /** The scene's own client, which changes the members. */
 const OPERATOR = 'operator';
@@ -50,13 +50,15 @@ const ACTIONS = {
     server.start();
     return true;
   }),
-  freeze: on((_, { process }) => {
+  freeze: on(({ recording }, { id, process }) => {
     if (process?.state !== 'running') return false;
+    recording.pauses.set(id, true);
     process.pause();
     return true;
   }),
-  continue: on((_, { process }) => {
+  continue: on(({ recording }, { id, process }) => {
     if (process?.state !== 'paused') return false;
+    recording.pauses.set(id, false);
     process.resume();
     return true;
   }),
@@ -99,9 +101,9 @@ const ACTIONS = {
     server.diskDelay = server.usualDiskDelay;
     return true;
   }),
-  drop: (target: ActionTarget, message: string) => decide(target, message, 'dropped'),
-  delay: (target: ActionTarget, message: string) => decide(target, message, DELAY_MS),
-  overtake: (target: ActionTarget, message: string) => decide(target, message, 'overtaken'),
+  drop: ({ recording }: ActionTarget, id: string) => recording.decide(Number(id), 'dropped'),
+  delay: ({ recording }: ActionTarget, id: string) => recording.decide(Number(id), DELAY_MS),
+  overtake: ({ recording }: ActionTarget, id: string) => recording.decide(Number(id), 'overtaken'),
   /** A client sends a command. */
   ask: ({ callers }: ActionTarget, client: string, line: string) =>
     callers.call(client, line) !== null,
@@ -199,16 +201,4 @@ function ofBoth(
   if (one === null || other === null || one === other) return false;
   change(one.host, other.host);
   return true;
-}
-
-function decide(
-  { recording }: ActionTarget,
-  message: string,
-  delivery: 'dropped' | 'overtaken' | number,
-): boolean {
-  const isOnItsWay = recording.messages.some(
-    ({ end, id }) => end === null && id === Number(message),
-  );
-  if (isOnItsWay) recording.deliveries.set(Number(message), delivery);
-  return isOnItsWay;
 }

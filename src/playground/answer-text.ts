@@ -31,7 +31,7 @@ function valueText(value: RespValue): string {
       return '(nil)';
     case 'bulk':
     case 'verbatim':
-      return JSON.stringify(utf8Decode(value.bytes));
+      return bytesText(value.bytes);
     case 'map':
       return listText(value.entries.flat());
     case 'array':
@@ -44,6 +44,11 @@ function valueText(value: RespValue): string {
     default:
       return `(${value.kind}) ${value.value}`;
   }
+}
+
+function bytesText(bytes: Uint8Array): string {
+  const text = utf8Decode(bytes);
+  return text.includes('\ufffd') ? `(${bytes.length} bytes, not text)` : JSON.stringify(text);
 }
 
 const listText = (items: readonly RespValue[]): string =>

@@ -34,7 +34,7 @@ export class Callers {
   /**
    * Sends a command line that was typed.
    * @param heard receives the text of the answer
-   * @returns null if the line is empty or lacks a closing quote
+   * @returns null if the line is empty
    */
   call(
     name: string,
@@ -42,8 +42,12 @@ export class Callers {
     heard: (outcome: Outcome) => void = () => {},
   ): RecordedCall | null {
     const args = splitInline(utf8Encode(line))?.map((arg) => byteString(arg)) ?? [];
-    if (args.length === 0) return null;
+    if (line.trim() === '') return null;
     const recorded = this.recording.call(name, line);
+    if (args.length === 0) {
+      this.recording.answer(recorded, UNBALANCED, answerText(UNBALANCED, false));
+      return recorded;
+    }
     const client = this.clientOf(name);
     const isExplained = args.length > 1 && args[0]!.toUpperCase() === 'EXPLAIN';
     const report = this.report(name, args);
@@ -105,6 +109,7 @@ export class Callers {
 const argumentOf = (word: string, at: number): string | Uint8Array =>
   at > 0 && /[\x80-\xff]/.test(word) ? bytesOf(word) : word;
 
+const UNBALANCED: Outcome = { kind: 'refused', text: 'ERR a quote is not closed' };
 const UNFOLLOWED: Outcome = { kind: 'unknown', reason: "the checkers can't follow this command" };
 
 /** A script can return any error, so the text of a command's own error doesn't mean "not applied". */

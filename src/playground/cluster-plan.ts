@@ -14,8 +14,8 @@ export interface ClusterSettings {
   readonly networkMs: number;
   /** How long a disk takes for one operation. A sync needs two: write and fsync. */
   readonly diskMs: number;
-  /** The leader sends entries one at a time, each after the previous one was acknowledged. */
-  readonly isOneByOne: boolean;
+  /** The limits that differ from those of the other scenes. */
+  readonly limits: Partial<Limits>;
 }
 
 export const usualCluster: ClusterSettings = {
@@ -24,7 +24,7 @@ export const usualCluster: ClusterSettings = {
   seed: 2,
   networkMs: 12,
   diskMs: 6,
-  isOneByOne: false,
+  limits: {},
 };
 
 const KIB = 1024;
@@ -56,12 +56,12 @@ const timing: RaftTiming = {
 
 /** Plans a simulation without load or faults. Only a scene or the visitor makes things happen in it. */
 export function planOf(settings: ClusterSettings): Plan {
-  const { diskMs, isOneByOne, networkMs, nodes, seed } = settings;
+  const { diskMs, networkMs, nodes, seed } = settings;
   const random = new Prng(seed);
   return {
     seed,
     nodes,
-    limits: isOneByOne ? { ...limits, appendEntriesBytesMax: 1, inflightMessagesMax: 1 } : limits,
+    limits: { ...limits, ...settings.limits },
     raftTiming: timing,
     requestTiming: defaultRequestTiming,
     pipe: {

@@ -1,7 +1,8 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
-import { decodeCommand } from '../kv/commands/command.ts';
-import { wordsOf } from '../sim/reference/command-text.ts';
+import { utf8Decode } from '../base/utf8.ts';
+import { type Command, decodeCommand } from '../kv/commands/command.ts';
 
+const TEXT_MAX = 16;
 const texts = new WeakMap<Entry, string>();
 
 /** What an entry of the log does, in a few characters: `x=1`. */
@@ -9,6 +10,7 @@ export function entryText(entry: Entry): string {
   let text = texts.get(entry);
   if (text === undefined) {
     text = textOf(entry);
+    if (text.length > TEXT_MAX) text = `${text.slice(0, TEXT_MAX - 1)}…`;
     texts.set(entry, text);
   }
   return text;
@@ -17,27 +19,36 @@ export function entryText(entry: Entry): string {
 function textOf({ record, type }: Entry): string {
   switch (type) {
     case EntryType.Noop:
-      return 'leader';
+      return 'no-op';
     case EntryType.Configuration:
-      return 'nodes';
+      return 'config';
     case EntryType.FeatureLevel:
       return 'level';
     default: {
       const command = decodeCommand(record, ENTRY_HEADER_BYTES);
-      if (typeof command === 'string') return 'command';
-      try {
-        return commandText(wordsOf(command));
-      } catch {
-        // The text comes from the reference machine, which doesn't know every command.
-        return command.kind;
-      }
+      return typeof command === 'string' ? 'command' : commandText(command);
     }
   }
 }
 
-function commandText([name = '', key = '', value = '', ...rest]: readonly string[]): string {
-  if (name === 'SET' && rest.length === 0) return `${key}=${value}`;
-  if (name === 'INCRBY') return `${key}+${value}`;
-  if (name === 'TICK') return 'clock';
-  return [name, key].join(' ').trim();
+function commandText(command: Command): string {
+  switch (command.kind) {
+    case 'set':
+    case 'setex':
+      return `${utf8Decode(command.key)}=${utf8Decode(command.value.subarray(0, 4 * TEXT_MAX))}`;
+    case 'incrby':
+      return `${utf8Decode(command.key)}${command.delta < 0 ? '' : '+'}${command.delta}`;
+    case 'tick':
+      return 'clock';
+    case 'statecheck':
+      return 'check';
+    case 'lpush':
+      return `${command.atEnd ? 'rpush' : 'lpush'} ${utf8Decode(command.key)}`;
+    case 'lpop':
+      return `${command.atEnd ? 'rpop' : 'lpop'} ${utf8Decode(command.key)}`;
+    default: {
+      const key = 'key' in command && command.key instanceof Uint8Array ? command.key : null;
+      return key === null ? command.kind : `${command.kind} ${utf8Decode(key)}`;
+    }
+  }
 }

@@ -1,50 +1,56 @@
 import type { Stage } from './stage.ts';
 import type { Speed } from './worker-messages.ts';
 
-/** The ratio of simulated to real time while a message is in flight or a disk is writing. */
+/** The ratio of simulated to real time while a message is in flight or a disk is writing, and
+ *  otherwise. */
 const SLOW = 1 / 25;
-const QUICK = 1 / 2;
+const QUICK = 1 / 4;
+/** A message that takes longer than this is stuck, and no longer slows time down. */
+const STUCK_MS = 100;
 /** The pause for reading a caption: this much per word, plus READ_MIN_MS. */
-const READ_WORD_MS = 230;
+const READ_WORD_MS = 250;
 const READ_MIN_MS = 1500;
 /** The diagram shows what happened in this much real time. */
-const SHOWN_MS = 9000;
+const SHOWN_MS = 8000;
 const WINDOW_MIN_MS = 240;
 const WINDOW_MAX_MS = 20_000;
 
 /** Decides how fast simulated time passes for people who watch. */
 export class Pace {
   speed: Speed = 'auto';
-  private captions = 0;
   private readingMs = 0;
+  private readingLeftMs = 0;
   private current = SLOW;
 
-  /** Called when the visitor has jumped to another time. It ends the pause for reading. */
-  moved({ captions }: Stage): void {
-    this.captions = captions.length;
-    this.readingMs = 0;
+  /** Holds time still, so that the visitor can read this caption. An empty one ends the pause. */
+  read(caption: string): void {
+    this.readingMs = caption === '' ? 0 : READ_MIN_MS + READ_WORD_MS * caption.split(' ').length;
+    this.readingLeftMs = this.readingMs;
   }
 
-  /** @returns how much simulated time passes in `elapsedMs` */
-  next(stage: Stage, elapsedMs: number): number {
-    if (this.speed !== 'auto') return this.speed * elapsedMs;
-    const { captions, recording } = stage;
-    if (captions.length > this.captions) {
-      const { text } = captions.at(-1)!;
-      this.readingMs = READ_MIN_MS + READ_WORD_MS * text.split(' ').length;
-    }
-    this.captions = captions.length;
-    if (this.readingMs > 0) {
-      this.readingMs -= elapsedMs;
+  /** How much of the pause for reading is over, from 0 to 1. */
+  get readShare(): number {
+    return this.readingLeftMs > 0 ? 1 - this.readingLeftMs / this.readingMs : 1;
+  }
+
+  /**
+   * @param haste see `Scene.haste`
+   * @returns how much simulated time passes in `elapsedMs`
+   */
+  next({ atMs, recording }: Stage, elapsedMs: number, haste: number): number {
+    if (this.readingLeftMs > 0) {
+      this.readingLeftMs -= elapsedMs;
       return 0;
     }
+    if (this.speed !== 'auto') return this.speed * elapsedMs;
+    const isRecent = (sinceMs: number) => atMs - sinceMs < STUCK_MS;
     const isBusy =
-      recording.messages.some(({ end, isNews }) => end === null && isNews) ||
-      recording.syncs.some(({ toMs }) => toMs === null);
+      recording.messages.some((one) => one.end === null && one.isNews && isRecent(one.sentAtMs)) ||
+      recording.syncs.all.some(({ fromMs, toMs }) => toMs === null && isRecent(fromMs));
     // The speed changes gradually, because jumps are hard to follow.
     const goal = isBusy ? SLOW : QUICK;
     this.current += (goal - this.current) * Math.min(1, elapsedMs / (isBusy ? 60 : 600));
-    return this.current * elapsedMs;
+    return this.current * haste * elapsedMs;
   }
 
   /** How much of the past the diagram shows. */

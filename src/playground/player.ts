@@ -12,9 +12,9 @@ import type { Story, TimedAction } from './story.ts';
 /** The simulated time between two checkpoints. Going back replays at most this much. */
 const APART_MS = 20_000;
 const KEPT_MAX = 6;
-/** The limit on the start-up that a scene skips. A cluster needs a second or two until it can serve. */
-const OPENING_MAX_MS = 20_000;
-const OPENING_STEP_MS = 10;
+/** The limit on the simulated time of a scene. Each needs only a few seconds. */
+const SCENE_MAX_MS = 30_000;
+const SCOUT_STEP_MS = 100;
 /** One step skips at most this much time if nothing visible happens. */
 const STEP_MAX_MS = 2000;
 
@@ -31,7 +31,9 @@ interface Checkpoint {
  */
 export class Player {
   stage: Stage;
-  private begins: Story['begins'];
+  /** When the captions of the scene appear, unless the visitor interferes. */
+  readonly captionsMs: readonly number[];
+  private readonly begins: Story['begins'];
   private actions: readonly TimedAction[];
   /** How many of the actions were performed so far. A new action discards the remaining ones. */
   private done = 0;
@@ -45,8 +47,14 @@ export class Player {
     this.begins = begins;
     this.actions = [...actions].sort((a, b) => a.atMs - b.atMs);
     this.stage = this.newStage();
-    if (atMs === null) this.open();
-    else this.goTo(atMs);
+    this.captionsMs = this.scout();
+    // A scene skips the cluster's start-up, up to its first caption.
+    this.goTo(atMs ?? this.captionsMs[0] ?? 0);
+  }
+
+  /** Whether the visitor has done something up to this moment. */
+  get hasActed(): boolean {
+    return this.done > 0;
   }
 
   get atMs(): number {
@@ -92,7 +100,7 @@ export class Player {
       ...recording.messages.flatMap(({ endedAtMs, sentAtMs }) => [sentAtMs, endedAtMs ?? 0]),
       ...recording.states.map(({ atMs }) => atMs),
       ...recording.calls.flatMap(({ answeredAtMs, askedAtMs }) => [askedAtMs, answeredAtMs ?? 0]),
-      ...recording.syncs.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? 0]),
+      ...recording.syncs.all.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? 0]),
     ].map(momentAfter);
     this.goTo(Math.max(0, ...moments.filter((ms) => ms < now)));
   }
@@ -156,12 +164,14 @@ export class Player {
     this.latestMs = Math.max(this.latestMs, this.atMs);
   }
 
-  /** Skips the cluster's start-up, up to the scene's first caption. */
-  private open(): void {
-    if (typeof this.begins !== 'string') return;
-    while (this.stage.captions.length === 0 && !this.stage.isOver && this.atMs < OPENING_MAX_MS) {
-      this.play(this.atMs + OPENING_STEP_MS);
+  /** Plays the scene on another stage, to learn the times of its captions in advance. */
+  private scout(): readonly number[] {
+    if (typeof this.begins !== 'string') return [];
+    const stage = this.newStage();
+    while (!stage.isPlayed && !stage.isOver && stage.atMs < SCENE_MAX_MS) {
+      stage.advance(stage.atMs + SCOUT_STEP_MS);
     }
+    return stage.captions.map(({ atMs }) => momentAfter(atMs));
   }
 
   private newStage(): Stage {
@@ -177,7 +187,8 @@ export class Player {
   /** A text that changes whenever something happens that the page shows. */
   private visibleState(): string {
     const { recording } = this.stage;
-    const { calls, messages, states, syncs } = recording;
+    const { calls, messages, states } = recording;
+    const syncs = recording.syncs.all;
     const ended = messages.reduce((sum, { end }) => sum + Number(end !== null), 0);
     const synced = syncs.reduce((sum, { toMs }) => sum + Number(toMs !== null), 0);
     const answered = calls.reduce((sum, { answer }) => sum + Number(answer !== null), 0);

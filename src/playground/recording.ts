@@ -1,4 +1,3 @@
-import { type Entry, EntryType } from '../base/entry.ts';
 import { indexPlus } from '../base/ids.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { Message } from '../raft/messages.ts';
@@ -8,11 +7,13 @@ import {
   Observer,
   type SimNode,
   type SimOperation,
+  type SimRecovery,
   type SimWorldView,
   type StopKind,
 } from '../sim/observer.ts';
 import { answerText } from './answer-text.ts';
 import { entryText } from './entry-text.ts';
+import { fieldsOf, type MessageFields, sayMessage } from './message-text.ts';
 import type { Delivery, MessageFilter } from './wire.ts';
 
 /** A message between two nodes. */
@@ -23,12 +24,15 @@ export interface RecordedMessage {
   readonly to: number;
   readonly kind: Message['kind'];
   readonly text: string;
+  readonly fields: MessageFields;
   /** False for a heartbeat or its answer. */
   readonly isNews: boolean;
   readonly sentAtMs: number;
   /** Null while the message is in flight. */
   endedAtMs: number | null;
   end: 'arrived' | 'lost' | 'held up' | null;
+  /** What the visitor or the scene has decided for the message. */
+  delivery: Delivery;
 }
 
 /** A command of a client. */
@@ -49,8 +53,8 @@ export interface RecordedState {
   readonly state: Role | 'down';
 }
 
-/** A period in which a node's disk was writing. */
-export interface RecordedSync {
+/** A period in the life of a node. */
+export interface RecordedPeriod {
   readonly node: number;
   readonly fromMs: number;
   toMs: number | null;
@@ -70,21 +74,26 @@ export class Recording extends Observer implements MessageFilter {
   messages: RecordedMessage[] = [];
   calls: RecordedCall[] = [];
   states: RecordedState[] = [];
-  syncs: RecordedSync[] = [];
+  /** When the disk of each node was writing, and when the node was frozen. */
+  readonly syncs = new Periods(() => this.nowMs);
+  readonly pauses = new Periods(() => this.nowMs);
   /** What each entry does, by `placeInLogs`. A node keeps only the newest ones in memory. */
   readonly texts = new Map<string, string>();
-  /** What the visitor has decided for messages in flight, by their ids. */
-  readonly deliveries = new Map<number, Delivery>();
+  /** What a scene has decided for the next message, by its kind, sender and receiver. */
+  readonly planned = new Map<string, Delivery>();
+  /** By node: how much of a torn write it removed from its log when it last started. */
+  readonly tornBytes = new Map<number, number>();
+  /** By term: the nodes that have become its leader. With all rules on, that is at most one. */
+  readonly winners = new Map<number, readonly string[]>();
   /** By host: how far it is from all others, in ms. */
   readonly distances = new Map<string, number>();
   /** The messages that the visitor has delayed, and that are not delivered yet. */
-  private readonly late: RecordedMessage[] = [];
+  private late: RecordedMessage[] = [];
   private readonly inFlight = new Map<string, RecordedMessage[]>();
   /** By sender and receiver: the last entry that the sender has acknowledged. */
   private readonly acknowledged = new Map<string, number>();
   private readonly recordsWorkload: boolean;
   private readonly operations = new Map<SimOperation, RecordedCall>();
-  private readonly busyDisks = new Map<number, RecordedSync>();
   private world: SimWorldView | null = null;
   private lastId = 0;
 
@@ -98,17 +107,22 @@ export class Recording extends Observer implements MessageFilter {
     this.world = world;
   }
 
-  override started(node: SimNode): void {
+  override started(node: SimNode, { recovered }: SimRecovery): void {
+    this.tornBytes.set(node.id, recovered.tornBytes);
     this.state(node, 'follower');
   }
 
   override stopped(node: SimNode, _how: StopKind, _failure: Failure | null): void {
     this.state(node, 'down');
-    this.diskIs(node, false);
+    this.syncs.set(node.id, false);
+    this.pauses.set(node.id, false);
   }
 
   override traced(node: SimNode, event: TraceEvent): void {
     if (event.kind === 'role') this.state(node, event.role);
+    if (event.kind === 'role' && event.role === 'leader') {
+      this.winners.set(event.term, [...(this.winners.get(event.term) ?? []), node.name]);
+    }
     if (event.kind !== 'append') return;
     const { log } = node.raftState!;
     for (let index = event.from; index <= event.to; index = indexPlus(index, 1)) {
@@ -126,7 +140,7 @@ export class Recording extends Observer implements MessageFilter {
       durability.stableIndex < log.lastIndex ||
       durability.durable.currentTerm < hardState.currentTerm ||
       !durability.isVoteDurable(hardState);
-    if (isWriting !== this.busyDisks.has(node.id)) this.diskIs(node, isWriting);
+    this.syncs.set(node.id, isWriting);
   }
 
   /** Records the clients of a run of `dkvs sim`. The clients of a scene use `call` instead. */
@@ -167,19 +181,22 @@ export class Recording extends Observer implements MessageFilter {
 
   messageSent(message: Message): void {
     const { from, kind, to } = message;
+    const way = `${from} ${to}`;
     const recorded: RecordedMessage = {
       id: ++this.lastId,
       from,
       to,
       kind,
       text: sayMessage(message),
+      fields: fieldsOf(message, this.world?.nodes[from - 1]?.name ?? ''),
       isNews: this.isNews(message),
       sentAtMs: this.nowMs,
       endedAtMs: null,
       end: null,
+      delivery: this.planned.get(`${kind} ${way}`) ?? 'delivered',
     };
+    this.planned.delete(`${kind} ${way}`);
     this.messages = kept(this.messages, recorded);
-    const way = `${from} ${to}`;
     const queue = this.inFlight.get(way);
     if (queue === undefined) this.inFlight.set(way, [recorded]);
     else queue.push(recorded);
@@ -188,8 +205,7 @@ export class Recording extends Observer implements MessageFilter {
   arriving(from: number, to: number): Delivery {
     const message = this.inFlight.get(`${from} ${to}`)?.shift();
     if (message === undefined) return 'delivered';
-    const delivery = this.deliveries.get(message.id) ?? 'delivered';
-    this.deliveries.delete(message.id);
+    const { delivery } = message;
     if (delivery === 'delivered') this.end(message, 'arrived');
     else if (delivery === 'dropped') this.end(message, 'lost');
     else this.late.push(message);
@@ -201,11 +217,21 @@ export class Recording extends Observer implements MessageFilter {
     if (at >= 0) this.end(this.late.splice(at, 1)[0]!, 'arrived');
   }
 
+  /** Decides what happens to a message. @returns false if it has arrived, or is being delayed already */
+  decide(id: number, delivery: Delivery): boolean {
+    const message = [...this.inFlight.values()].flat().find((one) => one.id === id);
+    if (message !== undefined) message.delivery = delivery;
+    return message !== undefined;
+  }
+
   broken(fromHost: string, toHost: string): void {
     const idOf = (host: string) => this.world?.nodes.find((node) => node.host === host)?.id;
     const way = `${idOf(fromHost)} ${idOf(toHost)}`;
     for (const message of this.inFlight.get(way) ?? []) this.end(message, 'lost');
     this.inFlight.delete(way);
+    const isOnWay = ({ from, to }: RecordedMessage) => `${from} ${to}` === way;
+    for (const message of this.late.filter(isOnWay)) this.end(message, 'lost');
+    this.late = this.late.filter((message) => !isOnWay(message));
   }
 
   extraMs(fromHost: string, toHost: string): number {
@@ -235,15 +261,29 @@ export class Recording extends Observer implements MessageFilter {
   private state({ id: node }: SimNode, state: RecordedState['state']): void {
     this.states = kept(this.states, { atMs: this.nowMs, node, state });
   }
+}
 
-  private diskIs({ id: node }: SimNode, isBusy: boolean): void {
-    const current = this.busyDisks.get(node);
-    if (current !== undefined) current.toMs = this.nowMs;
-    this.busyDisks.delete(node);
-    if (!isBusy) return;
-    const sync: RecordedSync = { node, fromMs: this.nowMs, toMs: null };
-    this.busyDisks.set(node, sync);
-    this.syncs = kept(this.syncs, sync);
+/** The periods in which something was true of each node. */
+class Periods {
+  all: RecordedPeriod[] = [];
+  private readonly open = new Map<number, RecordedPeriod>();
+  private readonly now: () => number;
+
+  constructor(now: () => number) {
+    this.now = now;
+  }
+
+  set(node: number, isTrue: boolean): void {
+    const current = this.open.get(node);
+    if (isTrue === (current !== undefined)) return;
+    if (current !== undefined) {
+      current.toMs = this.now();
+      this.open.delete(node);
+      return;
+    }
+    const period: RecordedPeriod = { node, fromMs: this.now(), toMs: null };
+    this.open.set(node, period);
+    this.all = kept(this.all, period);
   }
 }
 
@@ -251,50 +291,4 @@ export class Recording extends Observer implements MessageFilter {
 function kept<One>(all: One[], added: One): One[] {
   all.push(added);
   return all.length > 2 * KEPT_MAX ? all.slice(-KEPT_MAX) : all;
-}
-
-const first = (entries: readonly Entry[]): string => {
-  const [entry] = entries;
-  if (entry === undefined) return 'I lead';
-  const isCommand = entry.type === EntryType.Command;
-  return isCommand ? entryText(entry) : `New entry: ${entryText(entry)}`;
-};
-
-/** What a message says, in a few words. */
-function sayMessage(message: Message): string {
-  switch (message.kind) {
-    case 'PreVote':
-      return 'Would you vote for me?';
-    case 'PreVoteResponse':
-      return message.voteGranted ? 'I would' : 'I would not';
-    case 'RequestVote':
-      return `Vote for me in term ${message.term}`;
-    case 'RequestVoteResponse':
-      return message.voteGranted ? 'You have my vote' : 'No vote for you';
-    case 'AppendEntries': {
-      const { entries } = message;
-      const more = entries.length > 1 ? ` and ${entries.length - 1} more` : '';
-      return `${first(entries)}${more}`;
-    }
-    case 'AppendEntriesResponse':
-      return message.success ? `I have ${message.matchIndex}` : 'My log differs';
-    case 'ReadRound':
-      return 'Do I still lead?';
-    case 'ReadRoundResponse':
-      return 'You lead';
-    case 'TimeoutNow':
-      return 'Take over';
-    case 'InstallSnapshot':
-      return 'Part of a snapshot';
-    case 'InstallSnapshotResponse':
-      return 'I have this part';
-    case 'SuspectResponse':
-      return 'My log is damaged';
-    case 'Reinstate':
-      return 'Your log is repaired';
-    case 'ReadIndex':
-      return 'What is committed?';
-    case 'ReadIndexResponse':
-      return `Committed up to ${message.index}`;
-  }
 }

@@ -16,7 +16,7 @@ export const RULES = {
     patch: 'ack-before-fsync',
   },
   'count-own-term': {
-    text: 'A leader commits entries of its own term only, and earlier ones with them.',
+    text: 'A leader counts copies only for entries of its own term. Earlier ones commit with them.',
     patch: 'commit-earlier-term',
   },
   'majority-before-read': {

@@ -1,60 +1,76 @@
+import { momentAfter } from './moment.ts';
 import { Pace } from './pace.ts';
 import { Player } from './player.ts';
+import type { Scene } from './scenes/scene.ts';
+import { SCENES, type SceneName } from './scenes/scenes.ts';
 import { storyOf, storyText } from './story.ts';
 import { viewOf } from './view.ts';
-import type { PlaybackState, Request } from './worker-messages.ts';
+import type { PlaybackState, Progress, Request } from './worker-messages.ts';
 
 /** The limit on one tick, so that a tab that was in the background doesn't jump ahead. */
 const ELAPSED_MAX_MS = 250;
 
 /** The playground of one visitor, as it runs in the worker. It carries out the page's requests. */
 export class Session {
-  private player: Player;
-  private without: ReturnType<typeof storyOf>['without'] = null;
+  private readonly player: Player;
+  private readonly scene: SceneName | null;
+  private readonly without: ReturnType<typeof storyOf>['without'];
   private readonly pace = new Pace();
-  private isPlaying = false;
+  /** `resting`: time has stopped at the result of the scene, and goes on when the visitor acts. */
+  private state: 'playing' | 'paused' | 'resting';
 
-  constructor(story = '', isStill = false) {
-    this.player = this.open(story, isStill);
+  constructor(link = '', isStill = false) {
+    const story = storyOf(link);
+    this.player = new Player(story);
+    this.scene = typeof story.begins === 'string' ? story.begins : null;
+    this.without = story.without;
+    // A link to a certain time opens paused at that time.
+    this.state = !isStill && story.atMs === null ? 'playing' : 'paused';
+    this.arrived();
   }
 
-  receive(request: Request): void {
+  receive(request: Exclude<Request, { readonly kind: 'open' }>): void {
     const { pace, player } = this;
     switch (request.kind) {
-      case 'open':
-        this.player = this.open(request.story, request.isStill);
-        return;
       case 'play':
-        this.isPlaying = request.isPlaying;
+        this.state = request.isPlaying ? 'playing' : 'paused';
         return;
       case 'speed':
         pace.speed = request.speed;
         return;
       case 'step':
-        this.isPlaying = false;
+        this.state = 'paused';
         if (request.direction === 'forward') player.step();
         else player.stepBack();
         break;
       case 'go':
+        if (this.state === 'resting') this.state = 'playing';
         player.goTo(request.atMs);
         break;
       case 'do':
-        player.perform(request.action);
-        return;
+        if (!player.perform(request.action)) return;
+        if (this.state === 'resting') this.state = 'playing';
+        break;
     }
-    pace.moved(this.player.stage);
+    this.arrived();
   }
 
   /** Lets time pass. @returns whether the page has to show something else */
   tick(elapsedMs: number): boolean {
-    if (!this.isPlaying) return false;
+    if (this.state !== 'playing') return false;
     const { pace, player } = this;
-    const verdicts = player.stage.monitor.verdicts.length;
-    const byMs = pace.next(player.stage, Math.min(elapsedMs, ELAPSED_MAX_MS));
-    if (byMs > 0) player.advance(player.atMs + byMs);
-    // Playback stops at the first violation, so that the visitor sees it.
-    const hasNews = player.stage.monitor.verdicts.length > verdicts;
-    if (player.stage.isOver || (hasNews && verdicts === 0)) this.isPlaying = false;
+    const { stage } = player;
+    const hadVerdict = stage.monitor.verdicts.length > 0;
+    // However fast time passes, it stops at the next caption.
+    const stopMs = player.hasActed ? undefined : player.captionsMs.find((ms) => ms > player.atMs);
+    const scene: Scene | null = stopMs === undefined ? null : SCENES[this.scene!];
+    const byMs = pace.next(stage, Math.min(elapsedMs, ELAPSED_MAX_MS), scene?.haste ?? 1);
+    if (byMs === 0) return true;
+    player.advance(Math.min(momentAfter(player.atMs + byMs), stopMs ?? Number.POSITIVE_INFINITY));
+    this.arrived();
+    // Outside a scene, no caption tells of the first violation, so playback stops there.
+    const isFirstVerdict = !hadVerdict && stage.monitor.verdicts.length > 0;
+    if (stage.isOver || (isFirstVerdict && scene === null)) this.state = 'paused';
     return true;
   }
 
@@ -64,25 +80,40 @@ export class Session {
   }
 
   get playback(): PlaybackState {
-    const { isPlaying, pace, player, without } = this;
+    const { pace, player, scene, without } = this;
     const { windowMs } = pace;
-    const { story } = player;
     return {
       view: viewOf(player, windowMs),
+      progress: this.progress,
       windowMs,
-      isPlaying,
-      scene: typeof story.begins === 'string' ? story.begins : null,
+      isPlaying: this.state === 'playing',
+      scene,
       without,
-      story: storyText({ ...story, without }),
+      story: storyText({ ...player.story, without }),
     };
   }
 
-  private open(text: string, isStill: boolean): Player {
-    const story = storyOf(text);
-    const player = new Player(story);
-    this.without = story.without;
-    // A link to a certain time opens paused at that time.
-    this.isPlaying = !isStill && story.atMs === null;
-    return player;
+  private get progress(): Progress {
+    const { atMs, captionsMs, hasActed, stage } = this.player;
+    const step = stage.captions.length;
+    const [fromMs = 0, toMs = fromMs] = [captionsMs[step - 1], captionsMs[step]];
+    const isLast = step === captionsMs.length;
+    const movedShare = isLast || step === 0 ? 1 : (atMs - fromMs) / (toMs - fromMs);
+    return {
+      captionsMs,
+      step,
+      stepShare: isLast ? 1 : Math.min(1, (this.pace.readShare + movedShare) / 2),
+      caption: hasActed ? null : (stage.captions.at(-1)?.text ?? ''),
+      hasEnded: isLast,
+    };
+  }
+
+  /** Called after time has moved. At a caption, time stands still for reading it. */
+  private arrived(): void {
+    const { atMs, captionsMs, hasActed, stage } = this.player;
+    const step = hasActed ? -1 : captionsMs.indexOf(atMs);
+    const isLast = step === captionsMs.length - 1;
+    this.pace.read(step < 0 || isLast ? '' : stage.captions[step]!.text);
+    if (step > 0 && isLast && this.state === 'playing') this.state = 'resting';
   }
 }

@@ -44,8 +44,6 @@ export class Stage implements ActionTarget {
   isOver = false;
   /** The script has nothing more to do. */
   isPlayed = false;
-  /** The visitor has interfered before the end of the script, which was therefore abandoned. */
-  isDisturbed = false;
   /** Whether this is a run of `dkvs sim`, which has clients and operators of its own. */
   readonly isSimRun: boolean;
   /** The nodes that the script has paused for a moment, so that another node wins a race. */
@@ -100,7 +98,7 @@ export class Stage implements ActionTarget {
     if (this.isPlayed) return true;
     this.awaited = null;
     this.isPlayed = true;
-    this.isDisturbed = true;
+    this.recording.planned.clear();
     for (const name of this.held) perform(this, ['continue', name]);
     this.held.clear();
     return true;

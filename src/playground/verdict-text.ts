@@ -14,8 +14,9 @@ interface Meaning {
 /** The explanation of each invariant, by its number in SPEC.md. */
 const MEANINGS: Readonly<Record<string, Meaning>> = {
   S1: {
-    title: 'One term has two leaders',
-    meaning: 'Both accept writes, and each believes that its own log is the right one.',
+    title: 'One term has had two leaders',
+    meaning:
+      'Their logs can have different entries with the same index and term, which no node can tell apart.',
   },
   S2: {
     title: 'A node has voted twice in one term',
@@ -51,7 +52,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   S13: {
     title: 'A committed entry is no longer on a majority of disks',
-    meaning: 'A majority that never heard of it can now elect a leader, and it is gone.',
+    meaning: 'A majority that never heard of it can now elect a leader, which would overwrite it.',
   },
   S14: {
     title: 'A majority of the nodes has lost a committed entry',
@@ -71,7 +72,8 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   R1: {
     title: 'A client has read an old value',
-    meaning: 'Another client already knew the newer one. Who acts on the old value acts wrongly.',
+    meaning:
+      'Another client already knew the newer one. Anything this client does next is based on stale data.',
   },
   R2: {
     title: 'A leader has answered a read without knowing whether it still leads',

@@ -8,10 +8,11 @@ import {
   placeInLogs,
   type RecordedCall,
   type RecordedMessage,
+  type RecordedPeriod,
   type RecordedState,
-  type RecordedSync,
 } from './recording.ts';
-import type { Caption, Stage } from './stage.ts';
+import type { Stage } from './stage.ts';
+import { type Status, statusOf } from './status.ts';
 import { type PlainVerdict, plainVerdict } from './verdict-text.ts';
 
 /** How far an entry has come on one node. Each state includes the earlier ones. */
@@ -24,10 +25,20 @@ export interface EntryView {
   readonly stage: EntryStage;
 }
 
+export interface FollowerView {
+  readonly name: string;
+  readonly nextIndex: number;
+  readonly matchIndex: number;
+}
+
 export interface NodeView {
   readonly id: number;
   readonly name: string;
-  readonly condition: 'runs' | 'frozen' | 'cut-off' | 'stopped';
+  readonly condition: 'runs' | 'frozen' | 'stopped' | 'removed';
+  /** The scene has frozen the node, so that another one wins an election. */
+  readonly isHeld: boolean;
+  /** All of its links to other nodes are cut. */
+  readonly isCutOff: boolean;
   /** Why the node has stopped by itself; null if it hasn't. */
   readonly trouble: string | null;
   readonly role: Role | null;
@@ -42,6 +53,15 @@ export interface NodeView {
   readonly isDiskFull: boolean;
   /** A visitor has filled its disk. */
   readonly isFilled: boolean;
+  /** How much of a torn write it removed from its log when it last started. */
+  readonly tornBytes: number;
+  readonly isSlow: boolean;
+  readonly isFar: boolean;
+  /** How long until the election timer runs out, and the longest timeout; null if it isn't running. */
+  readonly timer: { readonly leftMs: number; readonly maxMs: number } | null;
+  /** What a leader knows of each follower (Figure 2). Empty on other nodes. */
+  readonly followers: readonly FollowerView[];
+  /** The first entry of its log. A snapshot has replaced the earlier ones. */
   readonly first: number;
   readonly appended: number;
   readonly onDisk: number;
@@ -59,15 +79,16 @@ export interface View {
   readonly hash: string;
   /** How many events the simulator has run. */
   readonly events: number;
+  readonly status: Status;
   readonly nodes: readonly NodeView[];
   /** Pairs of nodes that can't reach each other, in at least one direction. */
   readonly cuts: readonly (readonly [string, string])[];
   /** The recent messages, for the timeline. */
   readonly messages: readonly RecordedMessage[];
   readonly states: readonly RecordedState[];
-  readonly syncs: readonly RecordedSync[];
+  readonly syncs: readonly RecordedPeriod[];
+  readonly pauses: readonly RecordedPeriod[];
   readonly calls: readonly RecordedCall[];
-  readonly captions: readonly Caption[];
   /** The scene has nothing more to do. */
   readonly isPlayed: boolean;
   /** The cluster can't go on. */
@@ -78,31 +99,31 @@ export interface View {
 
 /** How many entries of each log are shown. */
 const ENTRIES = 12;
-const CALLS = 40;
+const CALLS = 60;
 const MESSAGES_MAX = 400;
 
 /** @param windowMs how much of the past the diagram shows */
 export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): View {
-  const { captions, recording, hash, isOver, isPlayed, monitor, world } = stage;
+  const { recording, hash, isOver, isPlayed, monitor, world } = stage;
   const fromMs = atMs - windowMs;
   const isRecent = (endedAtMs: number | null) => endedAtMs === null || endedAtMs >= fromMs;
-  const lastIndex = Math.max(0, ...[...stage.cores.values()].map(({ log }) => log.lastIndex));
   const nodes = world.servers.filter(exists);
   return {
     atMs,
     latestMs,
     hash,
     events: world.scheduler.events,
-    nodes: nodes.map((server) => nodeView(stage, server, lastIndex)),
+    status: statusOf(world, recording.winners),
+    nodes: nodes.map((server) => nodeView(stage, server)),
     cuts: cutsBetween(stage, nodes),
     messages: recording.messages
       .filter(({ endedAtMs }) => isRecent(endedAtMs))
       .slice(-MESSAGES_MAX)
       .map((message) => asSeen(stage, message)),
     states: statesSince(recording.states, fromMs),
-    syncs: recording.syncs.filter(({ toMs }) => isRecent(toMs)),
+    syncs: recording.syncs.all.filter(({ toMs }) => isRecent(toMs)),
+    pauses: recording.pauses.all.filter(({ toMs }) => isRecent(toMs)),
     calls: recording.calls.slice(-CALLS),
-    captions,
     isPlayed,
     isOver,
     verdicts: monitor.verdicts.map((verdict) => plainVerdict(verdict)),
@@ -110,7 +131,7 @@ export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): Vie
   };
 }
 
-function nodeView(stage: Stage, server: SimServer, lastIndex: number): NodeView {
+function nodeView(stage: Stage, server: SimServer): NodeView {
   const { disk, failure, isUp, machine, name, raftState, replica } = server;
   const { servers } = stage.world;
   const core = raftState ?? stage.cores.get(server.id) ?? null;
@@ -118,11 +139,21 @@ function nodeView(stage: Stage, server: SimServer, lastIndex: number): NodeView 
   const common = {
     id: server.id,
     name,
-    condition: conditionOf(stage, server),
+    condition: conditionOf(server),
+    isHeld: stage.held.has(name),
+    isCutOff: isCutOff(stage, server),
     trouble: failure?.message ?? null,
     role: raftState?.role ?? null,
     isDiskFull: replica?.view.storageSpace === 'full',
     isFilled: disk.capacityBytes < Number.POSITIVE_INFINITY,
+    tornBytes: stage.recording.tornBytes.get(server.id) ?? 0,
+    isSlow: server.diskDelay.minMs > server.usualDiskDelay.minMs,
+    isFar: stage.recording.distances.has(server.host),
+    timer: timerOf(server),
+    followers: (raftState?.role === 'leader' ? raftState.peers : []).map((follower) => {
+      const { matchIndex, nextIndex, peer } = follower;
+      return { name: nameOf(peer) ?? '', nextIndex, matchIndex };
+    }),
     keys: machine?.size ?? null,
   };
   if (core === null) return { ...common, ...UNKNOWN };
@@ -134,8 +165,9 @@ function nodeView(stage: Stage, server: SimServer, lastIndex: number): NodeView 
   const marks = {
     appended,
     onDisk: Math.min(durability.stableIndex, appended),
-    committed: core.commitIndex,
-    applied: machine?.lastApplied ?? core.appliedIndex,
+    // Figure 2: these two are volatile state.
+    committed: isUp ? core.commitIndex : 0,
+    applied: machine?.lastApplied ?? 0,
   };
   return {
     ...common,
@@ -147,7 +179,7 @@ function nodeView(stage: Stage, server: SimServer, lastIndex: number): NodeView 
     isVoter: voters.includes(server.id) || outgoing.includes(server.id),
     isSuspect: core.isSuspect,
     first: log.base.index + 1,
-    entries: entriesOf(stage, core, marks, Math.max(1, lastIndex - ENTRIES + 1)),
+    entries: entriesOf(stage, core, marks, Math.max(1, appended - ENTRIES + 1)),
   };
 }
 
@@ -189,12 +221,20 @@ function stageOf(index: number, { applied, committed, onDisk }: Marks): EntrySta
   return index <= onDisk ? 'disk' : 'memory';
 }
 
-function conditionOf({ held, world }: Stage, server: SimServer): NodeView['condition'] {
-  if (!server.isUp) return 'stopped';
-  if (server.isPaused && !held.has(server.name)) return 'frozen';
-  const others = world.servers.filter((other) => other !== server && other.isUp);
-  const isAlone = others.length > 0 && others.every((other) => isCut(world, server, other));
-  return isAlone ? 'cut-off' : 'runs';
+function conditionOf({ hasLeft, isPaused, isUp }: SimServer): NodeView['condition'] {
+  if (!isUp) return hasLeft ? 'removed' : 'stopped';
+  return isPaused ? 'frozen' : 'runs';
+}
+
+function timerOf({ clock, raftState }: SimServer): NodeView['timer'] {
+  if (raftState === null || raftState.role === 'leader' || !raftState.mayCampaign) return null;
+  const leftMs = Math.max(0, raftState.electionDeadlineMs - clock!.now());
+  return { leftMs, maxMs: raftState.timing.electionTimeoutMaxMs };
+}
+
+function isCutOff({ world }: Stage, server: SimServer): boolean {
+  const others = world.servers.filter((other) => other !== server && exists(other));
+  return others.length > 0 && others.every((other) => isCut(world, server, other));
 }
 
 const isCut = ({ network }: Stage['world'], a: SimServer, b: SimServer): boolean =>

@@ -4,8 +4,8 @@ import type { SceneName } from './scenes/scenes.ts';
 import type { View } from './view.ts';
 
 /**
- * The ratio of simulated to real time. `auto` is slow while something happens, faster in between, and
- * pauses for captions.
+ * The ratio of simulated to real time. `auto` is slow while something happens, and faster in between. At
+ * every speed, time pauses for captions.
  */
 export type Speed = 'auto' | number;
 
@@ -24,9 +24,23 @@ export type Request =
   | { readonly kind: 'go'; readonly atMs: number }
   | { readonly kind: 'do'; readonly action: Action };
 
+/** How far the scene has come. */
+export interface Progress {
+  /** When each of its captions appears. */
+  readonly captionsMs: readonly number[];
+  /** How many captions have appeared, and how much of the time up to the next is over, from 0 to 1. */
+  readonly step: number;
+  readonly stepShare: number;
+  /** Null once the visitor has acted, because the caption may no longer be true. */
+  readonly caption: string | null;
+  /** The scene has shown its result. */
+  readonly hasEnded: boolean;
+}
+
 /** What the worker tells the page. */
 export interface PlaybackState {
   readonly view: View;
+  readonly progress: Progress;
   /** How much simulated time the diagram shows. */
   readonly windowMs: number;
   readonly isPlaying: boolean;

@@ -132,6 +132,28 @@ describe('the playground', () => {
     }
   });
 
+  it('says in its headline whether writes can commit', () => {
+    const player = new Player({ begins: 'free', actions: [], atMs: 0 });
+    const status = () => Object.values(viewOf(player, 0).status).join(' | ');
+    assert.equal(status(), 'No leader | The nodes are starting. | down');
+    player.goTo(player.captionsMs[0]!);
+    const leader = leaderOf(player)!;
+    const [first, second] = ['n1', 'n2', 'n3'].filter((name) => name !== leader) as [
+      string,
+      string,
+    ];
+    assert.equal(status(), `${leader} leads term 1 | Writes can commit, on 3 of 3 voters. | good`);
+    player.perform(['cut', leader, first]);
+    assert.match(status(), /on 2 of 3 voters/);
+    player.perform(['cut', leader, second]);
+    assert.match(status(), /It reaches no majority, so no write can commit. \| down/);
+    player.perform(['freeze', leader]);
+    playUntil(player, () => leaderOf(player) !== leader);
+    assert.match(status(), new RegExp(`term 2 .* ${leader} still believes that it leads term 1`));
+    for (const name of [leader, leaderOf(player)!]) player.perform(['kill', name]);
+    assert.equal(status(), 'No leader | No node reaches a majority, so none can win. | down');
+  });
+
   it('says what an action can not do', () => {
     const player = open();
     const refused: readonly Action[] = [
@@ -141,7 +163,7 @@ describe('the playground', () => {
       ['continue', 'n1'],
       ['cut', 'n1', 'n1'],
       ['drop', 'NaN'],
-      ['ask', 'you', '"open'],
+      ['ask', 'you', ' '],
       ['add', 'n1'],
       ['add', '<b>'],
     ];

@@ -3,45 +3,79 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { Player } from '../../src/playground/player.ts';
 import { RULES, type RuleName } from '../../src/playground/rules.ts';
-import type { Scene } from '../../src/playground/scenes/scene.ts';
-import { SCENES, type SceneName } from '../../src/playground/scenes/scenes.ts';
+import { SCENE_NAMES, type SceneName, sceneOf } from '../../src/playground/scenes/scenes.ts';
 import { Session } from '../../src/playground/session.ts';
 import { linkTo } from '../../src/playground/story.ts';
 import type { PlaybackState } from '../../src/playground/worker-messages.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { ROOT } from '../structure/sources.ts';
+import { checkCaptions } from './caption-claims.ts';
 
-const names = Object.keys(SCENES) as SceneName[];
-
-/** Plays a scene to its end. */
-function play(story: string, Played: typeof Session = Session): PlaybackState {
-  const session = new Played(story);
-  for (let steps = 0; !session.playback.view.isPlayed; steps++) {
-    assert.ok(steps < 1000 && !session.playback.view.isOver, `${story} has no end`);
-    session.receive({ kind: 'go', atMs: session.playback.view.atMs + 50 });
+/** Watches a scene as a page does, frame by frame, until it stops at its result. */
+function watch(session: Session, seen: (playback: PlaybackState) => void = () => {}): number {
+  let realMs = 0;
+  for (let { playback } = session; !playback.progress.hasEnded; { playback } = session) {
+    assert.ok(playback.isPlaying && realMs < 300_000, 'the scene has no end');
+    seen(playback);
+    session.tick(FRAME_MS);
+    realMs += FRAME_MS;
   }
-  return session.playback;
+  return realMs;
+}
+const FRAME_MS = 100;
+
+const playerOf = (begins: SceneName, Played = Player) =>
+  new Played({ begins, actions: [], atMs: null });
+
+function wait(session: Session, ms: number): void {
+  session.receive({ kind: 'go', atMs: session.playback.view.atMs + ms });
 }
 
 describe('each scene', () => {
-  for (const name of names) {
-    it(`${name} tells its story, and no judge objects`, () => {
-      const scene: Scene = SCENES[name];
-      const { view } = play(`scene=${name}`);
-      assert.deepEqual(view.verdicts, []);
-      assert.equal(view.checkerError, null);
-      const words = view.captions.flatMap(({ text }) => text.split(' ')).length;
-      // About a minute for a reader.
-      assert.ok(words <= 230, `${words} words`);
-      assert.ok(name === 'free' || view.captions.length >= 3);
-      assert.ok(scene.next.length > 0);
-      for (const next of scene.next) {
-        if (next.kind === 'scene') assert.ok(Object.hasOwn(SCENES, next.scene), next.scene);
-        if (next.kind === 'break') assert.ok(scene.rule !== undefined, name);
-      }
+  for (const name of SCENE_NAMES) {
+    it(`${name} says only what its trace shows, and no checker objects`, () => {
+      const player = playerOf(name);
+      checkCaptions(player);
+      player.advance(player.atMs + 300);
+      const { isPlayed, monitor } = player.stage;
+      assert.deepEqual([isPlayed, monitor.verdicts, monitor.checkerError], [true, [], null]);
+    });
+
+    if (name === 'free') continue;
+    it(`${name} takes about a minute, and stops at its result`, (t) => {
+      const session = new Session(`scene=${name}`);
+      const seconds = watch(session) / 1000;
+      t.diagnostic(`${seconds} s`);
+      assert.ok(seconds > 20 && seconds < 70, `${seconds} s`);
+      assert.equal(session.playback.isPlaying, false);
     });
   }
+
+  it('shows each caption long enough to read it, at any speed', () => {
+    const session = new Session('scene=replication');
+    session.receive({ kind: 'speed', speed: 100 });
+    const shownMs = new Map<string, number>();
+    watch(session, ({ progress: { caption } }) => {
+      shownMs.set(caption!, (shownMs.get(caption!) ?? 0) + FRAME_MS);
+    });
+    assert.equal(shownMs.size, session.playback.progress.captionsMs.length - 1);
+    for (const [caption, ms] of shownMs) assert.ok(ms > 200 * caption.split(' ').length, caption);
+  });
+
+  it('gives way to free play when the visitor interferes, and releases the nodes that it holds', () => {
+    const session = new Session('scene=figure-8');
+    wait(session, 30);
+    const isHeld = () =>
+      session.playback.view.nodes.some(({ condition }) => condition === 'frozen');
+    assert.ok(isHeld());
+    session.receive({ kind: 'do', action: ['ask', 'you', 'GET x'] });
+    wait(session, 3000);
+    const { progress, view } = session.playback;
+    assert.deepEqual([progress.caption, progress.step, progress.hasEnded], [null, 1, false]);
+    assert.deepEqual([isHeld(), view.status.tone], [false, 'good']);
+  });
 
   it('looks the same in whatever steps the time passes', () => {
     const whole = new Session('scene=figure-8&at=7000').playback.view;
@@ -82,16 +116,53 @@ describe('without a rule of Raft', () => {
 
   for (const rule of Object.keys(RULES) as RuleName[]) {
     it(`${rule}, its scene ends in an accident, and a judge explains it`, async () => {
-      const name = names.find((one) => (SCENES[one] as Scene).rule === rule)!;
-      const { Session: Broken } = await brokenCluster(folder, rule);
-      const { view } = play(`scene=${name}&without=${rule}`, Broken);
-      const found = view.verdicts.map(({ invariant }) => invariant);
+      const broken = await brokenCluster(folder, rule);
+      checkCaptions(playerOf(sceneOf(rule), broken.Player));
+      const session = new broken.Session(`scene=${sceneOf(rule)}&without=${rule}`);
+      session.receive({ kind: 'speed', speed: 1 });
+      watch(session);
+      const { verdicts } = session.playback.view;
+      const found = verdicts.map(({ invariant }) => invariant);
       assert.ok(found.includes(accidents[rule]), `${found}`);
-      for (const { meaning, title } of view.verdicts) {
+      for (const { meaning, title } of verdicts) {
         assert.ok(title !== 'An invariant is broken' && meaning.length > 20, title);
       }
-      const told = view.captions.at(-1)!.text;
-      assert.notEqual(told, play(`scene=${name}`).view.captions.at(-1)!.text);
+    });
+  }
+
+  it('the headline names two leaders of one term', async () => {
+    const { Session: Broken } = await brokenCluster(folder, 'votes-are-stored');
+    const session = new Broken('scene=two-votes');
+    session.receive({ kind: 'go', atMs: session.playback.progress.captionsMs.at(-1)! });
+    const { headline, text } = session.playback.view.status;
+    assert.match(`${headline}. ${text}`, /^n\d and n\d have both won term \d. Raft must never/);
+  });
+
+  for (const [write, read, expected] of [
+    ['SET x', 'GET x', ['R2', 'R1']],
+    ['HSET h f', 'HVALS h', ['R2']],
+  ] as const) {
+    it(`a stale ${read} is found, also after commands that the reference machine lacks`, async () => {
+      const { Session: Broken } = await brokenCluster(folder, 'majority-before-read');
+      const session = new Broken('scene=free');
+      const ask = (client: string, line: string, waitMs = 300) => {
+        session.receive({ kind: 'do', action: ['ask', client, line] });
+        wait(session, waitMs);
+      };
+      for (const line of ['KEYS *', 'SETBIT x 1 1', 'BLPOP list 0.1', 'SCRIPT FLUSH'])
+        ask('you', line);
+      ask('you', `${write} old`);
+      const { name } = session.playback.view.nodes.find(({ role }) => role === 'leader')!;
+      for (const action of ['freeze', 'cut-off'] as const)
+        session.receive({ kind: 'do', action: [action, name] });
+      ask('another', `${write} new`, 3000);
+      ask('you', read, 30);
+      session.receive({ kind: 'do', action: ['continue', name] });
+      wait(session, 100);
+      assert.deepEqual(
+        session.playback.view.verdicts.map(({ invariant }) => invariant),
+        expected,
+      );
     });
   }
 

@@ -1,6 +1,6 @@
 import { Prng } from '../../src/base/prng.ts';
 import { ACTION_NAMES, type Action, type ActionName } from '../../src/playground/actions.ts';
-import { SCENES } from '../../src/playground/scenes/scenes.ts';
+import { SCENE_NAMES } from '../../src/playground/scenes/scenes.ts';
 import { Session } from '../../src/playground/session.ts';
 import type { View } from '../../src/playground/view.ts';
 import { commands } from '../../src/protocol/commands/command-table.ts';
@@ -17,6 +17,7 @@ const OTHER_LINES = [
   `EVAL "redis.call('SET', 'x', 'script') return {1, 'a', false}" 0`,
   `EVAL "return redis.error_reply('NOPERM made up')" 0`,
   ...['CONFIG SET maxmemory 1', 'CONFIG SET maxmemory 0', 'ACL SETUSER default -incr'],
+  ...['ACL SETUSER ann on >secret ~* +@all', 'AUTH ann secret', 'SCRIPT FLUSH', 'PTTL x'],
   ...['MEMBER LIST', 'MEMBER ADD n9 n9:7001', 'MEMBER REMOVE n9', 'MEMBER MOVE n1 elsewhere:7001'],
   ...['TRANSFER', 'TRANSFER n1', 'READS stale', 'HELLO 3', 'CLIENT KILL TYPE normal', 'WAIT 1 10'],
   ...['""', 'nonsense', 'SET ü "\\xff\\x00"', 'DECRBY x y', 'EXPIRE x soon'],
@@ -27,7 +28,6 @@ export const EXAMPLES: readonly string[] = commands.flatMap(({ examples }) => ex
 /** Each command without arguments, which is an error for most. */
 export const BARE_LINES: readonly string[] = commands.map(({ name }) => name.replace('|', ' '));
 
-const SCENE_NAMES = Object.keys(SCENES);
 const STEPS = 24;
 /** After the last action, time passes until every command has ended. */
 const AFTERMATH_MS = 5100;

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { SCENES } from '../../src/playground/scenes/scenes.ts';
+import { SCENE_NAMES } from '../../src/playground/scenes/scenes.ts';
 import { Session } from '../../src/playground/session.ts';
 import { amount } from '../amount.ts';
 import { BARE_LINES, EXAMPLES, problemsOf, visit } from './visitor.ts';
 
-const SCENE_COUNT = Object.keys(SCENES).length;
+const SCENE_COUNT = SCENE_NAMES.length;
 const VISITS = amount('DKVS_PLAYGROUND_VISITS', SCENE_COUNT, 4 * SCENE_COUNT);
 
 function wait(session: Session, ms: number): void {

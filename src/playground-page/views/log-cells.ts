@@ -1,50 +1,72 @@
 import { element, setText } from '../../page/views/dom.ts';
-import type { EntryView } from '../../playground/view.ts';
+import type { EntryStage, NodeView } from '../../playground/view.ts';
 
-const STAGES = {
+export const STAGES: Readonly<Record<EntryStage, string>> = {
   memory: 'in memory',
   disk: 'on disk',
-  committed: 'on a majority',
+  committed: 'committed',
   applied: 'applied',
 };
 
-/**
- * The end of a log: one cell for each entry, with its term. The same place has the same index on all
- * nodes.
- */
+/** board.css has this many colours for terms. */
+const COLORS = 5;
+
+/** The indexes that all logs show, so that equal indexes are below each other. */
+export interface LogWindow {
+  readonly first: number;
+  readonly count: number;
+  /** The entries that a violation concerns. */
+  readonly marked: ReadonlySet<number>;
+}
+
+/** The end of a log: one cell for each entry, with its index, its term and its command. */
 export class LogCells {
   readonly element = element('ol', 'log');
-  private readonly cells: HTMLLIElement[] = [];
 
-  constructor() {
-    this.element.ariaLabel = 'Log';
+  constructor(node: string) {
+    this.element.ariaLabel = `Log of ${node}`;
   }
 
-  /** @param first the index of the first cell @param marked the entries that a violation concerns */
-  update(
-    entries: readonly EntryView[],
-    first: number,
-    count: number,
-    marked: ReadonlySet<number>,
-  ): void {
-    while (this.cells.length < count) {
-      const cell = element('li', '', element('span', 'what'), element('span', 'entry-term'));
-      this.cells.push(cell);
-      this.element.append(cell);
+  update(node: NodeView, { count, first, marked }: LogWindow): void {
+    const cells = this.element.children as HTMLCollectionOf<HTMLElement>;
+    while (cells.length > count) cells[count]!.remove();
+    while (cells.length < count) {
+      const parts = ['index', 'entry-term', 'what'].map((name) => element('span', name));
+      this.element.append(element('li', '', ...parts));
     }
-    for (const [i, cell] of this.cells.entries()) {
-      const entry = entries.find(({ index }) => index === first + i);
-      const stage = entry?.stage ?? 'absent';
-      const className = marked.has(first + i) && entry !== undefined ? `${stage} marked` : stage;
-      if (cell.className !== className) cell.className = className;
-      setText(cell.firstElementChild!, entry?.text ?? '');
-      setText(cell.lastElementChild!, entry === undefined ? '' : `${entry.term}`);
-      const title =
-        entry === undefined
-          ? ''
-          : `Entry ${entry.index} of term ${entry.term}: ${entry.text}, ${STAGES[entry.stage]}`;
+    for (const [i, cell] of [...cells].entries()) {
+      const { className, texts, title } = cellOf(node, first + i, i === 0);
+      const classes = marked.has(first + i) && title !== '' ? `${className} marked` : className;
+      if (cell.className !== classes) cell.className = classes;
       if (cell.title !== title) cell.title = title;
-      cell.hidden = i >= count;
+      for (const [at, text] of texts.entries()) setText(cell.children[at]!, text);
     }
   }
+}
+
+interface Cell {
+  readonly className: string;
+  readonly texts: readonly [index: string, term: string, what: string];
+  readonly title: string;
+}
+
+function cellOf({ appended, entries, first }: NodeView, at: number, isFirst: boolean): Cell {
+  const entry = entries.find(({ index }) => index === at);
+  if (entry !== undefined) {
+    const { stage, term, text } = entry;
+    const title = `Entry ${at} of term ${term}: ${text}, ${STAGES[stage]}`;
+    return {
+      className: `${stage} term-${term % COLORS}`,
+      texts: [`${at}`, `t${term}`, text],
+      title,
+    };
+  }
+  if (at < first) {
+    const title = `A snapshot has replaced entry ${at}`;
+    return { className: 'compacted', texts: [`${at}`, '', 'snap'], title };
+  }
+  if (isFirst && appended > 0) {
+    return { className: 'behind', texts: [`◂ ends at ${appended}`, '', ''], title: '' };
+  }
+  return { className: 'absent', texts: ['', '', ''], title: '' };
 }

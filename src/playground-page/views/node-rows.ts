@@ -1,204 +1,144 @@
-import type { LiveCluster } from '../../page/live-cluster.ts';
-import { adviceFor } from '../../page/state/advice.ts';
-import { roleOf } from '../../page/state/roles.ts';
 import { button, byId, element, setText } from '../../page/views/dom.ts';
-import type { Action, ActionName } from '../../playground/actions.ts';
 import type { NodeView, View } from '../../playground/view.ts';
-import { LogCells } from './log-cells.ts';
+import { LogCells, type LogWindow } from './log-cells.ts';
+import { actionButton, type Do, mainActions } from './node-actions.ts';
+import { redraw } from './redraw.ts';
+import { narrow } from './screen.ts';
 
 /** How many log entries a row shows. Fewer wouldn't show how logs differ, and more don't fit. */
-const CELLS = 7;
+const CELLS = 6;
+const NARROW_CELLS = 5;
 
-const TEXTS = {
-  kill: 'Kill',
-  start: 'Start',
-  freeze: 'Freeze',
-  continue: 'Continue',
-  'cut-off': 'Cut off',
-  connect: 'Reconnect',
-  power: 'Cut the power',
-  tear: 'Cut the power during a write',
-  fill: 'Fill the disk',
-  free: 'Free the disk',
-  slow: 'Slow disk',
-  fast: 'Fast disk',
-  far: 'Move far away',
-  near: 'Move back',
-  remove: 'Remove from the cluster',
-} as const satisfies Partial<Record<ActionName, string>>;
-type NodeAction = keyof typeof TEXTS;
-
-const MAIN: Record<NodeView['condition'], readonly NodeAction[]> = {
-  runs: ['kill', 'freeze', 'cut-off'],
-  frozen: ['continue', 'kill'],
-  'cut-off': ['connect', 'kill'],
-  stopped: ['start'],
-};
-
-export type Do = (action: Action) => void;
-
-/** One row for each node, with its name and role, its line in the diagram, its log, and its buttons. */
+/** One row for each node, with its role, its election timer, its buttons and its log. */
 export class NodeRows {
-  private readonly rows = new Map<string, NodeRow>();
-  private readonly act: Do;
-
+  private readonly rows = new Map<number, NodeRow>();
   private readonly clients = new ClientRow();
+  private readonly act: Do;
+  private readonly inspect: (node: number) => void;
 
-  constructor(act: Do) {
+  constructor(act: Do, inspect: (node: number) => void) {
     this.act = act;
+    this.inspect = inspect;
     byId('nodes').append(this.clients.element);
   }
 
-  update(view: View, cluster: LiveCluster): void {
+  update(view: View): void {
+    const { nodes, verdicts } = view;
     this.clients.update(view);
-    const names = view.nodes.map(({ name }) => name);
-    for (const [name, row] of this.rows) {
-      if (names.includes(name)) continue;
-      row.remove();
-      this.rows.delete(name);
+    const isSame = (node: NodeView, i: number) => [...this.rows.values()][i]?.name === node.name;
+    if (this.rows.size > nodes.length || !nodes.slice(0, this.rows.size).every(isSame)) {
+      for (const row of this.rows.values()) row.element.remove();
+      this.rows.clear();
     }
-    const last = Math.max(...view.nodes.map(({ appended }) => appended));
-    const marked = new Set(view.verdicts.flatMap(({ entry }) => (entry === null ? [] : [entry])));
-    for (const node of view.nodes) {
-      let row = this.rows.get(node.name);
+    byId('board').style.setProperty('--nodes', `${nodes.length}`);
+    const count = narrow.matches ? NARROW_CELLS : CELLS;
+    const first = Math.max(1, ...nodes.map(({ appended }) => appended - count + 1));
+    const marked = new Set(verdicts.flatMap(({ entry }) => entry ?? []));
+    for (const node of nodes) {
+      let row = this.rows.get(node.id);
       if (row === undefined) {
-        row = new NodeRow(node.name, this.act);
-        this.rows.set(node.name, row);
+        row = new NodeRow(node.name, this.act, () => this.inspect(node.id));
+        this.rows.set(node.id, row);
         byId('nodes').append(row.element);
       }
-      row.update(node, cluster, Math.max(1, last - CELLS + 1), marked);
+      row.update(node, { first, count, marked });
     }
-  }
-
-  /**
-   * Where the diagram draws the line of a node: in its row, or in a list of its own on a small screen.
-   * @param name null: the clients
-   */
-  laneOf(name: string | null): HTMLElement | null {
-    const row = name === null ? this.clients : this.rows.get(name);
-    if (row === undefined) return null;
-    return row.lane.offsetParent === null ? row.smallLane : row.lane;
   }
 }
 
 /** The row of the clients, with the latest command and its reply. */
 class ClientRow {
-  readonly element = element('li', 'node clients');
-  readonly lane = element('div', 'lane-place');
-  readonly smallLane = smallLane('');
+  readonly element = element('li', 'clients');
   private readonly question = element('span', 'question');
   private readonly answer = element('span', 'answer');
 
   constructor() {
     this.element.append(
-      element('div', 'who', element('span', 'name', 'Clients')),
-      this.lane,
+      element('span', 'name', 'Clients'),
       element('div', 'told', this.question, this.answer),
     );
   }
 
   update({ calls }: View): void {
     const last = calls.at(-1);
-    setText(this.question, last === undefined ? 'No command yet' : shorten(last.line));
-    setText(this.answer, last === undefined ? '' : shorten(last.answer ?? 'waits for its answer'));
+    const isExplained = last?.outcome === 'reply' && /^explain\b/i.test(last.line);
+    const answer = isExplained
+      ? `${Math.round(last.answeredAtMs! - last.askedAtMs)} ms`
+      : (last?.answer ?? 'waiting …');
+    setText(this.question, last?.line.slice(0, 80) ?? '');
+    setText(this.answer, last === undefined ? 'no command yet' : `→ ${answer.slice(0, 80)}`);
     this.answer.dataset['outcome'] = last?.outcome ?? '';
   }
 }
 
-function smallLane(name: string): HTMLElement {
-  const lane = element('span', 'small-lane');
-  byId('lanes').append(element('li', '', element('span', '', name), lane));
-  return lane;
-}
-
-const shorten = (text: string): string => (text.length <= 60 ? text : `${text.slice(0, 57)}…`);
-
 class NodeRow {
   readonly element = element('li', 'node');
-  readonly lane = element('div', 'lane-place');
-  readonly smallLane: HTMLElement;
+  readonly name: string;
+  private readonly ring: HTMLButtonElement;
   private readonly role = element('span', 'role');
   private readonly vote = element('span', 'vote');
-  private readonly log = new LogCells();
   private readonly actions = element('div', 'actions');
-  private readonly more = element('div', 'more');
-  private readonly meaning = element('p', 'meaning');
-  private readonly details: HTMLElement;
-  private readonly opener: HTMLButtonElement;
-  private readonly name: string;
+  private readonly log: LogCells;
   private readonly act: Do;
-  private shown = '';
 
-  constructor(name: string, act: Do) {
+  constructor(name: string, act: Do, inspect: () => void) {
     this.name = name;
     this.act = act;
-    this.smallLane = smallLane(name);
-    this.opener = button('opener', name, () => {
-      this.details.hidden = !this.details.hidden;
-      this.opener.ariaExpanded = String(!this.details.hidden);
-    });
-    this.opener.ariaExpanded = 'false';
+    this.log = new LogCells(name);
+    this.ring = button('ring', '', inspect);
+    this.ring.append(element('span', '', name));
+    this.ring.ariaLabel = `Open ${name}`;
+    this.ring.title = `Show the state of ${name}, and more actions`;
     this.actions.role = 'group';
     this.actions.ariaLabel = `Actions on ${name}`;
-    this.details = element('div', 'details', this.meaning, this.more);
-    this.details.hidden = true;
-    this.element.append(
-      element('div', 'rail', element('div', 'mark')),
-      element('div', 'who', this.opener, this.role, this.vote),
-      this.lane,
-      this.log.element,
-      this.actions,
-      this.details,
+    const who = element('div', 'who', this.role, this.vote, this.actions);
+    this.element.append(this.ring, who, this.log.element);
+  }
+
+  update(node: NodeView, window: LogWindow): void {
+    const { condition, role, timer } = node;
+    const { dataset } = this.element;
+    if (dataset['role'] !== (role ?? '')) dataset['role'] = role ?? '';
+    if (dataset['condition'] !== condition) dataset['condition'] = condition;
+    const left = timer === null ? 0 : Math.min(1, timer.leftMs / timer.maxMs);
+    this.ring.style.setProperty('--left', left.toFixed(3));
+    const [text, troubles] = [roleText(node), troublesOf(node)];
+    redraw(this.role, [text, troubles], () => [
+      element('span', '', text),
+      element('span', 'trouble', troubles.join(', ')),
+    ]);
+    redraw(this.vote, [node.term, node.votedFor, node.isVoteOnDisk], () => voteParts(node));
+    this.log.update(node, window);
+    const actions = mainActions(node);
+    redraw(this.actions, actions, () =>
+      actions.map((one) => actionButton(one, this.name, this.act)),
     );
-  }
-
-  update(node: NodeView, cluster: LiveCluster, first: number, marked: ReadonlySet<number>): void {
-    const live = cluster.nodes.find(({ name }) => name === node.name)!;
-    const { kind, text } = roleOf(cluster, live);
-    if (this.element.dataset['kind'] !== kind) this.element.dataset['kind'] = kind;
-    setText(this.role, node.isVoter || node.condition === 'stopped' ? text : 'learns');
-    setText(this.vote, voteText(node));
-    this.vote.classList.toggle('unsaved', !node.isVoteOnDisk);
-    this.log.update(node.entries, first, CELLS, marked);
-    const { meaning } = adviceFor(live, 0, true);
-    setText(this.meaning, node.trouble ?? meaning);
-    this.showActions(node);
-  }
-
-  remove(): void {
-    this.element.remove();
-    this.smallLane.parentElement!.remove();
-  }
-
-  private showActions({ condition, isFilled }: NodeView): void {
-    const shown = `${condition} ${isFilled}`;
-    if (shown === this.shown) return;
-    this.shown = shown;
-    const hadFocus = this.actions.contains(document.activeElement);
-    this.actions.replaceChildren(...MAIN[condition].map((action) => this.action(action)));
-    const isUp = condition !== 'stopped';
-    const others: readonly NodeAction[] = [
-      ...(isUp ? (['power', 'tear'] as const) : []),
-      isFilled ? 'free' : 'fill',
-      'slow',
-      'fast',
-      'far',
-      'near',
-      'remove',
-    ];
-    this.more.replaceChildren(...others.map((action) => this.action(action)));
-    // Redrawing removed the focused button. The keyboard continues at the same place.
-    if (hadFocus) (this.actions.querySelector('button') ?? this.opener).focus();
-  }
-
-  private action(action: NodeAction): HTMLButtonElement {
-    const made = button(`action ${action}`, TEXTS[action], () => this.act([action, this.name]));
-    made.ariaLabel = `${TEXTS[action]}: ${this.name}`;
-    return made;
   }
 }
 
-function voteText({ isVoteOnDisk, term, votedFor }: NodeView): string {
-  const vote = votedFor === null ? '' : `, voted for ${votedFor}`;
-  return `term ${term}${vote}${isVoteOnDisk ? '' : ' (not on disk)'}`;
+export function roleText({ condition, isVoter, role }: NodeView): string {
+  if (condition === 'stopped' || condition === 'removed') return '';
+  if (role === null) return 'starting';
+  if (role === 'precandidate') return 'pre-candidate';
+  return role === 'follower' && !isVoter ? 'learner' : role;
+}
+
+export function troublesOf(node: NodeView): readonly string[] {
+  if (node.condition === 'removed') return ['removed'];
+  const troubles = {
+    down: node.condition === 'stopped',
+    [node.isHeld ? 'paused' : 'frozen']: node.condition === 'frozen',
+    'cut off': node.isCutOff,
+    'disk full': node.isDiskFull,
+    'log damaged': node.isSuspect,
+    'slow disk': node.isSlow,
+    far: node.isFar,
+  };
+  return Object.keys(troubles).filter((trouble) => troubles[trouble]);
+}
+
+function voteParts({ isVoteOnDisk, term, votedFor }: NodeView): readonly Node[] {
+  const verb = isVoteOnDisk ? 'voted for' : 'unsynced vote for';
+  const vote = votedFor === null ? '' : `, ${verb} ${votedFor}`;
+  return [element('span', '', `term ${term}`), element('span', 'voted', vote)];
 }

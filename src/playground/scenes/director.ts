@@ -1,8 +1,14 @@
+import type { Index } from '../../base/ids.ts';
+import type { Message } from '../../raft/messages.ts';
 import type { RaftState } from '../../raft/state.ts';
+import type { Role } from '../../raft/trace.ts';
 import type { SimServer } from '../../sim/server.ts';
-import { type Action, exists, perform, serverNamed } from '../actions.ts';
-import type { RecordedCall } from '../recording.ts';
+import { type Action, DELAY_MS, exists, perform, serverNamed } from '../actions.ts';
+import type { RecordedCall, RecordedMessage } from '../recording.ts';
 import type { Stage, WaitCondition } from '../stage.ts';
+
+/** The time between a caption and the next step of its scene. Playback stops in between. */
+const AFTER_CAPTION_MS = 0.01;
 
 export type Acting<Result = void> = Generator<WaitCondition, Result, void>;
 
@@ -17,8 +23,14 @@ export class Director {
     this.stage = stage;
   }
 
-  say(text: string): void {
+  /** Shows a caption. The visitor reads it in the state before the scene's next step. */
+  *say(text: string): Acting {
     this.stage.captions.push({ atMs: this.stage.atMs, text });
+    yield* this.wait(AFTER_CAPTION_MS);
+  }
+
+  get nowMs(): number {
+    return this.stage.atMs;
   }
 
   do(...action: Action): void {
@@ -40,7 +52,28 @@ export class Director {
     return this.stage.callers.call(client, line)!;
   }
 
-  /** Pauses a node without showing it as frozen, as if it were slower than the others. */
+  /** Adds a member, and waits until it runs. */
+  *add(name: string): Acting {
+    this.do('add', name);
+    yield () => this.names.includes(name) && this.core(name) !== null;
+  }
+
+  /** Waits until a node sends a message that fits. */
+  *message(fits: (message: RecordedMessage) => boolean): Acting<RecordedMessage> {
+    const { recording } = this.stage;
+    const afterId = recording.messages.at(-1)?.id ?? 0;
+    const find = () => recording.messages.find((one) => one.id > afterId && fits(one));
+    yield () => find() !== undefined;
+    return find()!;
+  }
+
+  /** Delays the next message of this kind between two nodes. */
+  delayNext(kind: Message['kind'], from: string, to: string): void {
+    const way = `${kind} ${this.server(from).id} ${this.server(to).id}`;
+    this.stage.recording.planned.set(way, DELAY_MS);
+  }
+
+  /** Freezes a node until `release`, or until the visitor takes over. */
   hold(name: string): void {
     this.stage.held.add(name);
     this.do('freeze', name);
@@ -57,6 +90,29 @@ export class Director {
 
   core(name: string): RaftState | null {
     return this.server(name).raftState;
+  }
+
+  termOf(name: string): number {
+    return this.core(name)!.currentTerm;
+  }
+
+  lastIndexOf(name: string): number {
+    return this.core(name)?.log.lastIndex ?? 0;
+  }
+
+  entryTermOf(name: string, index: number): number {
+    return this.core(name)!.log.termAt(index as Index);
+  }
+
+  /** The nodes that have this role. */
+  all(role: Role): readonly string[] {
+    return this.names.filter((name) => this.core(name)?.role === role);
+  }
+
+  /** Waits until a node has this role. @returns its name */
+  *firstToBe(role: Role): Acting<string> {
+    yield () => this.all(role).length > 0;
+    return this.all(role)[0]!;
   }
 
   get names(): readonly string[] {

@@ -2,9 +2,11 @@ import type { Scene } from './scene.ts';
 
 export const figure8: Scene = {
   title: 'Figure 8',
-  idea: 'A copy on a majority is not always enough: the famous case from the Raft paper.',
-  cluster: { nodes: 5, isOneByOne: true },
-  rule: 'count-own-term',
+  idea: 'An entry on a majority is not always committed: Figure 8 of the Raft paper.',
+  // The leader sends entries one at a time, each after the previous one was acknowledged.
+  cluster: { nodes: 5, limits: { appendEntriesBytesMax: 1, inflightMessagesMax: 1 } },
+  rule: { name: 'count-own-term', offer: 'Let leaders count old entries' },
+  haste: 1.8,
   *play(director) {
     yield* director.ready();
     const first = director.leader!;
@@ -14,25 +16,23 @@ export const figure8: Scene = {
       string,
       string,
     ];
-    const at = director.core(first)!.log.lastIndex + 1;
-    const holds = (name: string, index: number) =>
-      (director.core(name)?.durability.stableIndex ?? 0) >= index;
+    const at = director.lastIndexOf(first) + 1;
+    const holds = (name: string) => (director.core(name)?.stableIndex ?? 0) >= at;
 
     for (const name of [third, fourth, rival]) director.do('cut', first, name);
     director.ask('SET x 1');
-    yield () => holds(second, at);
-    director.say(
-      `${first} leads. Its new entry ${at} reaches only ${second}, because the other links are cut. Then ${first} fails.`,
+    yield () => holds(second);
+    yield* director.say(
+      `${first} leads. Its entry ${at} reaches only ${second}. Then ${first} fails. (This scene pauses nodes to decide who wins each election.)`,
     );
     director.do('kill', first);
     director.hold(second);
     for (const name of [third, fourth, rival]) director.do('join', first, name);
     yield* director.elect(rival, second);
     director.do('cut-off', rival);
-    yield () => holds(rival, at);
-    const { currentTerm } = director.core(rival)!;
-    director.say(
-      `${rival} wins the next term, ${currentTerm}, with the votes of ${third} and ${fourth}. It has an entry ${at} of its own, and fails before it can send it.`,
+    yield () => holds(rival);
+    yield* director.say(
+      `${rival} wins term ${director.termOf(rival)} with the votes of ${third} and ${fourth}. It appends another entry ${at}, which reaches no other node. Then it fails.`,
     );
     director.do('kill', rival);
     director.do('connect', rival);
@@ -43,18 +43,18 @@ export const figure8: Scene = {
     const hasHeardOf = (name: string) =>
       (director.core(first)!.peer(director.server(name).id)?.matchIndex ?? 0) >= at;
     yield () => hasHeardOf(second);
-    director.say(
-      `${first} is back and leads again. It sends its old entry ${at} to ${third}. Then three of five nodes have it. Is it committed?`,
+    yield* director.say(
+      `${first} is back, and leads term ${director.termOf(first)}. Next it copies its old entry ${at} to ${third}. Will the entry be committed then?`,
     );
     director.do('join', first, third);
     yield () => hasHeardOf(third);
     director.do('cut-off', first);
     yield* director.wait(5);
     const isCommitted = director.core(first)!.commitIndex >= at;
-    director.say(
+    yield* director.say(
       isCommitted
-        ? `${first} counts three copies, and commits entry ${at}. Then it fails.`
-        : `No. ${first} commits nothing by counting copies until an entry of its own term is on a majority. Then it fails.`,
+        ? `Three of five nodes have it. ${first} counts the copies, and commits entry ${at}. Then it fails.`
+        : `No. Three of five nodes have it, but ${first} counts copies only for entries of its own term. Then it fails.`,
     );
     director.do('kill', first);
     director.hold(second);
@@ -63,15 +63,12 @@ export const figure8: Scene = {
     director.release(second);
     yield () =>
       director.others(first).every((name) => (director.core(name)?.commitIndex ?? 0) > at);
-    director.say(
-      isCommitted
-        ? `${rival} could win again, because its last entry is of a later term. It has replaced entry ${at} on all nodes. A committed write is gone.`
-        : `${rival} could win again, because its last entry is of a later term. It has replaced entry ${at} on all nodes. No harm is done: no client was told that the write is safe.`,
+    yield* director.say(
+      `${rival} wins, because its last entry has a later term than those of ${third} and ${fourth}. It has replaced entry ${at} on ${second} and ${third}. ${
+        isCommitted
+          ? 'A committed write is gone.'
+          : 'That is safe only because it was not committed.'
+      }`,
     );
-    yield* director.wait(100);
   },
-  next: [
-    { kind: 'break', text: 'Let leaders count old entries' },
-    { kind: 'scene', text: 'Next: a node returns', scene: 'returning' },
-  ],
 };

@@ -7,28 +7,23 @@ export const membership: Scene = {
     yield* director.ready();
     const leader = director.leader!;
     yield* director.answer('SET x 1');
-    director.say(
-      `A fourth node, n4, is to join. ${leader} writes that into the log, like any change.`,
+    yield* director.say(
+      `A fourth node, n4, is to join. ${leader} will append that to the log, like any change.`,
     );
-    director.do('add', 'n4');
-    yield () => director.names.includes('n4') && director.core('n4') !== null;
+    yield* director.add('n4');
     const { id } = director.server('n4');
-    director.say(
-      'n4 has started with an empty disk. It learns what the others have, but has no vote yet: a node that knows nothing must not decide anything.',
+    yield* director.say(
+      'n4 has started with an empty log. It is a learner: it gets the entries, but has no vote yet, so no majority has to wait for it.',
     );
     yield () => director.core(leader)!.membership.voters.includes(id);
-    const { outgoing } = director.core(leader)!.membership;
-    director.say(
-      outgoing.length > 0
-        ? 'n4 has caught up. For a moment, a majority of the old members and one of the new members must agree. So the two groups can never decide different things.'
-        : 'n4 has caught up, and gets its vote.',
+    yield* director.say(
+      'n4 has caught up. For a moment, every decision needs two majorities: two of the three old voters, and three of the four new ones. This is joint consensus: the two groups can never decide different things.',
     );
     yield () => director.core(leader)!.membership.outgoing.length === 0;
     yield* director.ready();
-    director.say('Four nodes vote now. A majority is three, so still only one of them may fail.');
+    yield* director.say(
+      'Four nodes vote now. A majority is three, so still only one of them may fail.',
+    );
   },
-  next: [
-    { kind: 'action', text: 'Remove n4 again', action: ['remove', 'n4'] },
-    { kind: 'scene', text: 'Next: what distance costs', scene: 'price-of-distance' },
-  ],
+  suggestions: [{ kind: 'action', text: 'Remove n4 again', action: ['remove', 'n4'] }],
 };

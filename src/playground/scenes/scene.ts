@@ -3,21 +3,21 @@ import type { ClusterSettings } from '../cluster-plan.ts';
 import type { RuleName } from '../rules.ts';
 import type { Acting, Director } from './director.ts';
 
-/** What a visitor may try next. */
+/** What a visitor may try after a scene. */
 export type Suggestion =
   | { readonly kind: 'action'; readonly text: string; readonly action: Action }
-  | { readonly kind: 'command'; readonly line: string }
-  /** Plays the scene again without its rule. */
-  | { readonly kind: 'break'; readonly text: string }
-  | { readonly kind: 'scene'; readonly text: string; readonly scene: string };
+  | { readonly kind: 'command'; readonly line: string };
 
 export interface Scene {
   readonly title: string;
   /** What the scene shows, in one sentence. */
   readonly idea: string;
   readonly cluster?: Partial<ClusterSettings>;
-  /** The rule of Raft that prevents the accident in this scene. */
-  readonly rule?: RuleName;
+  /** The rule of Raft that prevents the accident in this scene, and the button that switches it off. */
+  readonly rule?: { readonly name: RuleName; readonly offer: string };
+  /** How many times as fast as usual the scene plays between its captions, to last about a minute. */
+  readonly haste?: number;
+  /** The last caption is the scene's result. test/playground/caption-claims.ts checks each of them. */
   play(director: Director): Acting;
-  readonly next: readonly Suggestion[];
+  readonly suggestions?: readonly Suggestion[];
 }

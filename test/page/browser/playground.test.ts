@@ -8,8 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { Player } from '../../../src/playground/player.ts';
 import { RULES, type RuleName } from '../../../src/playground/rules.ts';
-import type { Scene } from '../../../src/playground/scenes/scene.ts';
-import { SCENES, type SceneName } from '../../../src/playground/scenes/scenes.ts';
+import { SCENE_NAMES, sceneOf } from '../../../src/playground/scenes/scenes.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
 
@@ -26,7 +25,8 @@ const EMPTY_MAX_MS = 30;
 const median = (values: readonly number[]) =>
   [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
 
-const scenes = Object.keys(SCENES) as SceneName[];
+const LAPTOP = { width: 1366, height: 768 };
+const PHONE = { width: 360, height: 740 };
 
 /** How many times real time this process simulates the same cluster now. A browser isn't much slower. */
 function speedHere(): number {
@@ -86,7 +86,7 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     await page.goto('about:blank');
     offences.length = 0;
     await page.goto(`${url}#${story}`);
-    await page.locator('.node:not(.clients)').first().waitFor();
+    await page.locator('.node').first().waitFor();
   }
 
   const hash = async () => /hash (\w+)/.exec((await page.textContent('#proof'))!)![1]!;
@@ -113,30 +113,105 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     assert.deepEqual(offences, []);
   });
 
-  for (const name of scenes) {
-    it(`plays the scene ${name}`, async () => {
-      await page.emulateMedia({ reducedMotion: 'no-preference' });
-      await open(`scene=${name}`);
-      await page.selectOption('#speed', '20');
-      await page.locator('#next .suggestion').first().waitFor();
-      assert.notEqual(await page.textContent('#caption'), '');
-      assert.equal(await page.locator('.verdict').count(), 0);
-      assert.deepEqual(offences, []);
-    });
+  /** Presses "Next" until the scene has its result. @param seen called at each caption */
+  async function stepThrough(seen: () => Promise<void> = async () => {}): Promise<void> {
+    const steps = await page.locator('#steps li').count();
+    for (let step = 1; step < steps; step++) {
+      await page.locator('#step-count', { hasText: `${step} of` }).waitFor();
+      assert.equal(await page.locator('.next-scene').count(), 0);
+      await seen();
+      await page.getByRole('button', { name: 'Next ›' }).click();
+    }
+    await page.locator('.next-scene').waitFor();
+    await seen();
   }
 
-  for (const rule of Object.keys(RULES) as RuleName[]) {
-    it(`shows the accident without the rule ${rule}`, async () => {
-      const name = scenes.find((one) => (SCENES[one] as Scene).rule === rule)!;
-      await open(`scene=${name}`);
-      await page.getByRole('button', { name: `Switch off: ${RULES[rule].text}` }).click();
-      await page.getByText(`Switched off: ${RULES[rule].text}`).waitFor();
-      await page.selectOption('#speed', '20');
-      await page.locator('.verdict').first().waitFor();
-      assert.match(page.url(), new RegExp(`without=${rule}`));
-      assert.deepEqual(offences, []);
-    });
+  /** Checks that the caption and all logs are on the screen, and nothing sticks out at its side. */
+  async function checkFit(): Promise<void> {
+    const { bottom, caption, width } = await page.evaluate(() => ({
+      caption: document.getElementById('caption')!.textContent,
+      bottom: document.getElementById('nodes')!.getBoundingClientRect().bottom + scrollY,
+      width: document.documentElement.scrollWidth,
+    }));
+    const screen = page.viewportSize()!;
+    assert.ok(bottom <= screen.height && width <= screen.width, `${width}×${bottom}: ${caption}`);
   }
+
+  describe('while nothing plays by itself', () => {
+    before(() => page.emulateMedia({ reducedMotion: 'reduce' }));
+    after(async () => {
+      await page.emulateMedia({ reducedMotion: 'no-preference' });
+      await page.setViewportSize(LAPTOP);
+    });
+
+    for (const name of SCENE_NAMES) {
+      it(`leads through the scene ${name}, with caption and logs on a laptop and a phone`, async () => {
+        await open(`scene=${name}`);
+        await stepThrough(async () => {
+          for (const screen of [PHONE, LAPTOP]) {
+            await page.setViewportSize(screen);
+            await checkFit();
+          }
+        });
+        assert.notEqual(await page.textContent('#caption'), '');
+        assert.equal(await page.locator('.verdict').count(), 0);
+        assert.deepEqual(offences, []);
+      });
+    }
+
+    for (const rule of Object.keys(RULES) as RuleName[]) {
+      it(`scrolls to the scene of the rule ${rule}, and shows the accident without it`, async () => {
+        await page.setViewportSize(LAPTOP);
+        await open('scene=free');
+        await page.getByRole('button', { name: `Switch off: ${RULES[rule].text}` }).click();
+        await page.getByText(`Switched off: ${RULES[rule].text}`).waitFor();
+        assert.equal(await page.evaluate(() => scrollY), 0);
+        await stepThrough(checkFit);
+        await page.locator('.verdict').waitFor();
+        assert.match(page.url(), new RegExp(`scene=${sceneOf(rule)}&without=${rule}`));
+        assert.deepEqual(offences, []);
+      });
+    }
+
+    it('opens a node and a message, and drops the message', async () => {
+      await page.setViewportSize(LAPTOP);
+      await open('scene=replication');
+      await page.getByRole('button', { name: 'Next ›' }).click();
+      await page.locator('#step-count', { hasText: '2 of' }).waitFor();
+      assert.ok((await page.locator('#diagram').boundingBox())!.width > LAPTOP.width / 2);
+      const names = () => page.locator('#inspector dt').allTextContents();
+      await page.click('[data-role="leader"] .ring');
+      const state = 'currentTerm votedFor log[] commitIndex lastApplied nextIndex[] matchIndex[]';
+      assert.deepEqual(await names(), state.split(' '));
+      await page.locator('.message', { hasText: 'x=1' }).first().click();
+      const fields = 'term leaderId prevLogIndex prevLogTerm entries[] leaderCommit';
+      assert.deepEqual(await names(), fields.split(' '));
+      await page.getByRole('button', { name: 'Drop' }).click();
+      await page.getByText('It will be dropped.').waitFor();
+      await page.getByRole('button', { name: 'Restart the scene' }).waitFor();
+      await page.keyboard.press('Escape');
+      await page.locator('#inspector').waitFor({ state: 'hidden' });
+    });
+  });
+
+  it('shows no reply from the future', async () => {
+    await open('scene=free');
+    await page.fill('#line', 'KEYS *');
+    await page.press('#line', 'Enter');
+    await page.locator('.reply', { hasText: 'empty array' }).waitFor();
+    const askedAtMs = Number(
+      /do=([\d.]+)/.exec(await page.waitForURL(/do=/).then(() => page.url()))![1],
+    );
+    const goTo = (atMs: number) =>
+      page.locator('#moment').evaluate((slider: HTMLInputElement, value) => {
+        slider.value = value;
+        slider.dispatchEvent(new Event('input'));
+      }, `${atMs}`);
+    await goTo(askedAtMs + 1);
+    await page.locator('.reply', { hasText: '…' }).waitFor();
+    await goTo(askedAtMs - 1);
+    await page.locator('.exchange').waitFor({ state: 'detached' });
+  });
 
   it('shows the same after a reload, and after steps back and forward', async () => {
     await open('scene=free');
@@ -202,7 +277,7 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     await page.locator('#play', { hasText: 'Pause' }).waitFor();
     await page.locator('body').press('Space');
     await page.locator('#play', { hasText: 'Play' }).waitFor();
-    const leader = await page.textContent('#leader');
+    const leader = await page.textContent('[data-role="leader"] .ring');
     const kill = page.getByRole('button', { name: `Kill: ${leader}` });
     await kill.focus();
     await page.keyboard.press('Enter');
@@ -210,17 +285,6 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     await start.waitFor();
     assert.ok(await start.evaluate((button) => button === document.activeElement));
   });
-
-  for (const colorScheme of ['light', 'dark'] as const) {
-    it(`fits a phone in ${colorScheme} mode`, async () => {
-      await page.setViewportSize({ width: 360, height: 740 });
-      await page.emulateMedia({ colorScheme });
-      await open('scene=figure-8&at=3700');
-      const width = await page.evaluate(() => document.documentElement.scrollWidth);
-      await page.setViewportSize({ width: 1280, height: 800 });
-      assert.ok(width <= 360, `${width} pixels are needed`);
-    });
-  }
 
   it('moves nothing by itself if the visitor prefers that', async () => {
     await page.emulateMedia({ reducedMotion: 'reduce' });

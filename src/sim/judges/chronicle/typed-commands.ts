@@ -37,7 +37,7 @@ const WRAPPER_WORDS_MAX = 8;
  * A command is parsed as a node would parse it, and its encoding identifies it. So the checkers of
  * replies (R3, R5) work for every command, also for one that was added after this file was written.
  * Exempt are only commands that don't become exactly one entry of a known form: blocking commands,
- * wrappers, and changes of settings.
+ * wrappers, changes of settings, and commands whose form depends on the feature level.
  */
 export class TypedCommands {
   private readonly limits: CommandLimits;
@@ -63,7 +63,8 @@ export class TypedCommands {
       if (command === null) return null;
       // A client retries a read, so it must count as a read in the log, too.
       const isPlain = spec.waiting === null && spec.isRead === READS.has(command.kind);
-      if (isPlain && !definitionOf(command).changesSettings) {
+      const { changesSettings, earlierForm } = definitionOf(command);
+      if (isPlain && !changesSettings && earlierForm === undefined) {
         const words = this.wordsOf(command);
         this.sent.add(textOf(words));
         return this.isFollowed(words) ? words : null;

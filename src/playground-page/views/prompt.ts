@@ -1,0 +1,63 @@
+import { byId, element } from '../../page/views/dom.ts';
+import { explanationIn, waterfall } from '../../page/views/waterfall.ts';
+import type { RecordedCall } from '../../playground/recording.ts';
+import type { View } from '../../playground/view.ts';
+import { redraw } from './redraw.ts';
+
+/** The name of the visitor among the clients. */
+export const VISITOR = 'you';
+
+/**
+ * The command line. Its transcript is made from the calls of the moment that the page shows, so going
+ * back takes later commands and replies away.
+ */
+export class Prompt {
+  private readonly input = byId<HTMLInputElement>('line');
+  private readonly history: string[] = [];
+  /** The position in the history. The position after the last command is the new line. */
+  private place = 0;
+  private readonly send: (line: string) => void;
+
+  constructor(send: (line: string) => void) {
+    this.send = send;
+    const { history, input } = this;
+    byId('prompt').addEventListener('submit', (event) => {
+      event.preventDefault();
+      this.run(input.value.trim());
+    });
+    byId('explain').addEventListener('click', () => {
+      const line = input.value.trim();
+      this.run(line === '' || /^explain\b/i.test(line) ? line : `EXPLAIN ${line}`);
+    });
+    input.addEventListener('keydown', (event) => {
+      const step = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+      if (step === undefined) return;
+      event.preventDefault();
+      this.place = Math.min(Math.max(this.place + step, 0), history.length);
+      input.value = history[this.place] ?? '';
+    });
+  }
+
+  run(line: string): void {
+    if (line === '') return;
+    if (this.history.at(-1) !== line) this.history.push(line);
+    this.place = this.history.length;
+    this.input.value = '';
+    this.send(line);
+  }
+
+  update({ calls }: View): void {
+    // The explanations that a scene asks for are shown, too.
+    const shown = calls.filter(
+      ({ client, line }) => client === VISITOR || line.startsWith('EXPLAIN'),
+    );
+    const state = shown.map(({ answeredAtMs, askedAtMs, line }) => [askedAtMs, answeredAtMs, line]);
+    redraw(byId('transcript'), state, () => shown.toReversed().map(exchangeOf));
+  }
+}
+
+function exchangeOf({ answer, line }: RecordedCall): HTMLElement {
+  const explanation = answer === null ? null : explanationIn(answer);
+  const reply = explanation === null ? (answer ?? '…') : waterfall(explanation);
+  return element('div', 'exchange', element('div', 'typed', line), element('div', 'reply', reply));
+}
