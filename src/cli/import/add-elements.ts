@@ -6,7 +6,7 @@ import type { Collection } from '../backup/json-lines.ts';
 /*
  * The scripts that build a collection. Each compares the length of the collection with the number of
  * elements that the source has, so an element that is lost on its way ends the import. DKVS undoes a
- * script that fails. Both scripts may be retried.
+ * script that fails. All scripts may be retried.
  */
 
 /** The commands that add elements and count them, by the type in an export. */
@@ -42,17 +42,31 @@ end`;
  * that expire, these with their times, and the elements. Returns false if the key was kept, and otherwise
  * how many pending entries it couldn't create, because the stream doesn't have them.
  */
-const ADD_ELEMENTS = `${PROLOGUE}
+const addScript = (adding: string): string => `${PROLOGUE}
 local command, isFirst, first, forgotten = ARGV[6], ARGV[7] == '1', 9 + 2 * ARGV[8], 0
 if isFirst then
   if keeps and redis.call('EXISTS', key) == 1 then return false end
   redis.call('DEL', key)
-elseif command == 'RPUSH' and redis.call('LLEN', key) == most then
-  return 0
+end${adding}
+checkLength(key)
+for at = 9, first - 1, 2 do
+  redis.call('HPEXPIREAT', key, ARGV[at], 'FIELDS', 1, ARGV[at + 1])
 end
--- Each element of a stream is a command: the number of its words, and the words without the key.
+if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
+return forgotten`;
+
+/** A list that has its new length already has the elements. The other types ignore a retry. */
+const ADD_ELEMENTS = addScript(`
+if command == 'RPUSH' and not isFirst and redis.call('LLEN', key) == most then return 0 end
+for from = first, #ARGV, 1000 do
+  redis.call(command, key, unpack(ARGV, from, math.min(from + 999, #ARGV)))
+end`);
+
+/** Each element of a stream is a command: the number of its words, and the words without the key. The
+ *  errors of a retry are ignored. After any other error, the command runs again to end the script. */
+const ADD_TO_STREAM = addScript(`
 local at = first
-while command == 'XADD' and at <= #ARGV do
+while at <= #ARGV do
   local last = at + ARGV[at]
   local words = {ARGV[at + 1], key}
   for from = at + 2, last do words[#words + 1] = ARGV[from] end
@@ -60,23 +74,13 @@ while command == 'XADD' and at <= #ARGV do
   local reply = redis.pcall(unpack(words))
   local text = type(reply) == 'table' and reply.err
   if text then
-    local isRetry = string.find(text, 'equal or smaller') or string.find(text, 'BUSYGROUP')
-    isRetry = isRetry or string.find(text, 'exhausted')
+    local isRetry = text:find('equal or smaller') or text:find('exhausted') or text:find('BUSYGROUP')
     if isFirst or not isRetry then redis.call(unpack(words)) end
   elseif words[1] == 'XCLAIM' and #reply == 0 then
     forgotten = forgotten + 1
   end
   at = last + 1
-end
-for from = command == 'XADD' and #ARGV + 1 or first, #ARGV, 1000 do
-  redis.call(command, key, unpack(ARGV, from, math.min(from + 999, #ARGV)))
-end
-checkLength(key)
-for at = 9, first - 1, 2 do
-  redis.call('HPEXPIREAT', key, ARGV[at], 'FIELDS', 1, ARGV[at + 1])
-end
-if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
-return forgotten`;
+end`);
 
 /** Renames a complete collection. Returns false if the key was kept, and 0 if there is nothing to
  *  rename. */
@@ -170,7 +174,8 @@ export function addCommand(
   isFirst: boolean,
   options: ScriptOptions,
 ): readonly Argument[] {
-  const args: Argument[] = ['EVAL', ADD_ELEMENTS, '1', key, ...prologueArguments(type, options)];
+  const script = type === 'stream' ? ADD_TO_STREAM : ADD_ELEMENTS;
+  const args: Argument[] = ['EVAL', script, '1', key, ...prologueArguments(type, options)];
   args.push(COMMANDS[type][0], isFirst ? '1' : '0', String(deadlines.length));
   for (const { field, expiresAtMs } of deadlines) args.push(String(expiresAtMs), field);
   for (const element of elements) {

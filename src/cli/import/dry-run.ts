@@ -3,7 +3,7 @@ import { EntryType, sealEntry, unsealedRecord } from '../../base/entry.ts';
 import { encodeFeatureLevel, FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { index, term } from '../../base/ids.ts';
 import { defaultLimits, type Limits } from '../../base/limits.ts';
-import type { Reply } from '../../base/reply.ts';
+import { OK, type Reply } from '../../base/reply.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { encodeCommand, stampTime } from '../../kv/commands/command.ts';
@@ -34,13 +34,15 @@ export class DryRun implements Target {
   }
 
   completed(key: Uint8Array): void {
-    this.run(['DEL', key]);
+    if (this.machine.dataBytes > 0) this.run(['DEL', key]);
   }
 
   private run(words: readonly Argument[]): Reply {
     const args = words.map((word) => (word instanceof Uint8Array ? word : bytesOf(String(word))));
     const command = (findCommand(args[0]!) as ReplicatedCommand).parse(args, this.limits);
     if (command.kind === 'error') return command;
+    // A valid SET can't fail, and most keys are strings.
+    if (words[0] === 'SET') return OK;
     const record = encodeCommand(command, undefined, FEATURE_LEVEL);
     stampTime(record, Date.now());
     return this.apply(EntryType.Command, record);
