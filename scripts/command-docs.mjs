@@ -37,8 +37,8 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 
 ## Differences from Redis
 
-- A key has 1 byte to 8 KiB (\`--key-bytes-max\`), a value at most 1 MiB (\`--value-bytes-max\`). A pattern is at most as long as a key.
-- A command, except for a script, names at most 1024 keys. They can be any keys: \`CROSSSLOT\` never occurs.
+- A key has 1 byte to 8 KiB (\`--key-bytes-max\`), a value at most 4 MiB (\`--value-bytes-max\`). A pattern is at most as long as a key.
+- A command, except for a script, names at most 65,536 keys. They can be any keys: \`CROSSSLOT\` never occurs.
 - Each command is atomic.
 - A reply of more than 60 MiB is an error, and the command changes nothing: request fewer elements at once. \`SPOP\` and \`XREADGROUP\` return at most
   about 16 MiB, and the next call returns more.

@@ -59,8 +59,8 @@ async function settingsPage() {
     'Commands of `dkvs` that talk to a cluster take these. `DKVS_PASSWORD` can hold the password itself.',
     settings([...connectOptions, readsOption]),
     '## The whole cluster',
-    '`CONFIG SET` stores settings for all nodes, such as [`maxmemory`](../operating/sizing.md#memory) and\n' +
-      '[`notify-keyspace-events`](../building/pubsub.md). [Commands](commands.md#others) has the details.',
+    '`CONFIG SET` stores settings for all nodes, such as [`maxmemory`](../operating/sizing.md#memory),\n' +
+      '[`script-steps-max`](../building/scripts.md) and [`notify-keyspace-events`](../building/pubsub.md). [Commands](commands.md#others) has the details.',
   );
 }
 
@@ -87,27 +87,63 @@ const FIXED_LIMITS = {
   BACKUPS_MAX: 'Backups that one node serves at a time.',
 };
 
+const WITH_VALUES = 'grows with `--value-bytes-max`';
+const SETTING_OF_LIMIT = {
+  keyBytesMax: '`--key-bytes-max`',
+  valueBytesMax: '`--value-bytes-max`',
+  entryBytesMax: 'at least twice `--value-bytes-max`',
+  stepsMax: '`CONFIG SET script-steps-max`',
+  entryWorkMax: 'grows with `script-steps-max`',
+  clientsMax: '`--max-clients`',
+  batchBytesMax: WITH_VALUES,
+  segmentBytes: WITH_VALUES,
+  clientsBytesMax: WITH_VALUES,
+  clientStrangersBytesMax: WITH_VALUES,
+  clientOutputBytesMax: WITH_VALUES,
+  subscriberOutputBytesMax: WITH_VALUES,
+  peerFrameBytesMax: WITH_VALUES,
+  peerOutputBytesMax: WITH_VALUES,
+};
+
 async function limitsPage() {
   const { defaultLimits } = await built('base/limits');
   const { scriptLimits } = await built('lua/limits');
-  const { sessions } = defaultLimits;
+  const { commandsMaxOf, guardsMaxOf } = await built('kv/commands/transaction');
+  const { earlier, sessions } = defaultLimits;
   const rows = (file, type, values) =>
     fieldsOf(file, type)
       .filter(({ name }) => typeof values[name] === 'number')
-      .map(({ name, comment }) => [code(name), amount(name, values[name]), comment]);
-  const limits = (...lists) => table(['limit', 'value', 'meaning'], lists.flat());
+      .map(({ name, comment }) => [
+        code(name),
+        amount(name, values[name]),
+        type === 'SessionLimits' ? '' : (SETTING_OF_LIMIT[name] ?? ''),
+        comment,
+      ]);
+  const limits = (...lists) => table(['limit', 'value', 'setting', 'meaning'], lists.flat());
+  const before = Object.entries(earlier).map(
+    ([name, value]) => `${code(name)} is ${amount(name, value)}`,
+  );
   const fixed = constantsOf(Object.keys(FIXED_LIMITS)).map(([name, value]) => [
     code(name),
     amount(name, value),
+    '',
     FIXED_LIMITS[name],
   ]);
+  const ofTransactions = [
+    ['transactionCommandsMax', commandsMaxOf(defaultLimits), 'The commands of a transaction.'],
+    ['guardsMax', guardsMaxOf(defaultLimits), 'The keys that a transaction watches.'],
+  ].map(([name, value, meaning]) => [code(name), amount(name, value), '', meaning]);
   return page(
     'Limits',
     '`src/base/limits.ts`, `src/lua/limits.ts` and other constants',
-    'These are the defaults. `--key-bytes-max`, `--value-bytes-max` and `--max-clients` [change three of them](settings.md), and\n' +
-      'raise those that depend on them. `CONFIG GET *-max` shows many limits of a running node.',
+    'These are the defaults. A limit without a [setting](settings.md) is fixed. Give all nodes the same `--key-bytes-max` and\n' +
+      '`--value-bytes-max`. `CONFIG GET *-max` shows the limits that apply at a running node. A node logs `limit-reached` the\n' +
+      'first time that a limit on commands, scripts or `maxmemory` refuses one of its clients.',
     '## Data and commands',
-    limits(rows('base/limits.ts', 'CommandLimits', defaultLimits), fixed),
+    limits(rows('base/limits.ts', 'CommandLimits', defaultLimits), ofTransactions, fixed),
+    'An entry delays heartbeats, so it must reach a follower within the election timeout. For the longest entry and the\n' +
+      'default timeout, that takes 340 Mbit/s to each follower. On a slower network, raise `--election-timeout`.',
+    `Until all members run [version 0.8](../operating/versions.md), ${before.join(', ')}.`,
     '## Scripts',
     limits(rows('lua/limits.ts', 'ScriptLimits', Object.values(scriptLimits).at(-1))),
     '## Sessions for exactly-once writes',

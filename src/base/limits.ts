@@ -1,5 +1,5 @@
 import { assert } from './assert.ts';
-import type { FeatureLevel } from './feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from './feature-level.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -11,7 +11,7 @@ export interface CommandLimits {
   readonly keyBytesMax: number;
   /** The longest value. */
   readonly valueBytesMax: number;
-  /** The longest log entry, including its header. */
+  /** The longest log entry, including its header: a command, a call of a script, or a transaction. */
   readonly entryBytesMax: number;
   /** The most keys in one command. Other clients wait while it runs. */
   readonly commandKeysMax: number;
@@ -47,8 +47,16 @@ export type StateLimits = Pick<
   'entryWorkMax' | 'historyBytesMax' | 'replyBytesMax' | 'sessions'
 >;
 
+/** The limits that were lower before feature level 8 (`limitsAt`). */
+export type EarlierLimits = Pick<
+  Limits,
+  'argumentsMax' | 'commandKeysMax' | 'entryBytesMax' | 'valueBytesMax'
+>;
+
 /** All limits of a node. Everything that can grow has one. Sizes are in bytes, times in ms. */
 export interface Limits extends CommandLimits {
+  /** What a released build with the same flags accepts. */
+  readonly earlier: EarlierLimits;
   /** The entries in one AppendEntries message. A longer entry is sent alone. */
   readonly appendEntriesBytesMax: number;
   /** The entries in one message if they are read from the disk. It is lower, because decoding them delays
@@ -127,7 +135,7 @@ export interface Limits extends CommandLimits {
   readonly clientStrangerGraceMs: number;
   /** The time that a client has to close its side of a connection that the node has ended. */
   readonly clientLingerMs: number;
-  /** The most arguments in one command. Parsing them is the longest step of a parser. */
+  /** The most arguments in one command or transaction. Parsing them is the longest step of a parser. */
   readonly argumentsMax: number;
   /** Unread replies of one client. Above this, it is disconnected. */
   readonly clientOutputBytesMax: number;
@@ -152,9 +160,15 @@ export interface Limits extends CommandLimits {
 
 export const defaultLimits: Limits = {
   keyBytesMax: 8 * KIB,
-  valueBytesMax: 1 * MIB,
-  entryBytesMax: 3 * MIB,
-  commandKeysMax: 1024,
+  valueBytesMax: 4 * MIB,
+  entryBytesMax: 12 * MIB,
+  commandKeysMax: 65_536,
+  earlier: {
+    valueBytesMax: 1 * MIB,
+    entryBytesMax: 3 * MIB,
+    commandKeysMax: 1024,
+    argumentsMax: 65_536,
+  },
   allowFlushall: false,
   appendEntriesBytesMax: 512 * KIB,
   readBackBytesMax: 64 * KIB,
@@ -164,7 +178,7 @@ export const defaultLimits: Limits = {
   uncommittedBytesMax: 16 * MIB,
   logWindowBytesMax: 2 * MIB,
   segmentBytes: 16 * MIB,
-  batchBytesMax: 4 * MIB,
+  batchBytesMax: 13 * MIB,
   readAheadBytes: 128 * KIB,
   snapshotLogBytesMin: 64 * MIB,
   snapshotLogFactor: 1,
@@ -197,16 +211,43 @@ export const defaultLimits: Limits = {
   clientStrangerMs: 60_000,
   clientStrangerGraceMs: 1000,
   clientLingerMs: 2000,
-  argumentsMax: 65_536,
+  argumentsMax: 262_144,
   clientOutputBytesMax: 64 * MIB,
   subscriberOutputBytesMax: 32 * MIB,
   clientPauseOutputBytes: 1 * MIB,
   clientPipelineMax: 1024,
   clientPipelineBytesMax: 1 * MIB,
   peerStrangersMax: 64,
-  peerFrameBytesMax: 8 * MIB,
+  peerFrameBytesMax: 16 * MIB,
   peerOutputBytesMax: 32 * MIB,
 };
+
+/**
+ * The limits that apply in a cluster of this feature level.
+ *
+ * A released build closes the connection at an entry above its own limit, so it must never get one. Below
+ * level 8, `Raft.propose` therefore appends only entries of the earlier size. A longer entry always comes
+ * after the entry that raises the level, and a node whose log has that entry talks to no older build.
+ * Frames are as long as their entries need. Batches may be longer at any level, because no build checks
+ * their length when it reads its log.
+ */
+export function limitsAt(limits: Limits, level: FeatureLevel): Limits {
+  if (level >= LEVEL_WITH.largerCommands) return limits;
+  const lower = (name: keyof EarlierLimits) => Math.min(limits[name], limits.earlier[name]);
+  return {
+    ...limits,
+    valueBytesMax: lower('valueBytesMax'),
+    entryBytesMax: entryBytesMaxAt(limits, level),
+    commandKeysMax: lower('commandKeysMax'),
+    argumentsMax: lower('argumentsMax'),
+  };
+}
+
+/** `limitsAt(…).entryBytesMax`, without creating an object. */
+export const entryBytesMaxAt = ({ earlier, entryBytesMax }: Limits, level: FeatureLevel): number =>
+  level >= LEVEL_WITH.largerCommands
+    ? entryBytesMax
+    : Math.min(entryBytesMax, earlier.entryBytesMax);
 
 /** Checks that the limits are consistent. @throws AssertionError, which names the violated relation */
 export function checkLimits(limits: Limits): void {

@@ -35,6 +35,8 @@ import { BYTES_PER_UNIT, type Work } from './work.ts';
 
 /** The most that a snapshot stores for a key besides the bytes of the key and of its value. */
 const ITEM_HEAD_BYTES = 24;
+/** The cost of a change of a key, besides its bytes. */
+const CHANGE_UNITS = 1;
 /** The cost of a change that a script may have to undo. */
 const KEPT_UNITS = 5;
 const CLEARED_UNITS = 20;
@@ -202,11 +204,11 @@ export class ReplicatedState {
   begin(index: Index): void {
     this.appliedIndex = index;
     this.hasChanged = false;
-    this.hasShrunkCollection = false;
     this.draws = 0;
     this.work.beginEntry();
     this.held = 0;
     this.updated.reset();
+    this.hasShrunkCollection = false;
   }
 
   /** Ends an entry. */
@@ -246,9 +248,9 @@ export class ReplicatedState {
       return;
     }
     undo.undo();
-    parts.scriptTimeUs = scriptTimeUs;
     parts.history.returnTo(mark);
     publications.truncate(count);
+    parts.scriptTimeUs = scriptTimeUs;
     this.currentRevision = currentRevision;
     this.hasChanged = hasChanged;
     this.hasShrunkCollection = hasShrunkCollection;
@@ -301,7 +303,7 @@ export class ReplicatedState {
   ): void {
     const { currentKeyspace: keyspace, parts, undo } = this;
     this.work.mustFinish();
-    this.work.measureBytes(keyTo - keyFrom + valueTo - valueFrom);
+    this.work.measure(CHANGE_UNITS + (keyTo - keyFrom + valueTo - valueFrom) / BYTES_PER_UNIT);
     if (code !== EXPIRED) {
       this.stage = 'writing';
       keyspace.age.journal.clear();
@@ -428,10 +430,10 @@ export class ReplicatedState {
     state.parts.history.bytesMax = this.parts.history.bytesMax;
     state.parts.sessions.limits = this.parts.sessions.limits;
     this.parts = state.parts;
+    this.adoptSettings();
     this.currentRevision = state.revision;
     this.appliedIndex = lastApplied;
     this.raiseFeatureLevel(state.featureLevel);
-    this.adoptSettings();
     this.parts.users.raiseFeatureLevel(this.level);
     this.advanceClock(state.clockMs);
   }

@@ -9,6 +9,7 @@ import {
   type NodeId,
   type WalSequence,
 } from '../base/ids.ts';
+import { entryBytesMaxAt } from '../base/limits.ts';
 import type { LogPoint, SnapshotInfo } from '../base/snapshot.ts';
 import { advanceCommit } from './commit.ts';
 import type { Configuration } from './configuration.ts';
@@ -139,7 +140,7 @@ export class Raft {
     const { state } = this;
     if (state.role !== 'leader') return 'not-leader';
     // Storage and peers would reject a longer entry. Every proposal passes this one check.
-    if (record.length > state.limits.entryBytesMax) return 'too-long';
+    if (record.length > entryBytesMaxAt(state.limits, state.log.clusterLevel)) return 'too-long';
     if (state.transfer !== null) return 'transferring';
     // An entry stays in memory until it is committed, synced and applied. If no other entry is
     // waiting for that, there is room for one of any size. A configuration is never refused.

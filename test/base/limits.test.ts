@@ -11,7 +11,7 @@ test('the default limits are consistent', () => {
 test('an inconsistency between limits is named', () => {
   const broken: [Partial<Limits>, RegExp][] = [
     [{ keyBytesMax: 0 }, /keyBytesMax >= 1/],
-    [{ valueBytesMax: 2 ** 22 }, /entryBytesMax holds/],
+    [{ valueBytesMax: 2 ** 23 }, /entryBytesMax holds/],
     [{ batchBytesMax: 2 ** 20 }, /batchBytesMax holds/],
     [{ segmentBytes: 2 ** 20 }, /segmentBytes holds/],
     [{ segmentBytes: 2 ** 24 + 1 }, /multiple of 512/],

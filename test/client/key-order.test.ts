@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { KeyOrder, type OrderedCall } from '../../src/client/calls/key-order.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError } from '../../src/client/errors.ts';
 import { amount } from '../amount.ts';
@@ -314,4 +315,26 @@ describe('in a new cluster', () => {
     assert.equal(warnings.length, 1);
     assert.match(warnings[0]!, /without a session.*upgrade n3/);
   });
+});
+
+test('a waiting command is checked once when another one ends, however many keys they share', () => {
+  const started: OrderedCall[] = [];
+  let checks = 0;
+  const clock = {
+    timer: () => ({ cancel() {} }),
+    now() {
+      checks++;
+      return 0;
+    },
+  };
+  const calls = { begin: (...args: unknown[]) => started.push(args[3] as OrderedCall) };
+  const order = new KeyOrder(clock as never, calls as never);
+  const begin = (keys: readonly string[]) =>
+    order.begin(keys, {} as never, { isRead: false } as never, 1000, { ended() {} });
+  const keys = Array.from({ length: 1000 }, (_, i) => `k${i}`);
+  const first = begin(keys);
+  begin(['other']);
+  begin([...keys, 'other']);
+  order.ended(first, { kind: 'unavailable', reason: 'it is a test' });
+  assert.deepEqual([started.length, order.size, checks], [2, 1, 1]);
 });

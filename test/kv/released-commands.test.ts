@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { hex } from '../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { defaultLimits } from '../../src/base/limits.ts';
+import { defaultLimits, limitsAt } from '../../src/base/limits.ts';
 import { sha1Hex } from '../../src/base/sha1.ts';
 import { decodeCommand } from '../../src/kv/commands/command.ts';
 import {
@@ -53,7 +53,9 @@ function parsed(request: string): { command: Command; requestLevel: number } {
   const args = argumentsOf(request);
   const spec = replicatedCommand(args);
   assert.ok(spec !== undefined, `unknown command: ${request}`);
-  const command = spec.parse(args, { ...defaultLimits, allowFlushall: true });
+  // Some commands store the limits of their node, so these must be the same for every build.
+  const limits = { ...limitsAt(defaultLimits, RELEASED_LEVEL), allowFlushall: true };
+  const command = spec.parse(args, limits);
   assert.ok(command.kind !== 'error', request);
   return { command, requestLevel: spec.featureLevel };
 }

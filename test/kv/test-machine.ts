@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { defaultLimits, type Limits, limitsAt } from '../../src/base/limits.ts';
 import { unpack } from '../../src/base/packed-reply.ts';
 import type { Reply } from '../../src/base/reply.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
@@ -15,7 +15,11 @@ export class TestMachine {
 
   constructor(limits: Partial<Limits> = {}, machine = new StateMachine()) {
     this.machine = machine;
-    this.limits = { ...defaultLimits, allowFlushall: true, ...limits };
+    this.limits = {
+      ...limitsAt(defaultLimits, machine.featureLevel),
+      allowFlushall: true,
+      ...limits,
+    };
   }
 
   /** @param line `""` stands for an empty argument. */

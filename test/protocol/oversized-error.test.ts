@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultLimits } from '../../src/base/limits.ts';
+import { defaultLimits, limitsAt } from '../../src/base/limits.ts';
 import { oversizedError } from '../../src/protocol/resp/oversized-error.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import { bytes, pullAll, request } from './chunks.ts';
 
-const limits = requestLimits(defaultLimits);
+/** The lower limits of feature level 7 keep the requests of this test short. */
+const nodeLimits = limitsAt(defaultLimits, 7);
+const limits = requestLimits(nodeLimits);
 
 /** The errors of all requests on a stream. */
 function errorsOf(stream: Uint8Array): string[] {
   const { values } = pullAll(new RespParser(limits), [stream]);
   return values.map((value) => {
-    return 'args' in value ? 'taken' : oversizedError(value, defaultLimits).text;
+    return 'args' in value ? 'taken' : oversizedError(value, nodeLimits).text;
   });
 }
 

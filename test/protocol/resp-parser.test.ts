@@ -229,7 +229,7 @@ test('unbalanced quotes end the stream in skipped lines too', () => {
 });
 
 test('skipping uses no memory, and takes several turns for many arguments', () => {
-  const parser = new RespParser(requestLimits(defaultLimits));
+  const parser = new RespParser(requestLimits({ ...defaultLimits, argumentsMax: 65_536 }));
   const chunk = new Uint8Array(65_536).fill(0x78);
   parser.feed(bytes(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${400 * chunk.length}\r\n`));
   for (let i = 0; i < 400; i++) {

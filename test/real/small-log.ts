@@ -9,6 +9,13 @@ import { packageRoot } from '../../src/host/package-root.ts';
 const { loadProgram } = await import(new URL('bin/program.mjs', packageRoot).href);
 const { runProcess, defaultLimits } = loadProgram();
 const MIB = 1024 * 1024;
-const small: Partial<Limits> = { segmentBytes: 5 * MIB, snapshotLogBytesMin: 16 * MIB };
+const small: Partial<Limits> = {
+  segmentBytes: 5 * MIB,
+  // A file of the log must hold the longest entry.
+  batchBytesMax: 4 * MIB,
+  entryBytesMax: 3 * MIB,
+  valueBytesMax: MIB,
+  snapshotLogBytesMin: 16 * MIB,
+};
 Object.assign(defaultLimits, small);
 await runProcess(process.argv.slice(2));

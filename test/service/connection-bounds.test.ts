@@ -47,6 +47,8 @@ test('a slow command takes more from the budget of a turn', () => {
     machine: new StateMachine(),
     firstAdministrator: { isAwaited: false },
     limits: smallLimits,
+    fullLimits: smallLimits,
+    limitNotices: { note() {} },
     view,
     stats: { commands: new CommandStats() },
     spend,

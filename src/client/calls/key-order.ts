@@ -73,6 +73,8 @@ export class OrderedCall implements Recipient, Turn {
   hasFollowed = false;
   /** The command returns to this queue, so the next outcome of its call isn't its result. */
   hasSteppedBack = false;
+  /** It is in `KeyOrder.candidates`. */
+  isCandidate = false;
   /** Why the program no longer wants it; null: it does. */
   abortReason: string | null = null;
   /** The timer for the deadline while the command waits here. */
@@ -308,7 +310,7 @@ export class KeyOrder {
     call.interrupt();
     if (call.request instanceof Write) call.request.renew();
     this.wait(call);
-    for (const { queue } of call.links) this.candidates.push(queue.first!.call);
+    for (const { queue } of call.links) this.consider(queue.first!.call);
     this.advance();
   }
 
@@ -326,11 +328,18 @@ export class KeyOrder {
   private finish(call: OrderedCall, outcome: Outcome): void {
     for (const link of call.links) {
       this.remove(link);
-      if (link.next !== null) this.candidates.push(link.next.call);
-      if (link.previous !== null) this.candidates.push(link.queue.first!.call);
+      if (link.next !== null) this.consider(link.next.call);
+      if (link.previous !== null) this.consider(link.queue.first!.call);
     }
     call.recipient.ended(outcome);
     this.advance();
+  }
+
+  /** Checking a command walks over all its keys, so it is listed once, however many of them name it. */
+  private consider(call: OrderedCall): void {
+    if (call.isCandidate) return;
+    call.isCandidate = true;
+    this.candidates.push(call);
   }
 
   /** Starts the waiting commands whose turn it is, and those that can follow them. */
@@ -339,6 +348,7 @@ export class KeyOrder {
     this.isAdvancing = true;
     try {
       for (let call = this.candidates.pop(); call !== undefined; call = this.candidates.pop()) {
+        call.isCandidate = false;
         if (call.timer !== null) this.resume(call);
       }
     } finally {
@@ -350,7 +360,7 @@ export class KeyOrder {
     if (call.isOvertaken) this.refuse(call, { kind: 'unavailable', reason: OVERTAKEN });
     else if (!this.expire(call) && this.start(call)) {
       this.endWait(call);
-      for (const { next } of call.links) if (next !== null) this.candidates.push(next.call);
+      for (const { next } of call.links) if (next !== null) this.consider(next.call);
     }
   }
 }

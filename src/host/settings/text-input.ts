@@ -1,8 +1,8 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { CliError, ExitCode, usageError } from '../exit.ts';
 
-/** The maximum length of a line. A value of 1 MiB fits, even if every byte is escaped. */
-const LINE_BYTES_MAX = 16 * 1024 * 1024;
+/** The maximum length of a line. A value of 4 MiB fits, even if every byte is escaped. */
+const LINE_BYTES_MAX = 32 * 1024 * 1024;
 const LF = 0x0a;
 const CR = 0x0d;
 const BACKSLASH = 0x5c;

@@ -273,8 +273,9 @@ export function transactionError(
   limits: CommandLimits,
 ): ErrorReply | null {
   const { guards, operations } = fields;
-  const { commandKeysMax, entryBytesMax } = limits;
-  if (guards.length > commandKeysMax) return tooManyKeys(guards.length, commandKeysMax);
+  const { entryBytesMax } = limits;
+  const guardsMax = guardsMaxOf(limits);
+  if (guards.length > guardsMax) return tooManyKeys(guards.length, guardsMax);
   const commandsMax = commandsMaxOf(limits);
   if (operations.length - Number(isAtomic(fields)) > commandsMax)
     return tooManyCommands(commandsMax);
@@ -282,9 +283,15 @@ export function transactionError(
   return bytes > entryBytesMax ? tooLong('transaction', bytes, entryBytesMax) : null;
 }
 
+const GUARDS_MAX = 1024;
+
+/** How many keys a transaction may watch. Older builds allow as many as a command may have. */
+export const guardsMaxOf = ({ commandKeysMax, level = FEATURE_LEVEL }: CommandLimits): number =>
+  level < LEVEL_WITH.largerCommands ? commandKeysMax : Math.min(commandKeysMax, GUARDS_MAX);
+
 /** How many commands a transaction may have. */
-export const commandsMaxOf = ({ commandKeysMax, level = FEATURE_LEVEL }: CommandLimits): number =>
-  (level < LEVEL_WITH.largeTransactions ? 1 : 16) * commandKeysMax;
+export const commandsMaxOf = (limits: CommandLimits): number =>
+  ((limits.level ?? FEATURE_LEVEL) < LEVEL_WITH.largeTransactions ? 1 : 16) * guardsMaxOf(limits);
 
 export const tooManyCommands = (commandsMax: number): ErrorReply =>
   error(`ERR too many commands in the transaction; the limit is ${commandsMax}`);
@@ -316,7 +323,11 @@ export function transactionArguments(
 ): readonly (string | Uint8Array)[] {
   const args: (string | Uint8Array)[] = ['TRANSACTION'];
   for (const { key, revision } of guards) args.push('IFREV', key, String(revision));
-  for (const command of commands) args.push(String(command.length), ...command);
+  for (const command of commands) {
+    args.push(String(command.length));
+    // A command may have more arguments than a call of a function.
+    for (const arg of command) args.push(arg);
+  }
   return args;
 }
 

@@ -1,4 +1,5 @@
 import type { Limits } from '../../base/limits.ts';
+import { guardsMaxOf } from '../../kv/commands/transaction.ts';
 
 /** The length of the longest wrapper command name, encoded as a bulk string. */
 const START_BYTES = '$11\r\nTRANSACTION\r\n'.length;
@@ -17,7 +18,7 @@ const AROUND: ReadonlyMap<string, number> = new Map([
 const GUARD_WORDS = 3;
 
 /** The most words that watched keys add to a command. */
-export const guardWordsMax = ({ commandKeysMax }: Limits): number => GUARD_WORDS * commandKeysMax;
+export const guardWordsMax = (limits: Limits): number => GUARD_WORDS * guardsMaxOf(limits);
 
 /**
  * How many words a request may have besides those of the command in it. Clients don't send them:

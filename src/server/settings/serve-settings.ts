@@ -1,4 +1,4 @@
-import { defaultLimits, type Limits } from '../../base/limits.ts';
+import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
 import { type Address, parseAddress } from '../../client/address.ts';
 import { usageError } from '../../host/exit.ts';
 import type { Environment } from '../../host/settings/environment.ts';
@@ -100,7 +100,11 @@ export const serveOptions: readonly OptionSpec[] = [
     '300ms',
   ),
   option('key-bytes-max BYTES', 'maximum size of a key', defaultLimits.keyBytesMax),
-  option('value-bytes-max BYTES', 'maximum size of a value', defaultLimits.valueBytesMax),
+  option(
+    'value-bytes-max BYTES',
+    `maximum size of a value (default: ${defaultLimits.valueBytesMax}; ` +
+      `${defaultLimits.earlier.valueBytesMax} until all members run version 0.8)`,
+  ),
   flag('allow-flushall', 'allow clients of this node to delete all keys with FLUSHALL and FLUSHDB'),
   option(`log-level ${LOG_LEVELS.join('|')}`, 'minimum log level', 'info'),
 ];
@@ -170,7 +174,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     limits: {
       ...limitsFor(
         settings.count('key-bytes-max', 1, MIB),
-        settings.count('value-bytes-max', 1, 64 * MIB),
+        settings.has('value-bytes-max') ? settings.count('value-bytes-max', 1, 64 * MIB) : null,
       ),
       allowFlushall: settings.flag('allow-flushall'),
       clientsMax: settings.count('max-clients', 1, 1_000_000),
@@ -259,11 +263,17 @@ function serverTlsOf(settings: Settings): ServerTlsFiles | null {
   return { ...tls, needsClientCertificate };
 }
 
-/** The default limits, raised as far as larger keys and values need it (base/limits.ts). */
-export function limitsFor(keyBytesMax: number, valueBytesMax: number): Limits {
+/** The default limits, raised as far as larger keys and values need it (base/limits.ts).
+ *  @param chosenValueBytes null: the default of each feature level */
+export function limitsFor(keyBytesMax: number, chosenValueBytes: number | null): Limits {
   const atLeast = (bytes: number, needed: number) => Math.max(bytes, Math.ceil(needed / 512) * 512);
   const d = defaultLimits;
-  const entryBytesMax = atLeast(d.entryBytesMax, 2 * valueBytesMax + keyBytesMax + KIB);
+  const sizesFrom = (defaults: EarlierLimits) => {
+    const valueBytesMax = chosenValueBytes ?? defaults.valueBytesMax;
+    const entryBytesMax = atLeast(defaults.entryBytesMax, 2 * valueBytesMax + keyBytesMax + KIB);
+    return { valueBytesMax, entryBytesMax };
+  };
+  const { entryBytesMax, valueBytesMax } = sizesFrom(d);
   const batchBytesMax = atLeast(d.batchBytesMax, entryBytesMax + KIB);
   const peerFrameBytesMax = atLeast(
     d.peerFrameBytesMax,
@@ -276,6 +286,7 @@ export function limitsFor(keyBytesMax: number, valueBytesMax: number): Limits {
     keyBytesMax,
     valueBytesMax,
     entryBytesMax,
+    earlier: { ...d.earlier, ...sizesFrom(d.earlier) },
     batchBytesMax,
     segmentBytes: atLeast(d.segmentBytes, batchBytesMax + 2 * KIB),
     peerFrameBytesMax,

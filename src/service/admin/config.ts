@@ -7,7 +7,8 @@ import type { ConnectionHandler, Services } from '../clients/client.ts';
 import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
 /** CONFIG GET: the settings of Redis that DKVS has a value for, under Redis's names, because some
- *  tools read them first; the level of reads, and every limit of the node (base/limits.ts). */
+ *  tools read them first; the level of reads, and the limits of the node that apply at the cluster's
+ *  feature level (base/limits.ts). */
 export const get: ConnectionHandler<'router'> = (_connection, services, args) => {
   const patterns: NamePattern[] = [];
   for (const arg of args.slice(2)) {
@@ -36,13 +37,12 @@ function settings({
     ['maxmemory', String(view.figures.dataBytesMax)],
     ['notify-keyspace-events', formatKeyEvents(machine.keyEvents)],
     ['port', String(view.self.port)],
-    ['proto-max-bulk-len', String(limits.entryBytesMax)],
+    ['proto-max-bulk-len', String(limits.valueBytesMax)],
     ...machine.shownSettings,
   ];
-  const own = Object.entries(limits).map(([name, value]): readonly [string, string] => [
-    kebabCase(name),
-    String(value),
-  ]);
+  const own = Object.entries(limits)
+    .filter(([, value]) => typeof value !== 'object')
+    .map(([name, value]): readonly [string, string] => [kebabCase(name), String(value)]);
   return [...redis, ['reads', router.readLevel], ...own];
 }
 

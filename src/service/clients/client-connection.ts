@@ -103,7 +103,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.identity = new Identity(clients.machine, clients.firstAdministrator);
     this.detour = new Detour(clients.view, id);
     this.output = new ClientOutput(stream, clients.stats);
-    this.parser = new RespParser(requestLimits(clients.limits));
+    // The connection may outlast an upgrade, so its parser admits what any level allows.
+    this.parser = new RespParser(requestLimits(clients.fullLimits));
     this.replies = new ReplyQueue(clients.limits);
     this.dispatcher = new Dispatcher(this, clients);
   }
@@ -375,7 +376,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
    *  turn, which may answer many small requests with large replies. */
   private write(reply: Reply): void {
     if (this.state === 'closed') return;
-    const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.limits;
+    this.clients.limitNotices.note(reply);
+    const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.fullLimits;
     // A follower's shared connection is never closed for its unread output. A long reply is replaced by
     // an error, and the follower retries the command once it has read the other replies.
     const lacksRoom = this.capabilities.nowait && this.unsentBytes > clientOutputBytesMax;
@@ -400,7 +402,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private account(): void {
     if (this.state === 'closed') return;
     const waitingBytes = (this.dispatcher.postponed?.bytes ?? 0) + (this.deferred?.bytes ?? 0);
-    const commandBytes = this.parser.heldBytes + waitingBytes + this.transaction.queuedBytes;
+    const commandBytes = this.parser.heldBytes + waitingBytes + this.transaction.heldBytes;
     const bytes = commandBytes + this.subscribed.bytes + this.unsentBytes;
     const charged = this.hasSpoken && bytes < CHARGED_BYTES_MIN ? 0 : bytes;
     if (charged === this.chargedBytes) return;

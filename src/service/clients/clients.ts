@@ -1,6 +1,7 @@
 import { Arena } from '../../base/arena.ts';
 import { assert } from '../../base/assert.ts';
-import type { Limits } from '../../base/limits.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { type Limits, limitsAt } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -25,6 +26,7 @@ import type { ClientStats, NodeParts } from './client.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
 import { type Deferred, DeferredReplies } from './deferred-reply.ts';
+import { LimitNotices } from './limit-notices.ts';
 
 /** The longest time that one turn spends on commands, so that clients never delay the peers. */
 const TURN_MS = 10;
@@ -37,7 +39,9 @@ const NEVER = Number.NEGATIVE_INFINITY;
  * their memory. It also holds the parts of the node that commands use (`NodeParts`).
  */
 export class Clients implements NodeParts {
-  readonly limits: Limits;
+  /** The limits once the cluster has the feature level of this build. */
+  readonly fullLimits: Limits;
+  readonly limitNotices: LimitNotices;
   readonly view: NodeView;
   readonly members: Members;
   /** Holds the records of new commands. */
@@ -71,6 +75,7 @@ export class Clients implements NodeParts {
   readonly firstAdministrator: FirstAdministrator;
   readonly traces: Traces;
   private readonly context: ServiceContext;
+  private readonly earlierLimits: Limits;
   private readonly clock: Clock;
   private readonly deferred = new DeferredReplies<ClientConnection>();
   private readonly memory: ClientLimits;
@@ -104,7 +109,9 @@ export class Clients implements NodeParts {
     this.traces = context.traces;
     this.logins = new Logins(context, () => this.wake());
     this.clock = options.clock;
-    this.limits = options.limits;
+    this.fullLimits = options.limits;
+    this.earlierLimits = limitsAt(options.limits, FIRST_FEATURE_LEVEL);
+    this.limitNotices = new LimitNotices(view, options.log);
     this.view = view;
     this.members = new Members(view);
     this.router = router;
@@ -114,6 +121,13 @@ export class Clients implements NodeParts {
     const { snapshotChunkBytesMax } = options.limits;
     this.backups = new Backups(storage.snapshots, view, snapshotChunkBytesMax, turns);
     this.memory = new ClientLimits(options.limits, options.clock);
+  }
+
+  /** The limits that apply at the cluster's feature level. */
+  get limits(): Limits {
+    return this.view.clusterLevel < LEVEL_WITH.largerCommands
+      ? this.earlierLimits
+      : this.fullLimits;
   }
 
   /** The address that clients connect to. */

@@ -4,7 +4,7 @@ import { hasKey } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
 import type { OuterCommand, RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
-import { needsUpgrade } from './refusals.ts';
+import { needsLargerLimits, needsUpgrade } from './refusals.ts';
 import { Request, type Requester } from './request.ts';
 import { routeOf, routingOf } from './route.ts';
 
@@ -26,7 +26,11 @@ export function newRequest(
 ): Request | ErrorReply {
   const { capabilities, identity } = connection;
   let command = spec.parse(args, services.limits);
-  if (command.kind === 'error') return command;
+  if (command.kind === 'error') {
+    const { fullLimits, limits, view } = services;
+    const fitsLater = limits !== fullLimits && spec.parse(args, fullLimits).kind !== 'error';
+    return fitsLater ? needsLargerLimits(command, view) : command;
+  }
   const level = services.view.clusterLevel;
   const { earlierForm, needsEntry } = definitionOf(command);
   // An older build stops at a command that it doesn't know, also at one in a transaction.

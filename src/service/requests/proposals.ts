@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from '../../base/entry.ts';
 import type { NodeId } from '../../base/ids.ts';
+import { entryBytesMaxAt } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { LogPoint } from '../../base/snapshot.ts';
@@ -60,9 +61,8 @@ export class Proposals {
       return true;
     }
     if (index === 'too-long') {
-      request.answer(
-        tooLong('command', request.record.length, log!.raft.status.limits.entryBytesMax),
-      );
+      const bytesMax = entryBytesMaxAt(log!.raft.status.limits, this.view.clusterLevel);
+      request.answer(tooLong('command', request.record.length, bytesMax));
       return true;
     }
     if (typeof index !== 'number') return false;

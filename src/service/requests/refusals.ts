@@ -1,4 +1,4 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import { error } from '../../base/reply.ts';
 import {
   clusterDown,
@@ -76,6 +76,32 @@ export const catchingUp = ({ self }: NodeView): ErrorReply =>
  * @param what the command or option, in lower case
  */
 export function needsUpgrade(what: string, level: FeatureLevel, view: NodeView): ErrorReply {
+  const steps = stepsToLevel(level, view);
+  if (steps.length === 0) {
+    return tryAgain(
+      `${what.toUpperCase()} needs feature level ${level}, which the cluster will have soon`,
+    );
+  }
+  return needsFeatureLevel(what.toUpperCase(), level, steps);
+}
+
+/** The reply to a command that exceeds a limit which feature level 8 raises far enough.
+ *  @param refusal names the limit that applies now */
+export function needsLargerLimits(refusal: ErrorReply, view: NodeView): ErrorReply {
+  const level = LEVEL_WITH.largerCommands;
+  const steps = stepsToLevel(level, view);
+  return steps.length === 0
+    ? tryAgain(
+        `a command of this size needs feature level ${level}, which the cluster will have soon`,
+      )
+    : {
+        ...refusal,
+        text: `${refusal.text}; feature level ${level} raises it: ${steps.join(', ')}`,
+      };
+}
+
+/** What an operator has to do before the cluster can have this level; empty: nothing. */
+export function stepsToLevel(level: FeatureLevel, view: NodeView): readonly string[] {
   const blockers = view.levelBlockers(level);
   const namesOf = (absent: boolean) =>
     blockers
@@ -83,14 +109,5 @@ export function needsUpgrade(what: string, level: FeatureLevel, view: NodeView):
       .map(({ member }) => member.name)
       .join(', ');
   const [old, absent] = [namesOf(false), namesOf(true)];
-  const steps = [
-    ...(old === '' ? [] : [`upgrade ${old}`]),
-    ...(absent === '' ? [] : [`start ${absent}`]),
-  ];
-  if (steps.length === 0) {
-    return tryAgain(
-      `${what.toUpperCase()} needs feature level ${level}, which the cluster will have soon`,
-    );
-  }
-  return needsFeatureLevel(what.toUpperCase(), level, steps);
+  return [...(old === '' ? [] : [`upgrade ${old}`]), ...(absent === '' ? [] : [`start ${absent}`])];
 }

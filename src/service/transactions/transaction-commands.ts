@@ -8,6 +8,7 @@ import { outcome } from '../../kv/commands/once.ts';
 import {
   transaction as command,
   type Guard,
+  guardsMaxOf,
   keyrev,
   transactionArguments,
   transactionError,
@@ -121,8 +122,8 @@ export const watch: RequestHandler = (connection, services, args) => {
   }
   const watched = transaction.guards.size + args.length - 1;
   const looking =
-    watched > limits.commandKeysMax
-      ? tooManyKeys(watched, limits.commandKeysMax)
+    watched > guardsMaxOf(limits)
+      ? tooManyKeys(watched, guardsMaxOf(limits))
       : keyrev.parse(args, limits);
   if (looking.kind === 'error') return looking;
   const keys = args.slice(1).map((key) => key.slice());

@@ -23,6 +23,9 @@ import { needsUpgrade } from '../requests/refusals.ts';
 const QUEUED = simple('QUEUED');
 const notAllowed = error('ERR Command not allowed inside a transaction');
 
+/** About how much heap a queued argument takes besides its bytes. */
+const ARGUMENT_HEAP_BYTES = 200;
+
 /** The commands that end a transaction. */
 const ENDING: ReadonlySet<string> = new Set(['exec', 'discard', 'quit', 'reset']);
 /**
@@ -83,6 +86,11 @@ export class Transaction {
    * this node leads, or no such command has come.
    */
   elsewhere: ErrorReply | null = null;
+
+  /** The memory that the queue takes. */
+  get heldBytes(): number {
+    return this.isAborted ? 0 : this.queuedBytes + this.queuedArguments * ARGUMENT_HEAP_BYTES;
+  }
 
   /** EXEC, DISCARD and RESET end the transaction, and watching too. */
   end(): void {

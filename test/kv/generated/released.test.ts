@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { defaultLimits } from '../../../src/base/limits.ts';
+import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
 import { amount } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { ScriptGenerator } from '../../lua/generated-scripts.ts';
@@ -25,7 +25,7 @@ const checkout = process.env['DKVS_RELEASED_BUILD'];
 const skip = checkout === undefined && 'DKVS_RELEASED_BUILD is not set';
 const rounds = amount('DKVS_GENERATED_ROUNDS', 8);
 /** The limits on replies and work are those of the release, which has no others. */
-const limits = { ...defaultLimits, allowFlushall: true };
+const limits = { ...limitsAt(defaultLimits, 7), allowFlushall: true };
 
 function compare({ steps }: Scenario, builds: readonly Build[], level: number): void {
   const [now, then] = builds.map((build) => {

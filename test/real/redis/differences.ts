@@ -3,7 +3,7 @@ import { addDecimals, parseDecimal } from '../../../src/base/decimal.ts';
 import { EntryType, sealEntry } from '../../../src/base/entry.ts';
 import type { FeatureLevel } from '../../../src/base/feature-level.ts';
 import { index, term } from '../../../src/base/ids.ts';
-import { defaultLimits } from '../../../src/base/limits.ts';
+import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
 import type { Reply } from '../../../src/base/reply.ts';
 import { encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
@@ -13,7 +13,8 @@ import { machineOfLevel } from '../../kv/snapshots.ts';
 import { type Words, wordBytes } from './generated-commands.ts';
 import { replyEnd } from './redis-server.ts';
 
-const limits = { ...defaultLimits, allowFlushall: true };
+/** The comparison gives Redis the same limit on values. */
+const limits = { ...limitsAt(defaultLimits, 7), allowFlushall: true };
 
 /** Handles requests like a node, without network and log. */
 export class InProcess {

@@ -113,8 +113,8 @@ export const refusedAlone: readonly (readonly [name: string, bytes: string, answ
   ],
   [
     'more arguments than are kept',
-    `*65537\r\n$3\r\nDEL\r\n${'$1\r\nk\r\n'.repeat(65_536)}`,
-    '-ERR too many keys: 65536; the limit is 1024\r\n',
+    `*262145\r\n$3\r\nDEL\r\n${'$1\r\nk\r\n'.repeat(262_144)}`,
+    '-ERR too many keys: 262144; the limit is 65536\r\n',
   ],
   [
     'a value longer than a log entry',

@@ -31,7 +31,7 @@ import { deadlineAfter, type ExpiryFields, ExpiryOptions, NEVER } from './deadli
 const WRITE_UNITS = 2;
 
 /** The defaults of `CommandLimits.commandKeysMax` and `CommandLimits.entryBytesMax`. */
-const AT_ONCE = 'At most 1024 keys and 3 MiB.';
+const AT_ONCE = 'At most 65,536 keys and 12 MiB.';
 
 const severalKeys = {
   keys: ALL_KEYS,

@@ -1,0 +1,118 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
+import type { Reply } from '../../base/reply.ts';
+import type { Log } from '../../platform/log.ts';
+import type { NodeView } from '../../replica/node-view.ts';
+import { stepsToLevel } from '../requests/refusals.ts';
+
+/*
+ * Logs the first refusal for each limit, because some client libraries hide errors from their programs.
+ *
+ * A limit may refuse a command in the parser, in a transaction or deep in a script, and the reply may
+ * come from a session or from the leader. All these ways end where the reply is written, and only its
+ * text survives them. So refusals are recognized there, by their texts.
+ */
+
+interface Kind {
+  /** Matches the part of the error that is logged, which must not contain a client's data. */
+  readonly text: RegExp;
+  readonly advice: string;
+  /** Whether feature level 8 raises the limit. */
+  readonly rises: boolean;
+}
+
+const SPLIT = 'Split the command';
+
+/** By the names of the limits in docs/reference/limits.md. */
+const KINDS: Readonly<Record<string, Kind>> = {
+  keyBytesMax: {
+    text: /key is \d+ bytes; the limit is \d+/,
+    advice: 'Raise --key-bytes-max on all nodes',
+    rises: false,
+  },
+  valueBytesMax: {
+    text: /value[a-z ]* is \d+ bytes; the limit is \d+(?= \(--value)|string exceeds maximum allowed size/,
+    advice: 'Raise --value-bytes-max on all nodes',
+    rises: true,
+  },
+  entryBytesMax: {
+    text: /(?:argument \d+|command|message|script|transaction) (?:is \d+ bytes; the limit is \d+|has more than \d+ bytes)/,
+    advice: `${SPLIT}, or raise --value-bytes-max on all nodes to half of its size`,
+    rises: true,
+  },
+  commandKeysMax: { text: /too many keys: \d+; the limit is \d+/, advice: SPLIT, rises: true },
+  argumentsMax: { text: /too many arguments: \d+; the limit is \d+/, advice: SPLIT, rises: true },
+  transactionCommandsMax: {
+    text: /too many commands in the transaction; the limit is \d+/,
+    advice: 'Split the transaction',
+    rises: false,
+  },
+  stepsMax: {
+    text: /the script takes more than \d+ steps/,
+    advice: 'Raise the limit with CONFIG SET script-steps-max',
+    rises: true,
+  },
+  memoryBytesMax: {
+    text: /the script (?:uses|allocates) more than \d+ bytes/,
+    advice: 'Handle less data in one script',
+    rises: false,
+  },
+  entryWorkMax: {
+    text: /this would keep all nodes busy for too long/,
+    advice: SPLIT,
+    rises: false,
+  },
+  replyBytesMax: {
+    text: /the (?:reply would be|values together are) longer than \d+ bytes/,
+    advice: 'Request fewer elements at once',
+    rises: false,
+  },
+  maxmemory: {
+    text: /command not allowed when used memory > 'maxmemory'/,
+    advice: 'Delete keys, or raise the limit with CONFIG SET maxmemory',
+    rises: false,
+  },
+};
+
+/** A script may return a long error. A limit is named within this many characters. */
+const SEARCHED_CHARS = 256;
+
+export class LimitNotices {
+  private readonly view: NodeView;
+  private readonly log: Log;
+  /** The limits that weren't logged since the start of the node. */
+  private readonly unseen = new Map(Object.entries(KINDS));
+
+  constructor(view: NodeView, log: Log) {
+    this.view = view;
+    this.log = log;
+  }
+
+  /** Called with every reply. The errors of a transaction's commands are items of an array. */
+  note(reply: Reply): void {
+    if (reply.kind === 'error') this.noteError(reply.text);
+    else if (reply.kind === 'array') {
+      for (const item of reply.items) if (item.kind === 'error') this.noteError(item.text);
+    }
+  }
+
+  private noteError(error: string): void {
+    const start = error.slice(0, SEARCHED_CHARS);
+    for (const [limit, kind] of this.unseen) {
+      const found = kind.text.exec(start)?.[0];
+      if (found === undefined) continue;
+      this.unseen.delete(limit);
+      const message =
+        `Refused a command: ${found}. ${this.adviceFor(kind)}. ` +
+        'Further refusals for this limit are not logged';
+      this.log({ level: 'warn', event: 'limit-reached', message, fields: { limit } });
+    }
+  }
+
+  private adviceFor({ advice, rises }: Kind): string {
+    const level = LEVEL_WITH.largerCommands;
+    const steps = rises && this.view.clusterLevel < level ? stepsToLevel(level, this.view) : [];
+    return steps.length === 0
+      ? advice
+      : `Feature level ${level} raises the limit: ${steps.join(', ')}`;
+  }
+}
