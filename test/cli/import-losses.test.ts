@@ -253,7 +253,10 @@ describe('--dry-run', () => {
   for (const [name, [passes, ...objects]] of Object.entries(inputs)) {
     it(`agrees with the import about ${name}`, async () => {
       const input = lines(...objects);
-      const [tried, imported] = [await dryRun(input), await importInto(newKv(), input)];
+      // This node has the limits of the last release.
+      const answer = answerOf(newKv({ entryBytesMax: 3 * 2 ** 20 }));
+      const node: Answer = (args) => (args.length > 65_536 ? '-ERR too many\r\n' : answer(args));
+      const [tried, imported] = [await dryRun(input), await importThrough(node, input)];
       assert.deepEqual([tried.code === 0, imported.code === 0], [passes, passes], imported.err);
     });
   }

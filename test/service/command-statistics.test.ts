@@ -15,8 +15,11 @@ const askAll = (client: SimClient, ...lines: readonly string[]): readonly string
   lines.map((line) => client.ask(...line.split(' ')));
 
 describe('INFO commandstats', () => {
-  const LINE =
-    /^cmdstat_(\S+):calls=(\d+),usec=(\d+),usec_per_call=\d+\.\d\d,rejected_calls=(\d+),failed_calls=(\d+)\r$/gm;
+  const LINE = new RegExp(
+    String.raw`^cmdstat_(\S+):calls=(\d+),usec=(\d+),usec_per_call=\d+\.\d\d,` +
+      String.raw`rejected_calls=(\d+),failed_calls=(\d+)\r$`,
+    'gm',
+  );
   const linesOf = (client: SimClient) => [...client.ask('INFO', 'commandstats').matchAll(LINE)];
   /** Calls, rejected calls and failed calls, by name. */
   const countsOf = (client: SimClient) =>

@@ -119,9 +119,11 @@ describe('dkvs import from a real Redis', { skip }, () => {
         url(login),
       );
       assert.equal(ran.err, '400 keys set\n');
-      // Only the time before the first write can make a measured clock or a TTL inexact.
-      const errorMs = Date.now() - startMs - 300 + 2;
-      for (const lateMs of times) assert.ok(Math.abs(lateMs) <= errorMs, `${lateMs} ms late`);
+      // Measuring a clock or a TTL takes time, but the wait for the cluster must not make a key late.
+      const totalMs = Date.now() - startMs + 2;
+      const errorMs = totalMs - 300;
+      for (const lateMs of times)
+        assert.ok(-totalMs <= lateMs && lateMs <= errorMs, `${lateMs} ms`);
       if (login === '' && aheadMs === 0 && errorMs < 1000) assert.deepEqual([...times], [0]);
     }
   });
