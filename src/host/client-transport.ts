@@ -12,14 +12,17 @@ import type { ClientTls } from './tls/settings.ts';
 /** Node's sockets and clock for the client library. */
 export const nodeTransport: Transport = transportWith(null);
 
-/** @param keepsRunning whether open connections keep the process running; calls always do */
+/**
+ * Creates a transport for the client library.
+ * @param keepsRunning whether open connections keep the process running; pending calls always do
+ */
 export function transportWith(
   tls: TlsPolicy | null,
   login: Login | null = null,
   keepsRunning = true,
 ): Transport {
   return {
-    // It never listens, so there is no error of a listener to log.
+    // A client never listens for connections, so it has no listener errors to log.
     network: new NodeNetwork(() => {}, new SharedLookup(), tls, keepsRunning),
     clock: patientClock,
     idleClock: keepsRunning ? patientClock : idleClock,
@@ -30,8 +33,11 @@ export function transportWith(
   };
 }
 
-/** @param tls `true` trusts the authorities that Node trusts
- *  @throws UsageError if a certificate can't be used */
+/**
+ * Creates the transport for a client's TLS and login options.
+ * @param tls `true` trusts the authorities that Node trusts
+ * @throws UsageError if a certificate can't be used
+ */
 export function transportFor(
   tls: boolean | ClientTls,
   login: Login | null,
@@ -43,10 +49,16 @@ export function transportFor(
   return transportWith(policy, login, keepsRunning);
 }
 
-/** @throws UsageError if a certificate can't be used */
+/**
+ * Creates a transport that uses TLS.
+ * @throws UsageError if a certificate can't be used
+ */
 export const transportWithTls = (tls: ClientTls): Transport => transportWith(policyOf(tls));
 
-/** @throws UsageError if a certificate can't be used */
+/**
+ * Turns a client's TLS options into a policy.
+ * @throws UsageError if a certificate can't be used
+ */
 function policyOf({ mode = 'required', ...identity }: ClientTls): TlsPolicy {
   try {
     return new TlsPolicy({ mode, credentials: new Credentials(identity) });
@@ -55,7 +67,10 @@ function policyOf({ mode = 'required', ...identity }: ClientTls): TlsPolicy {
   }
 }
 
-/** @throws UsageError if a user has no password */
+/**
+ * The login for a user and a password; null if neither is given.
+ * @throws UsageError if a user has no password
+ */
 export function loginOf(user?: string, password?: string | Uint8Array): Login | null {
   if (password !== undefined) return new SecretLogin(user ?? DEFAULT_USER, password);
   if (user === undefined) return null;

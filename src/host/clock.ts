@@ -1,16 +1,14 @@
 import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '../platform/clock.ts';
 
-/** Node treats a longer delay as 1 ms. */
+/** The longest delay that `setTimeout` supports. Node treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /** The time of the event loop when `performance.now()` was 0. */
 const ORIGIN_MS = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 
-/**
- * The shortest timeout that isn't early. The loop's time has whole milliseconds, and a timeout is due
- * when that has grown by its delay.
- */
+/** The shortest `setTimeout` delay that doesn't fire before `atMs`. The event loop counts whole
+ *  milliseconds, and fires a timeout when its own time has advanced by the delay. */
 export function timeoutMs(atMs: number, nowMs: number): number {
   return Math.ceil(atMs) - Math.floor(nowMs);
 }
@@ -65,8 +63,8 @@ class NodeTimer implements Timer {
     return this.keepsRunning ? timeout : timeout.unref();
   }
 
-  /** Waits again if the timeout was early, because the loop's time was old when it was set, or if the
-   *  delay was too long for one timeout. */
+  /** Called when the timeout fires. Waits again if it fired early, because the event loop's time was
+   *  stale when it was set, or because the delay was too long for one timeout. */
   private due(): void {
     if (performance.now() < this.atMs) this.timeout = this.arm();
     else this.callback();

@@ -13,7 +13,8 @@ export class NodeDisk implements Disk {
   private readonly mayChange: MayChange;
   /** The file descriptor of the directory, for syncing its entries. */
   private readonly descriptor: number;
-  /** The unit of free space; null until it is needed. */
+  /** The size of the blocks in which the file system reports free space; null until it is first
+   *  needed. */
   private blockBytes: number | null = null;
 
   /**
@@ -56,8 +57,8 @@ export class NodeDisk implements Disk {
     attempt('rename', from, () => fs.renameSync(this.path(from), this.path(to)));
   }
 
-  /** The space of a file is freed when its last descriptor is closed. For a large file that takes
-   *  tens of milliseconds, so it happens in another thread. */
+  /** Removes a file. Its space is freed when its last descriptor is closed, which takes tens of
+   *  milliseconds for a large file, so the closing happens in another thread. */
   remove(name: string): void {
     this.check('remove', name);
     attempt('remove', name, () => {
@@ -75,7 +76,8 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** Infinite if the file system doesn't know. Some network file systems report no blocks at all. */
+  /** The free space on the disk; Infinity if the file system doesn't know. Some network file systems
+   *  report no blocks at all. */
   freeBytes(): number {
     try {
       const figures = fs.statfsSync(this.directory);
@@ -201,14 +203,15 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** Returns a plain Uint8Array, because `slice` doesn't copy a Buffer, and the layers above rely on
- *  copies. */
+/** Allocates memory without clearing it. The result is a plain Uint8Array, because a Buffer's `slice`
+ *  doesn't copy, and the layers above rely on copies. */
 function uninitialized(length: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafeSlow(length);
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/** Without this error, a write that never makes progress would be repeated forever. */
+/** The error for a write of zero bytes. Without it, a write that never makes progress would be repeated
+ *  forever. */
 function nothingWritten(file: string): DiskError {
   return new DiskError('EIO', 'write', file, 'no byte was written');
 }

@@ -2,8 +2,8 @@ import type net from 'node:net';
 import type { Address, Listener } from '../platform/network.ts';
 import type { SharedLookup } from './lookup.ts';
 
-/** If one address fails with such an error, the node listens at none: clients that try that address would
- *  reach another process. */
+/** If listening at one of a host's addresses fails with one of these errors, the node listens at none.
+ *  Clients that try the failed address would reach another process. */
 const FATAL_CODES = ['EADDRINUSE', 'EACCES'];
 /** For port 0: how many ports are tried until one is free at every address. */
 const ANY_PORT_ATTEMPTS = 10;
@@ -35,7 +35,7 @@ export class NodeListener implements Listener {
     });
   }
 
-  /** The address that it listens at; the first one, if the host name has several. */
+  /** The address that the listener is bound to; the first one, if the host name has several. */
   get address(): Address {
     const bound = this.servers[0]?.address() ?? null;
     if (bound === null || typeof bound === 'string') return this.asked;
@@ -56,7 +56,10 @@ export class NodeListener implements Listener {
     this.finish(error);
   }
 
-  /** @returns null on success, else an error code; then it listens nowhere. */
+  /**
+   * Listens at all of these addresses.
+   * @returns null on success; else an error code, and then no address stays open.
+   */
   private async listenAtAll(hosts: readonly string[]): Promise<string | null> {
     const errors: string[] = [];
     for (const host of hosts) {

@@ -22,7 +22,8 @@ export class SharedLookup {
     this.resolve = resolve;
   }
 
-  /** Every address of a host, each once; `done` gets an error code if it has none. */
+  /** Resolves all addresses of a host, without duplicates. `done` gets an error code if the host has
+   *  none. */
   all(host: string, done: (error: string | null, addresses: readonly string[]) => void): void {
     if (isIP(host) !== 0) {
       done(null, [host]);

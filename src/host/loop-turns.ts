@@ -17,7 +17,7 @@ export class LoopTurns {
     port1.on('message', () => this.callBack()).unref();
   }
 
-  /** Calls back in a later turn of the event loop. The process waits for that. */
+  /** Calls back in a later turn of the event loop, and keeps the process running until then. */
   next(callback: () => void): void {
     if (this.waiting.push(callback) > 1) return;
     this.channel.port1.ref();

@@ -26,8 +26,9 @@ const JOIN_BYTES_MAX = 64 * 1024;
 const KEEP_ALIVE_AFTER_MS = 120_000;
 
 /**
- * `allowHalfOpen`, because a `Stream` can still be written after `onEnd`. `noDelay`, because small
- * writes are already joined here. Keep-alive closes the connection of a client that has vanished.
+ * The options of all sockets. They allow half-open connections, because a `Stream` can still be written
+ * after `onEnd`. They turn off Nagle's algorithm, because small writes are already joined here.
+ * Keep-alive closes the connection of a client that has vanished.
  */
 const socketOptions = {
   allowHalfOpen: true,
@@ -54,7 +55,7 @@ const sharesMemory = process.platform !== 'win32';
 export class NodeNetwork implements Network {
   private readonly onListenerError: (error: Error) => void;
   private readonly names: SharedLookup;
-  /** Null: no connection uses TLS. */
+  /** How connections use TLS; null if none does. */
   private readonly tls: TlsPolicy | null;
   /** Whether open connections keep the process running. */
   readonly keepsRunning: boolean;
@@ -181,7 +182,7 @@ export class NodeNetwork implements Network {
 export class NodeStream implements Stream {
   /** True while a simulated partition drops all bytes of this stream (cut-off-network.ts). */
   isMute = false;
-  /** Set by the network before the first event. */
+  /** Receives the stream's events. The network sets it before the first event. */
   handlers: StreamHandlers | null = null;
   private readonly network: NodeNetwork;
   /** Why the network could not secure the connection. */
@@ -193,7 +194,8 @@ export class NodeStream implements Stream {
   private socket!: net.Socket;
   /** The TCP socket: `socket` itself, or the one underneath TLS. */
   private tcp!: net.Socket;
-  /** Whether it isn't known yet which socket will carry the bytes. */
+  /** Whether writes are held back, because it isn't known yet which socket (plain or TLS) will carry
+   *  them. */
   private isHeld = false;
   /** Whether this side has dialed and the handshake may fail, so that written bytes must wait. */
   private isSecuring = false;
@@ -209,7 +211,8 @@ export class NodeStream implements Stream {
   private endReceived = false;
   private broken = false;
   private refused = false;
-  /** The host's name has no address, or none yet. */
+  /** Whether the host name has not been resolved, because the lookup has failed or is still in
+   *  progress. */
   private isNameUnknown = false;
 
   constructor(network: NodeNetwork, opened: boolean) {
@@ -228,7 +231,8 @@ export class NodeStream implements Stream {
     this.stepTimer = clock.timer(clock.now() + timeoutMs, () => this.destroy());
   }
 
-  /** If a name has several addresses, Node tries the next one after this time. */
+  /** The socket option that says how long Node tries one address of a host name before it tries the
+   *  next. */
   get eachAddress(): { readonly autoSelectFamilyAttemptTimeout: number } {
     return { autoSelectFamilyAttemptTimeout: Math.max(ADDRESS_MS_MIN, Math.ceil(this.stepMs / 4)) };
   }
@@ -243,14 +247,18 @@ export class NodeStream implements Stream {
     socket.on('close', () => this.isHeld && this.onClose());
   }
 
-  /** @param tcp the socket below TLS */
+  /**
+   * Makes the stream use this socket.
+   * @param tcp the socket below TLS
+   */
   attach(socket: net.Socket, tcp: net.Socket = socket): void {
     this.socket = socket;
     this.tcp = tcp;
     this.isHeld = false;
     this.letEnd();
     this.isSecuring = socket !== tcp && !this.opened;
-    // After a failed handshake, another socket may have taken the place of this one.
+    // Events of this socket are ignored once another socket has replaced it, as after a failed TLS
+    // handshake.
     const mine = () => this.socket === socket;
     socket.on(tcp === socket ? 'connect' : 'secureConnect', () => mine() && this.onConnect());
     socket.on('data', (chunk) => this.onData(chunk));
@@ -258,13 +266,14 @@ export class NodeStream implements Stream {
     socket.on('drain', () => this.handlers?.onDrain());
     socket.on('error', (error) => mine() && this.onError(error));
     socket.on('close', () => mine() && this.onClose());
-    // A socket starts to read when it gets a listener for data. With the shared buffer there is none.
+    // Reading must be started explicitly. A socket normally starts when it gets a data listener, but one
+    // that reads into the shared buffer has none.
     if (this.isPaused) socket.pause();
     else socket.resume();
     this.release();
   }
 
-  /** Lets the process end, if connections don't keep it running. */
+  /** Unrefs the socket, unless connections are meant to keep the process running. */
   private letEnd(): void {
     if (!this.network.keepsRunning) this.tcp.unref();
   }
@@ -355,7 +364,8 @@ export class NodeStream implements Stream {
       for (const bytes of pending) socket.write(bytes);
       socket.uncork();
     }
-    // Node reports no drain if the system has taken all bytes during `write`.
+    // Node emits no drain event if the system has taken all bytes during `write`, so the stream reports
+    // the drain itself.
     if (pendingBytes >= socket.writableHighWaterMark && !socket.writableNeedDrain) {
       process.nextTick(() => this.broken || this.handlers?.onDrain());
     }
@@ -377,7 +387,8 @@ export class NodeStream implements Stream {
 
   /** Receives data from a socket that doesn't read into the shared buffer. */
   private onData(chunk: Buffer): void {
-    // A plain Uint8Array over the same memory: `slice` of a Buffer would not copy.
+    // Wrap the chunk in a plain Uint8Array over the same memory, because the handlers rely on `slice` to
+    // copy, and a Buffer's `slice` doesn't.
     this.onLent(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
   }
 

@@ -3,16 +3,14 @@ import type { Passwords } from '../platform/passwords.ts';
 
 /** The cost of scrypt: N = 2^15, r = 8, p = 1. One hash takes 32 MiB and about 0.1 s. */
 const COST = 15;
-/** The highest cost that is accepted in a hash from another build or from a client. */
+/** The highest scrypt cost that is accepted in a password hash from another build or from a client. */
 const COST_MAX = 17;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 const FORM = /^scrypt\$(\d{2})\$([0-9a-f]{32})\$[0-9a-f]{64}$/;
 
-/**
- * scrypt, as `scrypt$cost$salt$hash`. It runs in libuv's threads, which also write the log. So only one
- * password is hashed at a time.
- */
+/** Hashes passwords with scrypt, in the format `scrypt$cost$salt$hash`. Hashing runs in libuv's threads,
+ *  which also write the log, so only one password is hashed at a time. */
 export class NodePasswords implements Passwords {
   private last: Promise<void> = Promise.resolve();
 

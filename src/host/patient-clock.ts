@@ -6,10 +6,11 @@ import { NodeClock } from './clock.ts';
  * Shorter pauses go unnoticed, so the interval must be well below every timeout of the client.
  */
 const LOOK_MS = 50;
-/** A timer that is later than this shows a pause. An idle process runs its timers with less delay. */
+/** A timer that is late by more than this shows that the process was paused. An idle process runs its
+ *  timers with less delay. */
 const PUNCTUAL_MS = 10;
-/** A longer pause means that the machine was suspended or the process stopped. Such a pause does count
- *  towards timeouts. */
+/** A pause longer than this means that the machine was suspended or the process stopped. Such a pause
+ *  does count towards timeouts. */
 const HELD_UP_MS_MAX = 60_000;
 
 /**
@@ -51,11 +52,12 @@ export class PatientClock implements Clock {
       isPending = false;
     };
     const arm = () => this.real.timer(atMs + this.heldUpMs, due);
-    // The event loop first reads the input that is waiting, because a reply may cancel the timer.
+    // Before the timer fires, the event loop reads any waiting input, because a reply may cancel the
+    // timer.
     const due = () =>
       setImmediate(() => {
         if (!isPending) return;
-        // The clock may have stood still since the timer was armed.
+        // Wait again if a pause has stopped this clock since the timer was armed.
         if (this.now() < atMs) timer = arm();
         else {
           end();
@@ -84,7 +86,7 @@ export class PatientClock implements Clock {
       this.lookAtMs = Number.POSITIVE_INFINITY;
       if (this.pending > 0) this.lookLater();
     };
-    // This timer doesn't keep the process running.
+    // The timer that checks for pauses doesn't keep the process running.
     setTimeout(look, LOOK_MS).unref();
   }
 }

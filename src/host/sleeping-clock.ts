@@ -1,6 +1,6 @@
 import { uptime } from 'node:os';
 
-/** The error of `uptime`, which counts whole seconds on some systems. */
+/** How inexact `uptime` may be, in ms. On some systems it counts whole seconds. */
 const UPTIME_ERROR_MS = process.platform === 'linux' ? 10 : 1000;
 
 /**

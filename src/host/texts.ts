@@ -1,6 +1,6 @@
 const UNITS = ['bytes', 'kB', 'MB', 'GB', 'TB'];
 
-/** "512 bytes", "1.2 MB". */
+/** Formats a size for people, as in "512 bytes" or "1.2 MB". */
 export function bytesText(bytes: number): string {
   let value = bytes;
   let unit = 0;
@@ -11,11 +11,11 @@ export function bytesText(bytes: number): string {
   return `${unit === 0 ? value : value.toFixed(value < 10 ? 1 : 0)} ${UNITS[unit]}`;
 }
 
-/** "1 key", "2 keys". */
+/** Formats a count with its noun in singular or plural, as in "1 key" or "2 keys". */
 export const counted = (count: number, what: string, several: string = `${what}s`): string =>
   `${count} ${count === 1 ? what : several}`;
 
-/** "n1, n2 and n3" */
+/** Joins items for a sentence, as in "n1, n2 and n3". */
 export const listed = (items: readonly string[]): string =>
   items.join(', ').replace(/, ([^,]*)$/, ' and $1');
 

@@ -16,10 +16,8 @@ const undefinedGlobal = nativeFunction('__index', ({ machine, args: [, name] }) 
   throw machine.error(`Script attempted to access nonexistent global variable '${String(name)}'`);
 });
 
-/**
- * Global variables for any number of runs: the libraries and `extra`. Scripts can neither
- * change them nor read undefined ones, as in Redis.
- */
+/** Creates the global variables, which any number of runs can share: the libraries and `extra`. As in
+ *  Redis, scripts can neither change globals nor read undefined ones. */
 export function createEnvironment(
   extra: Readonly<Record<string, LuaValue>>,
   edition: Edition,
@@ -40,7 +38,7 @@ export function createEnvironment(
   globals.metatable = LuaTable.of({ __index: undefinedGlobal });
   globals.metatable.isReadonly = true;
   globals.isReadonly = true;
-  // Lets scripts write `text:len()`.
+  // The metatable of strings, which lets scripts call string functions as methods, as in `text:len()`.
   const stringMetatable = LuaTable.of({ __index: stringLibraries[edition] });
   stringMetatable.isReadonly = true;
   return { globals, stringMetatable };

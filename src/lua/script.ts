@@ -20,7 +20,7 @@ import { parse } from './syntax/parser.ts';
 export interface Script {
   readonly kind: 'script';
   readonly main: LuaFunction;
-  /** About how much memory it takes; the same on every node. */
+  /** An estimate of the memory that the compiled script takes. It is the same on every node. */
   readonly heapBytes: number;
 }
 
@@ -37,7 +37,10 @@ export type Outcome =
   /** The script exceeded a limit. */
   | { readonly kind: 'stopped'; readonly reason: string; readonly line: number };
 
-/** @param source a byte string */
+/**
+ * Compiles a script.
+ * @param source a byte string
+ */
 export function compile(
   source: string,
   edition: Edition = NEWEST_EDITION,
@@ -51,7 +54,10 @@ export function compile(
   }
 }
 
-/** @param machine each run needs a new machine */
+/**
+ * Runs a compiled script.
+ * @param machine each run needs a new machine
+ */
 export function run(script: Script, machine: Machine): Outcome {
   try {
     return { kind: 'returned', values: script.main(machine, []) };

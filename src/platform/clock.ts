@@ -17,6 +17,6 @@ export interface Clock {
 }
 
 export interface Timer {
-  /** Does nothing if the timer has already fired. */
+  /** Cancels the timer. Does nothing if it has already fired. */
   cancel(): void;
 }

@@ -16,7 +16,7 @@ export interface Disk {
   open(name: string): DiskFile;
   /** Creates an empty file, or empties an existing one. */
   create(name: string): DiskFile;
-  /** Replaces `to` if it exists. */
+  /** Renames a file, and replaces `to` if that exists. */
   rename(from: string, to: string): void;
   remove(name: string): void;
   /** Like `remove`, but does nothing if the file doesn't exist. */
@@ -31,9 +31,9 @@ export interface DiskFile {
   readonly name: string;
   size(): number;
   /**
-   * Returns fewer bytes only at the end of the file.
-   * @param into a buffer to reuse, if it is at least `length` long: allocating memory for a whole log
-   *   takes as long as reading it. The result is then a part of it.
+   * Reads a range of the file. Returns fewer bytes only at the end of the file.
+   * @param into a buffer to reuse, if it is at least `length` long. The result is then a part of it. This
+   *   saves time: allocating memory for a whole log takes as long as reading it.
    */
   readSync(offset: number, length: number, into?: Uint8Array): Uint8Array;
   /** Writes all bytes. If `offset` is beyond the end of the file, the gap becomes zeros. */
@@ -53,7 +53,8 @@ export interface DiskFile {
 
 export type DiskDone = (error: DiskError | null) => void;
 
-/** `code` is that of the operating system (EIO, ENOSPC, …), or `ROT` for corrupt data. */
+/** A failed disk operation. `code` is the operating system's error code (EIO, ENOSPC, …), or `ROT` for
+ *  corrupt data. */
 export class DiskError extends Error {
   override readonly name = 'DiskError';
   readonly code: string;
@@ -73,7 +74,10 @@ export class DiskError extends Error {
   }
 }
 
-/** Null if the file doesn't exist. @throws DiskError */
+/**
+ * Opens a file; returns null if it doesn't exist.
+ * @throws DiskError
+ */
 export function openIfThere(disk: Disk, name: string): DiskFile | null {
   try {
     return disk.open(name);

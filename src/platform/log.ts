@@ -15,9 +15,11 @@ export interface LogLine {
 
 /** The subject of a line, and the state that it reports. */
 export interface News {
-  /** "peer n2", "disk", … Use few different subjects, because the state of each is kept in memory. */
+  /** The subject of the log line, such as "peer n2" or "disk". Use few different subjects, because the
+   *  state of each is kept in memory. */
   readonly about: string;
-  /** "connected", "full", … A line is new if this has changed. */
+  /** The subject's state, such as "connected" or "full". A line counts as new if the state has
+   *  changed. */
   readonly state: string;
   /** If present, the line is only printed if the state lasts this long. */
   readonly afterMs?: number;

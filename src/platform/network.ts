@@ -30,7 +30,8 @@ export const formatAddress = ({ host, port }: Address): string =>
 export type Accept = (stream: Stream, remote: Address) => StreamHandlers;
 
 export interface Listener {
-  /** The actual address: port 0 is replaced by the chosen port. Valid once `done` was called. */
+  /** The address that the listener is bound to, with the chosen port in place of port 0. Valid once
+   *  listening has succeeded. */
   readonly address: Address;
   /** Stops accepting connections. Open streams stay open. */
   close(): void;
@@ -38,14 +39,15 @@ export interface Listener {
 
 export interface StreamHandlers {
   onOpen(): void;
-  /** The bytes are only valid until this returns. Copy them to keep them. */
+  /** Called when bytes arrive. They are only valid until this returns, so a handler that keeps them must
+   *  copy them. */
   onBytes(chunk: Uint8Array): void;
   /** Called when the other side has finished sending. This side may still write. */
   onEnd(): void;
-  /** `bufferedBytes` was above 16 KiB and is 0 again, so more can be written. */
+  /** Called when the send buffer was above 16 KiB and is empty again, so more can be written. */
   onDrain(): void;
-  /** Called exactly once, last. `isNameUnknown`: the host name has no address. `tlsTrouble`: the host was
-   *  reached, but the connection couldn't be secured. */
+  /** Called exactly once, as the last event of a stream. `isNameUnknown`: the host name has no address.
+   *  `tlsTrouble`: the host was reached, but the connection couldn't be secured. */
   onClose(reason: CloseReason, isNameUnknown?: boolean, tlsTrouble?: TlsTrouble | null): void;
 }
 

@@ -1,9 +1,9 @@
 /** Figures about the process of a node, for INFO. */
 export interface HostFigures {
   readonly processId: number;
-  /** For example "Linux 6.1.0 x64". */
+  /** The operating system, for example "Linux 6.1.0 x64". */
   readonly system: string;
-  /** For example "node v24.1.0". */
+  /** The JavaScript runtime, for example "node v24.1.0". */
   readonly runtime: string;
   /** How large the JavaScript heap may become. */
   readonly heapBytesMax: number;

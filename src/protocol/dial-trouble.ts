@@ -1,13 +1,13 @@
 import type { TlsTrouble } from '../platform/network.ts';
 
-/** Why a node can't be reached, as the host that has dialed it sees it. */
+/** Why a node can't be reached, from the point of view of the host that has dialed it. */
 export type DialTrouble =
   | 'refused'
   | 'unreachable'
   | 'unresolved'
   /** The connection was lost. */
   | 'lost'
-  /** The connection is open, but nothing is answered. */
+  /** The connection is open, but the node doesn't answer. */
   | 'silent'
   /** Only connections with a certificate are accepted. */
   | 'certificate-needed'

@@ -38,7 +38,7 @@ export function reasonIn(text: string): string {
   return reason.slice(0, reason.length - end.length);
 }
 
-/** The node that leads, `host:port`, in a REDIRECT or MOVED. */
+/** The leader's address, as `host:port`, in a REDIRECT or MOVED error. */
 export const leaderIn = (text: string): string => text.slice(text.lastIndexOf(' ') + 1);
 
 /** Codes that promise that the command was not applied, and never will be. */
@@ -50,7 +50,7 @@ export const NOT_APPLIED_CODES: ReadonlySet<string> = new Set([
   'NOTAPPLIED',
 ]);
 
-// Why a node closes a new connection.
+// The errors with which a node closes a new connection.
 
 export const TOO_MANY_CLIENTS = 'ERR max number of clients reached';
 /** The answer to a client without TLS, in plain text. */
@@ -62,21 +62,30 @@ export const CERTIFICATE_NEEDED =
 /** The answer to a client at the port for members. */
 export const MEMBERS_ONLY = 'ERR this port is for members of the cluster: use the port for clients';
 
-// What happened to a command. The first four mean that this node didn't append it.
+// The errors that tell the outcome of a command. REDIRECT, MOVED, CLUSTERDOWN and TRYAGAIN mean that this
+// node didn't append it.
 
-/** Another node leads. For typed commands and clients that sent `CLIENT CAPA redirect`. */
+/** The error that sends a client to the leader, for typed commands and for clients that sent `CLIENT CAPA
+ *  redirect`. */
 export const redirect = (host: string, port: number): ErrorReply =>
   error(`REDIRECT ${host}:${port}`);
 
-/** Another node leads. For all other Redis clients. */
+/** The error that sends a client to the leader, in Redis Cluster's form, for clients that don't
+ *  understand REDIRECT. */
 export const moved = (slot: number, host: string, port: number): ErrorReply =>
   error(`MOVED ${slot} ${host}:${port}`);
 
-/** No leader can commit. @param reason as in "no leader was elected within 1000 ms" */
+/**
+ * The error for when no leader can commit.
+ * @param reason as in "no leader was elected within 1000 ms"
+ */
 export const clusterDown = (reason: string): ErrorReply =>
   error(`CLUSTERDOWN ${reason}${NOTHING_APPLIED}`);
 
-/** Overload. @param reason as in "too many requests wait for their commit" */
+/**
+ * The error for a temporary refusal, such as overload.
+ * @param reason as in "too many requests wait for their commit"
+ */
 export const tryAgain = (reason: string): ErrorReply =>
   error(`TRYAGAIN ${reason}${NOTHING_APPLIED}`);
 
@@ -111,7 +120,10 @@ export const helloNeedsLogin: ErrorReply = error(
 export const badClientName: ErrorReply = error(
   'ERR Client names cannot contain spaces, newlines or special characters.',
 );
-/** @param option "lib-name", "lib-ver" */
+/**
+ * The error for an invalid text in CLIENT SETINFO.
+ * @param option "lib-name" or "lib-ver"
+ */
 export const badLibraryText = (option: string): ErrorReply =>
   error(`ERR ${option} cannot contain spaces, newlines or special characters.`);
 export const unrecognizedOption = (option: Uint8Array): ErrorReply =>
@@ -178,14 +190,18 @@ export const badIndex: ErrorReply = error('ERR index is not an integer or out of
 export const pointElsewhere: ErrorReply = error(
   "ERR this connection's last command was forwarded to another node: ask the leader",
 );
-/** @param detail of the operating system */
+/**
+ * The error for a backup whose snapshot can't be read.
+ * @param detail the operating system's message
+ */
 export const unreadableBackup = (detail: string): ErrorReply =>
   error(`ERR the snapshot can't be read: ${detail}`);
 
 const NAME_SHOWN_MAX = 128;
 const ARGS_SHOWN_MAX = 128;
 
-/** Exactly Redis's text, with the space at its end and the same length limits. */
+/** The error for an unknown command. It is exactly Redis's text, with the space at its end and the same
+ *  length limits. */
 export function unknownCommand(args: readonly Uint8Array[]): ErrorReply {
   let shown = '';
   for (let i = 1; i < args.length && shown.length < ARGS_SHOWN_MAX; i++) {
@@ -195,29 +211,35 @@ export function unknownCommand(args: readonly Uint8Array[]): ErrorReply {
   return error(`ERR unknown command '${name}', with args beginning with: ${shown}`);
 }
 
-/** It begins as Redis's error for an unknown command, by which clients detect a missing feature. */
+/** The error for a Redis command that DKVS leaves out. It begins like Redis's error for an unknown
+ *  command, by which clients detect a missing feature. */
 export const leftOutCommand = (name: string, reason: string): ErrorReply =>
   error(`ERR unknown command '${name}': ${reason}`);
 
-/** Whether a node doesn't have the command, because it has an older build.
- *  @param name in capitals; absent: any command */
+/**
+ * Whether an error says that the node doesn't know a command, as happens with an older build.
+ * @param name in capitals; absent: any command
+ */
 export const isUnknownCommand = (text: string, name = ''): boolean =>
   text.toUpperCase().startsWith(`ERR UNKNOWN COMMAND '${name}`);
 
 const isUnknownSubcommand = (text: string): boolean => text.startsWith('ERR unknown subcommand');
 
-/** Whether the command was typed wrong. */
+/** Whether an error says that the command was typed wrong. */
 export const isUsageError = (text: string): boolean =>
   isUnknownCommand(text) ||
   isUnknownSubcommand(text) ||
   isWrongArity(text) ||
   text.startsWith(syntaxError.text);
 
-/** The same error without the arguments, which may contain a password. */
+/** Removes the arguments from an "unknown command" error, because they may contain a password. */
 export const withoutArguments = (unknownCommandText: string): string =>
   unknownCommandText.replace(/, with args beginning with: .*$/s, '');
 
-/** @param steps that give the cluster this level: "upgrade n1", "start n2" */
+/**
+ * The error for a command that needs a higher feature level.
+ * @param steps what gives the cluster this level, as in "upgrade n1" or "start n2"
+ */
 export const needsFeatureLevel = (
   what: string,
   level: number,
@@ -238,14 +260,14 @@ export const unknownSubcommand = (command: string, subcommand: Uint8Array): Erro
       `Try ${command.toUpperCase()} HELP.`,
   );
 
-/** What Redis answers if some of its subcommands have too many arguments. */
+/** The error that Redis gives for some subcommands if they have too many arguments. */
 export const subcommandUsage = ([command, subcommand]: readonly Uint8Array[]): ErrorReply =>
   error(
     `ERR unknown subcommand or wrong number of arguments for '${byteString(subcommand!)}'. ` +
       `Try ${byteString(command!).toUpperCase()} HELP.`,
   );
 
-/** Redis has the subcommand, DKVS doesn't. */
+/** The error for a subcommand that Redis has and DKVS doesn't. */
 export const unsupportedSubcommand = (
   command: string,
   subcommand: Uint8Array,
@@ -256,13 +278,20 @@ export const unsupportedSubcommand = (
       (reason && `: ${reason}`),
   );
 
-/** @param mode the command before it, as in "MULTI" @param remedy what to do next */
+/**
+ * The error for a command that isn't run because an earlier one was rejected.
+ * @param mode the earlier command, as in "MULTI"
+ * @param remedy what to do next
+ */
 export const notRun = (mode: string, remedy: string): ErrorReply =>
   error(`ERR not run, because the ${mode} before it was rejected: ${remedy}`);
 export const transactionAborted: ErrorReply = error(
   'EXECABORT Transaction discarded because of previous errors.',
 );
-/** EXEC itself was refused. @param why its own error */
+/**
+ * The error for a transaction whose EXEC was itself refused.
+ * @param why the error of EXEC
+ */
 export const transactionRefused = (why: ErrorReply): ErrorReply =>
   error(`EXECABORT Transaction discarded because of: ${why.text.replace(/^ERR /, '')}`);
 /** CLIENT TRACKING is accepted only with OPTIN: then a client asks before it caches a key, and DKVS can
@@ -282,7 +311,8 @@ export interface ProtocolError {
   readonly protocolError: string;
 }
 
-/** The first four texts are Redis's. Redis ignores a missing CR LF; DKVS closes the connection. */
+/** The texts of protocol errors. The first four are Redis's. Redis ignores a missing CR LF; DKVS closes
+ *  the connection. */
 export const protocolErrors = {
   multibulkLength: 'ERR Protocol error: invalid multibulk length',
   bulkLength: 'ERR Protocol error: invalid bulk length',
@@ -290,7 +320,7 @@ export const protocolErrors = {
   expectedBulk: (byte: number): string =>
     `ERR Protocol error: expected '$', got '${printable(Uint8Array.of(byte), 1)}'`,
   bulkEnd: 'ERR Protocol error: expected CR LF after a bulk string',
-  /** HTTP: a browser may have been tricked into sending commands. */
+  /** An HTTP request gets no reply, because a browser may have been tricked into sending commands. */
   otherProtocol: '',
 } as const;
 

@@ -16,7 +16,8 @@ export interface Explanation {
   readonly leader: string;
   /** The index of the command's log entry. */
   readonly index: number;
-  /** From the arrival at the leader until the reply was written to the client's connection. */
+  /** The time from the command's arrival at the leader until its reply was written to the client's
+   *  connection, in µs. */
   readonly totalUs: number;
   /** The size of the entry in the log. */
   readonly bytes: number;
@@ -27,12 +28,13 @@ export interface Explanation {
   readonly messages: number;
   /** The number of fsyncs of this entry that finished before the reply, as far as the leader knows. */
   readonly fsyncs: number;
-  /** The members that weren't known to have it on disk when the reply was written. */
+  /** The members that weren't known to have the entry on disk when the reply was written. */
   readonly unconfirmed: readonly string[];
   /** The number of entries that the leader wrote together with this one, including it. They shared the
    *  messages and fsyncs. */
   readonly batch: number;
-  /** The steps that the client waited for, in their order, and then the others, by node. */
+  /** First the steps that the client waited for, in their order, and then the steps that ran in parallel,
+   *  by node. */
   readonly steps: readonly ExplainedStep[];
 }
 
@@ -56,18 +58,17 @@ export interface ExplainedStep {
   readonly counts: boolean;
 }
 
-/** What the node did, or what happened on the way to it. */
+/** The description of each kind of step in an explanation. */
 export const stepTexts = {
   /** On the leader, the wait for room in the log. On a disk, the wait for the previous write. */
   queued: 'waited for its turn',
   appended: 'added it to the log',
   disk: 'wrote and synced it to disk',
-  /**
-   * `node` is the receiver: a follower, and then the leader. Only the sum of both ways is known, so
-   * both get half of it.
-   */
+  /** The time of a message on the network. `node` is the receiver: a follower, and then the leader. Only
+   *  the round trip is known, so each direction gets half of it. */
   network: 'on the network',
-  /** Network and disk together: the follower has an older build, which doesn't report its times. */
+  /** Network and disk time as one step, for a follower with an older build that doesn't report its
+   *  times. */
   follower: 'received it, and synced it to disk',
   /** A majority had the entry on disk, and the leader was finishing earlier work. */
   quorum: 'committed it',

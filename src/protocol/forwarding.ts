@@ -26,7 +26,8 @@ export function forwardProofs(
   return secrets.map((its) => hmacSha256(its, text));
 }
 
-/** Whether both nodes know one secret. */
+/** Whether one of the sender's proofs matches an expected one, which shows that both nodes know the same
+ *  secret. */
 export const provesMember = (
   expected: readonly Uint8Array[],
   proofs: readonly Uint8Array[],

@@ -16,7 +16,7 @@ export interface NoLeader {
 
 /**
  * The CLUSTERDOWN error: a sentence for people, with `why` as details for clients that ask for them.
- * @param end what became of the command, or what to do
+ * @param end the end of the sentence, which says what became of the command, or what to do
  */
 export const noLeaderError = (why: NoLeader, end: string): ErrorReply =>
   error(`CLUSTERDOWN ${noLeaderText(why)}${end}`, why);

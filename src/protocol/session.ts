@@ -7,13 +7,14 @@ const IDLE_MS = 5 * 60_000;
 
 /** One session in the cluster (kv/sessions/sessions.ts). It numbers the writes of a sender. */
 export class Session {
-  /** Hexadecimal digits. */
+  /** The session's id, in hexadecimal digits. */
   readonly id: string;
   usedAtMs: number;
   private lastSequence = 0;
-  /** Every write up to this one has ended. */
+  /** The sequence number up to which all writes have their outcome, so that the cluster may forget their
+   *  replies. */
   acknowledged = 0;
-  /** Later writes that have ended. */
+  /** The sequence numbers above `acknowledged` whose writes have their outcome. */
   private readonly ended: Set<number> = new Set();
 
   constructor(id: string, nowMs: number) {
@@ -21,7 +22,8 @@ export class Session {
     this.usedAtMs = nowMs;
   }
 
-  /** Whether the cluster certainly knows the session, or accepts its id. */
+  /** Whether the session can still be used: the cluster certainly remembers it, or will still accept its
+   *  id as new. */
   isUsable(nowMs: number): boolean {
     return nowMs - this.usedAtMs < (this.lastSequence === 0 ? NEW_ID_MS : IDLE_MS);
   }

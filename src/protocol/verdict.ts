@@ -16,7 +16,10 @@ import type { RespValue } from './resp/reply-reader.ts';
 /** The RESP attribute `result: true`. */
 export const RESULT_MARK: Uint8Array = bytesOf('|1\r\n$6\r\nresult\r\n#t\r\n');
 
-/** The code by which a reply may be a verdict; empty for every result, even an error. All code that
- *  retries, redirects or doubts a command must ask here. */
+/**
+ * The error code of a reply that may be a verdict of the cluster; empty for a command's own result, even
+ * if that is an error. All code that retries or redirects a command, or treats its outcome as unknown,
+ * must use this function.
+ */
 export const verdictCode = (reply: Reply | RespValue): string =>
   reply.kind === 'error' && reply.isResult !== true ? errorCode(reply.text) : '';

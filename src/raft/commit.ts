@@ -10,7 +10,7 @@ import type { RaftState } from './state.ts';
 
 /** Called whenever more entries have become durable, on the leader or on a follower (§5.3, §5.4.2). */
 export function advanceCommit(state: RaftState): void {
-  // The leader's own copy counts only as far as it is on disk.
+  // The leader counts its own copy of an entry only once that entry is on its disk.
   const index = state.quorum.reached(state.durability.stableIndex, heldBy) as Index;
   if (index <= state.commitIndex) return;
   // §5.4.2, Figure 8: a later leader may still overwrite an entry of an earlier term that a majority
@@ -25,17 +25,20 @@ export function advanceCommit(state: RaftState): void {
 
 const heldBy = ({ countedIndex }: Progress): Index => countedIndex;
 
-/** The leader no longer counts these entries as uncommitted, so it has room for more (L8). */
+/** Subtracts newly committed entries from the leader's uncommitted bytes, which makes room for more
+ *  proposals (L8). */
 function releaseUncommitted(state: RaftState, commitIndex: Index): void {
   let index = Math.max(state.commitIndex + 1, state.termStart) as Index;
-  // These entries are all in memory: a leader keeps those of its own term until they are committed.
+  // The newly committed entries are all in memory, because a leader keeps the entries of its own term
+  // until they are committed.
   for (; index <= commitIndex; index = indexPlus(index, 1)) {
     state.uncommittedBytes -= state.log.entryAt(index).record.length;
   }
   assert(state.uncommittedBytes >= 0, () => `uncommitted: ${state.uncommittedBytes} bytes`);
 }
 
-/** Everything up to `index` is committed. A follower learns it from its leader or from a snapshot. */
+/** Marks all entries up to `index` as committed. A follower learns that index from its leader or from a
+ *  snapshot. */
 export function commitTo(state: RaftState, index: Index): void {
   assert(
     index > state.commitIndex && index <= state.log.lastIndex,

@@ -28,8 +28,10 @@ export function whole(configuration: Configuration): Whole {
   };
 }
 
-/** The new member is a learner, with an id that no member ever had.
- *  @param replaces the voter that leaves when the new member gets its vote; null: none */
+/**
+ * Returns the configuration with a new member, as a learner and with an id that no member ever had.
+ * @param replaces the voter that leaves when the new member gets its vote; null: none
+ */
 export function withLearner(
   configuration: Configuration,
   member: NewMember,

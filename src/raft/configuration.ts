@@ -8,9 +8,9 @@ export interface Member {
   readonly id: NodeId;
   readonly name: string;
   readonly host: string;
-  /** Where clients connect. */
+  /** The port on which the member accepts clients. */
   readonly port: number;
-  /** Where peers connect. */
+  /** The port on which the member accepts the other members. */
   readonly peerPort: number;
 }
 
@@ -28,7 +28,7 @@ export interface Configuration {
   /** All voters and learners, sorted by id. */
   readonly members: readonly Member[];
   readonly voters?: readonly NodeId[];
-  /** The voters before the change that is in progress. */
+  /** The voters before the membership change that is in progress. */
   readonly outgoing?: readonly NodeId[];
   /** The highest id that a member ever had. */
   readonly lastId?: NodeId;
@@ -70,7 +70,8 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return out.copy();
 }
 
-/** Null if the bytes are no configuration, or one of a version that this build doesn't know. */
+/** Decodes a configuration. Returns null if the bytes are malformed, or have a version that this build
+ *  doesn't know. */
 export function decodeConfiguration(payload: Uint8Array): Configuration | null {
   const read = new ByteReader(payload);
   const version = read.u8();

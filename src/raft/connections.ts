@@ -5,7 +5,8 @@ import type { RaftState } from './state.ts';
 // How the core reacts when a connection to a peer opens or a peer's process ends. Raft is correct without
 // these events, but recovers sooner with them than after a timeout.
 
-/** The connection to the peer is open, and the peer has said how often it has been started. */
+/** Called when the connection to a peer has opened, and the peer has reported its incarnation (how often
+ *  it has been started). */
 export function peerConnected(
   state: RaftState,
   nowMs: number,
@@ -24,8 +25,9 @@ export function peerConnected(
     if (incarnation !== progress.incarnation) progress.standing = 'unheard';
     repeatCampaign(state, peer);
   } else if (incarnation === progress.incarnation) {
-    // Messages in flight may be lost with the old connection, so what follows matchIndex is sent again. A
-    // probe continues at its nextIndex: matchIndex may still be 0, although thousands of entries agree.
+    // Messages in flight may have been lost with the old connection, so the entries after matchIndex are
+    // sent again. If the leader is still probing for where the logs agree, it continues at nextIndex:
+    // matchIndex may still be 0, although thousands of entries agree.
     const { matchIndex, nextIndex } = progress;
     const isGuess = progress.state === 'probe';
     progress.becomeProbe(isGuess ? nextIndex : indexPlus(matchIndex, 1));
@@ -44,7 +46,7 @@ export function peerProcessGone(
   incarnation: Incarnation,
 ): void {
   if (state.role !== 'follower' || peer !== state.leaderId) return;
-  // Ignore the news if it is about an earlier process than the one that leads now.
+  // Ignore the event if the process that ended is older than the leader's current process.
   if (incarnation < state.leaderIncarnation) return;
   loseLeader(state, nowMs);
 }

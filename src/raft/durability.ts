@@ -16,9 +16,10 @@ import type { RaftLog } from './log.ts';
 /** A request to the disk that is in progress. */
 interface Pending {
   readonly sequence: WalSequence;
-  /** The hard state that is durable once this request is. */
+  /** The hard state (term and vote) that will be on disk when this request completes. */
   readonly hardState: HardState;
-  /** The log is durable up to here once this request is. A truncation or a reset lowers it. */
+  /** The last log index that will be on disk when this request completes. A truncation or a reset lowers
+   *  it. */
   lastIndex: Index;
   readonly sinceMs: number;
 }
@@ -44,9 +45,11 @@ export class Durability {
   private handed: HardState;
   /** Entries up to here have been handed to the disk. Invariant: stableIndex <= handedIndex. */
   private handedIndex: Index;
-  /** The next request must first truncate the log from here on; 0 if not. */
+  /** The index from which the next disk request must first truncate the log; 0 if no truncation is
+   *  pending. */
   private truncateFrom: Index = INDEX_ZERO;
-  /** The next request must first replace the log with this snapshot; null if not. */
+  /** The snapshot with which the next disk request must first replace the log; null if none is
+   *  pending. */
   private resetTo: SnapshotInfo | null = null;
   /** The sequence number of the latest request that replaced the log with a snapshot. */
   private resetSequence: WalSequence = NO_SEQUENCE;
@@ -58,7 +61,7 @@ export class Durability {
     this.handedIndex = lastIndex;
   }
 
-  /** S3: whether a message with this term may be sent. */
+  /** Whether this term is on disk, so that a message with it may be sent (S3). */
   isTermDurable(term: Term): boolean {
     return this.durable.currentTerm >= term;
   }
@@ -93,7 +96,7 @@ export class Durability {
   truncated(from: Index): void {
     const kept = indexPlus(from, -1);
     this.forget(kept);
-    // Entries that were never handed out need no truncation on disk.
+    // Entries that were never handed to the disk need no truncation there.
     if (this.handedIndex <= kept) return;
     this.handedIndex = kept;
     if (this.truncateFrom === INDEX_ZERO || from < this.truncateFrom) this.truncateFrom = from;
@@ -119,7 +122,7 @@ export class Durability {
     }
   }
 
-  /** Whether `take` would return a request. */
+  /** Whether there are changes to the hard state or the log that have not been handed to the disk yet. */
   isDue(hardState: HardState, log: RaftLog): boolean {
     return (
       this.handedIndex < log.lastIndex ||

@@ -15,8 +15,8 @@ import type {
 /** Messages that promise nothing, or only what is already durable. */
 export type FreeMessage = Exclude<Message, RequestVote>;
 
-/** Messages that promise something that isn't durable yet: a term, a vote or entries. Figure 2:
- *  persistent state is "updated on stable storage before responding to RPCs". */
+/** Messages that promise a term, a vote or entries that aren't durable yet, and so must wait for the
+ *  disk. Figure 2: persistent state is "updated on stable storage before responding to RPCs". */
 export type PromiseMessage =
   | RequestVote
   | RequestVoteResponse
@@ -42,15 +42,15 @@ export interface ReadSnapshot {
   readonly follower: NodeId;
   readonly snapshot: SnapshotInfo;
   readonly offset: number;
-  /** Whole blocks of the file, verified, with at most this size together. */
+  /** The most bytes to read. The host returns only whole blocks of the file, and verifies them. */
   readonly bytesMax: number;
 }
 
 /**
- * The leader has sent a piece of a snapshot. Without bytes, it only asks how much is there.
- * The host keeps one incomplete snapshot at a time. It appends the bytes if they follow what it
- * has, and drops them otherwise. Then it calls `raft.chunkTaken`, or `raft.snapshotReceived` once
- * the snapshot is complete, verified and durable.
+ * The leader has sent a piece of a snapshot. An empty piece only asks how much of the snapshot has
+ * arrived. The host keeps one incomplete snapshot at a time. It appends the bytes if they follow what it
+ * has, and drops them otherwise. Then it calls `raft.chunkTaken`, or `raft.snapshotReceived` once the
+ * snapshot is complete, verified and durable.
  */
 export interface ReceivedChunk {
   readonly from: NodeId;
@@ -68,13 +68,13 @@ export interface Effects {
   /** Messages that the host sends once everything up to `promisesAfter` is durable. */
   readonly promises: readonly PromiseMessage[];
   readonly promisesAfter: WalSequence;
-  /** Apply entries up to here. It never decreases, and includes the entries that `install`
-   *  covers. */
+  /** The host applies entries up to this index. It never decreases, and includes the entries that
+   *  `install` covers. */
   readonly commitIndex: Index;
   readonly reads: readonly ReadEntries[];
   readonly snapshotReads: readonly ReadSnapshot[];
   readonly chunks: readonly ReceivedChunk[];
-  /** Restore this snapshot before applying any entry after it. `persist` replaces the log with it.
-   *  Null if there is none. */
+  /** A received snapshot that the host must restore before it applies any later entry; null if there is
+   *  none. `persist` replaces the log with this snapshot. */
   readonly install: SnapshotInfo | null;
 }

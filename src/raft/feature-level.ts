@@ -19,7 +19,8 @@ export function raiseFeatureLevel(state: RaftState, leaving: NodeId = NOBODY): I
   const { log, peers, transfer, appliedIndex, snapshot } = state;
   let level = state.featureLevel;
   if (level <= log.clusterLevel || transfer !== null) return null;
-  // The level of a snapshot that is being restored isn't known yet.
+  // Don't raise the feature level while a snapshot is being restored, because the snapshot's own level
+  // isn't known yet.
   if (snapshot !== null && appliedIndex < snapshot.index) return null;
   for (const { featureLevel, peer } of peers) {
     if (peer !== leaving) level = Math.min(level, featureLevel);

@@ -177,7 +177,8 @@ export function observe(state: RaftState): Observation {
   };
 }
 
-/** Checks what a step of one process has changed. */
+/** Checks that a node's state has changed only in legal ways between two observations of the same
+ *  process. */
 export function checkTransition(before: Observation, after: Observation): void {
   const holds = (ok: boolean, what: string) => assert(ok, () => what);
   const termBefore = before.hardState.currentTerm;
@@ -218,7 +219,8 @@ export function checkTransition(before: Observation, after: Observation): void {
   }
 }
 
-/** §7: "retain log entries following" the last entry of a snapshot, if the log has that entry. */
+/** Whether the node has kept the entries after a snapshot's last entry, as it must if its log had that
+ *  entry (§7: "retain log entries following"). */
 function keepsWhatMatches(before: Observation, after: Observation): boolean {
   const { base, lastIndex } = after;
   const isInLog = base.index > before.base.index && base.index <= before.lastIndex;
@@ -226,7 +228,8 @@ function keepsWhatMatches(before: Observation, after: Observation): boolean {
   return new TermRuns(before.termRuns, before.base).termAt(base.index) !== base.term;
 }
 
-/** Whether both logs have the same terms up to `upTo`, from the later base on. */
+/** Whether the logs before and after a step have the same terms up to `upTo`. Entries that either log has
+ *  compacted are not compared. */
 function sharesPrefix(before: Observation, after: Observation, upTo: Index): boolean {
   if (after.lastIndex < upTo) return false;
   const from = Math.max(before.base.index, after.base.index) as Index;
@@ -239,7 +242,7 @@ function sharesPrefix(before: Observation, after: Observation, upTo: Index): boo
   );
 }
 
-/** The terms of the entries from `from` to `upTo`, as runs. */
+/** The terms of the entries from `from` to `upTo`, run-length encoded. */
 function runsFrom({ termRuns, base }: Observation, from: Index, upTo: Index): readonly TermRun[] {
   const term = new TermRuns(termRuns, base).termAt(from);
   return [{ term, from }, ...termRuns.filter((run) => run.from > from && run.from <= upTo)];

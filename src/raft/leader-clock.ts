@@ -3,14 +3,13 @@ import { reachedByMajority } from './quorum.ts';
 
 /** A member's clock counts as unknown if the member has not been heard for this long. */
 const REPORT_AGE_MAX_MS = 2000;
-/** A clock that is behind by more than this jumps forward. Otherwise it runs faster or slower. */
+/** If the leader's time lags by more than this, it jumps forward. Smaller errors are corrected by running
+ *  faster or slower. */
 const JUMP_MS = 500;
 /** During a correction, the clock runs faster or slower than true time by at most this fraction. */
 const CORRECTION_MAX = 0.1;
-/**
- * How long one correction lasts. It removes an error of up to a tenth of this time. It then ends unless
- * the next heartbeat renews it, because the node may have stopped leading.
- */
+/** How long one correction of the clock's rate lasts. It can remove an error of up to a tenth of this
+ *  time. It ends unless the next heartbeat renews it, because the node may have stopped leading. */
 const CORRECTION_MS = 1000;
 
 /**
@@ -24,11 +23,12 @@ const CORRECTION_MS = 1000;
  */
 export class LeaderClock {
   private members: readonly NodeId[] = [];
-  /** What each member's clock shows, minus `nowMs`, in the order of `members`. */
+  /** For each member, in the order of `members`: its wall clock minus this node's monotonic clock. */
   private offsets = new Float64Array(0);
   private heardMs = new Float64Array(0);
   private sorted = new Float64Array(0);
-  /** The clock showed `baseMs` at `sinceMs`. Since then it has run at `rate`, for `CORRECTION_MS`. */
+  /** The last adjustment of the clock: it showed `baseMs` at the monotonic time `sinceMs`. From then on
+   *  it runs at `rate` for `CORRECTION_MS`, and at normal speed afterwards. */
   private baseMs = 0;
   private sinceMs = 0;
   private rate = 1;
@@ -81,7 +81,7 @@ export class LeaderClock {
     else this.set(timeMs, nowMs, aheadMs > 0 ? 1 - correction(aheadMs) : 1);
   }
 
-  /** How far the clock of this member is ahead of this one; null: it is unknown. */
+  /** How far this member's clock is ahead of the leader's time, in ms; null if that is unknown. */
   aheadMs(member: NodeId, nowMs: number): number | null {
     const at = this.members.indexOf(member);
     if (at < 0 || !this.isKnown(at, nowMs)) return null;
@@ -117,9 +117,9 @@ export class LeaderClock {
   }
 
   /**
-   * The largest offset that the clocks of a majority of all members have reached. With `sign` -1, the
-   * negative of the smallest one that a majority has not passed. Unknown clocks never count towards the
-   * majority.
+   * The largest clock offset that a majority of all members has reached or exceeded. With `sign` -1, the
+   * same is computed for the negated offsets, which gives the bound in the other direction. Unknown
+   * clocks never count towards the majority.
    */
   private reached(nowMs: number, sign: 1 | -1): number {
     const { offsets, sorted } = this;

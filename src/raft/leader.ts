@@ -56,7 +56,8 @@ export function appendEntry(state: RaftState, type: EntryType, record: Uint8Arra
  */
 export function leaderTick(state: RaftState, nowMs: number, judges: boolean): void {
   if (judges && state.isStorageStalled(nowMs) && !state.isOnlyVoter) {
-    // L10: with heartbeats from a leader that can't write, the followers would never elect another.
+    // L10: a leader that can't write steps down. If it kept sending heartbeats, the followers would never
+    // elect another one.
     becomeFollower(state, nowMs, state.currentTerm, 'its disk makes no progress');
     return;
   }
@@ -85,8 +86,9 @@ function hasLostQuorum(state: RaftState, nowMs: number): boolean {
 }
 
 /**
- * The latest time since which a majority, including this node, has been heard. A suspect counts only
- * while this leader can repair it. Otherwise the leader could never commit anything, and must step down.
+ * The latest time since which this leader has heard from a majority, counting itself. A suspect (a
+ * follower with a corrupt log) counts only while this leader can repair it. A leader that depends on a
+ * suspect that it can't repair could never commit anything, and must step down.
  */
 function quorumHeardMs(state: RaftState, nowMs: number): number {
   const canRepair = mayReinstate(state);

@@ -31,7 +31,8 @@ export class Loading {
   }
 
   /**
-   * Updates `isActive`. Called before each decision that depends on it, and whenever the leader is heard.
+   * Updates whether the node still counts as loading. Called before each decision that depends on that,
+   * and whenever the leader is heard.
    * @param roundMsMax a round that takes longer than this shows that the node is still behind
    */
   follow(appliedIndex: Index, commitIndex: Index, nowMs: number, roundMsMax: number): void {

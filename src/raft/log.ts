@@ -66,7 +66,7 @@ export class RaftLog {
     return this.windowBytes;
   }
 
-  /** The term of the base or of a later entry. */
+  /** The term of the entry at `index`, which must not be before the log's base. */
   termAt(index: Index): Term {
     assert(index <= this.lastIndex, () => `no entry ${index} in a log up to ${this.lastIndex}`);
     return this.runs.termAt(index);
@@ -86,7 +86,8 @@ export class RaftLog {
     return lastLogIndex >= this.lastIndex;
   }
 
-  /** See `TermRuns.findConflictByTerm`. */
+  /** The largest index up to `index` whose entry has a term of at most `term`
+   *  (`TermRuns.findConflictByTerm`). */
   findConflictByTerm(index: Index, term: Term): Index {
     const end = Math.min(index, this.lastIndex) as Index;
     return this.runs.findConflictByTerm(end, term);
@@ -134,7 +135,7 @@ export class RaftLog {
    */
   reset(base: LogPoint, configuration: Uint8Array): void {
     this.runs.reset(base);
-    // The snapshot's own level is known once the state machine has restored it.
+    // The snapshot's feature level is only known later, when the state machine has restored it.
     this.levels.truncate(indexPlus(base.index, 1));
     this.window.clear();
     this.windowBytes = 0;
@@ -183,7 +184,7 @@ export class RaftLog {
     return this.slice(from, Math.min(to, this.lastIndex) as Index, bytesMax);
   }
 
-  /** For invariants: the terms of all entries, as runs. */
+  /** The terms of all entries, run-length encoded, for the invariant checks. */
   termRuns(): readonly TermRun[] {
     return this.runs.copy();
   }

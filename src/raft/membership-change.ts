@@ -19,7 +19,8 @@ export type ChangeRefusal = 'not-leader' | 'transferring' | 'starting' | 'changi
 export function changeRefusal(state: RaftState): ChangeRefusal | null {
   if (state.role !== 'leader') return 'not-leader';
   if (state.transfer !== null) return 'transferring';
-  // An earlier leader may have committed a configuration that this one doesn't know to be committed.
+  // A new leader must first commit an entry of its own term. Until then, an earlier leader may have
+  // committed a configuration without this leader knowing it.
   if (state.log.termAt(state.commitIndex) !== state.currentTerm) return 'starting';
   const isChanging = state.membership.outgoing.length > 0;
   return isChanging || state.log.configurations.since > state.commitIndex ? 'changing' : null;

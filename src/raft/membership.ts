@@ -3,10 +3,11 @@ import type { Index, NodeId } from '../base/ids.ts';
 import type { ConfigurationPoint } from '../base/snapshot.ts';
 import { type Configuration, decodeConfiguration } from './configuration.ts';
 
-/** The voters and learners from one entry of the log on (§6). */
+/** The voters and learners that a configuration entry defines (§6). */
 export interface Membership {
   readonly voters: readonly NodeId[];
-  /** During a change, the voters before it. Then each decision needs a majority of both. */
+  /** The old voters during a membership change. Each decision then needs a majority of the old and of the
+   *  new voters. */
   readonly outgoing: readonly NodeId[];
   /** Members that receive the log but have no vote. */
   readonly learners: readonly NodeId[];
@@ -54,12 +55,13 @@ export class ConfigurationHistory {
     return this.changes.at(-2)?.configuration ?? null;
   }
 
-  /** The entry that put the current configuration in force; 0 if the log has none. */
+  /** The index of the entry with the current configuration; 0 if the log has none. */
   get since(): Index {
     return this.changes.at(-1)?.from ?? (0 as Index);
   }
 
-  /** The configuration that a snapshot up to `index` needs; empty before the first. */
+  /** The encoded configuration in force at `index`, which a snapshot there must contain; empty if there
+   *  is none yet. */
   payloadAt(index: Index): Uint8Array {
     return this.changes.findLast(({ from }) => from <= index)?.payload ?? EMPTY_BYTES;
   }

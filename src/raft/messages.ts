@@ -44,7 +44,7 @@ export interface PreVoteResponse extends Addressed<'PreVoteResponse'> {
   readonly voteGranted: boolean;
 }
 
-/** §5.2, §5.4.1, Figure 2. */
+/** A candidate's request for a vote (§5.2, §5.4.1, Figure 2). */
 export interface RequestVote extends Addressed<'RequestVote'> {
   readonly lastLogIndex: Index;
   readonly lastLogTerm: Term;
@@ -59,8 +59,8 @@ export interface RequestVoteResponse extends Addressed<'RequestVoteResponse'> {
   clockMs: number;
 }
 
-/** §5.3, Figure 2. Without entries, it is a heartbeat, which also checks the log at
- *  `prevLogIndex`. */
+/** The leader's request to append entries (§5.3, Figure 2). Without entries, it is a heartbeat, which
+ *  also checks the log at `prevLogIndex`. */
 export interface AppendEntries extends Addressed<'AppendEntries'> {
   readonly prevLogIndex: Index;
   readonly prevLogTerm: Term;
@@ -69,14 +69,15 @@ export interface AppendEntries extends Addressed<'AppendEntries'> {
 }
 
 export interface AppendEntriesResponse extends Addressed<'AppendEntriesResponse'> {
-  /** Identifies the sender's process. Acknowledgements of an earlier process may be lost. */
+  /** Identifies the sender's process. After a restart, the leader can't rely on what the earlier process
+   *  has acknowledged. */
   readonly incarnation: Incarnation;
   readonly success: boolean;
-  /** Success: the sender's log is durable up to here, and equals the leader's. Refusal: the
-   *  `prevLogIndex` of the request, so that a late refusal is recognized. */
+  /** On success, the index up to which the sender's log is durable and equals the leader's. On refusal,
+   *  the `prevLogIndex` of the request, so that the leader recognizes a late refusal. */
   readonly matchIndex: Index;
-  /** Refusal: the largest index where the logs may still agree, and the sender's term there (§5.3).
-   *  The leader continues there. */
+  /** On refusal, the largest index at which the two logs may still agree, and the sender's term at that
+   *  index (§5.3). The leader retries from there. */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
   /**
@@ -96,7 +97,8 @@ export interface AppendEntriesResponse extends Addressed<'AppendEntriesResponse'
    * host fills this in when it sends the message.
    */
   diskBytes: number;
-  /** The sender's data isn't loaded (loading.ts). False if its build doesn't say so. */
+  /** Whether the sender is still loading its data (loading.ts). Always false from builds that don't
+   *  report it. */
   readonly isLoading: boolean;
   /**
    * The index of a state check (replica/checks/), and the hash of the sender's state after that entry; 0
@@ -147,18 +149,21 @@ export interface InstallSnapshot extends Addressed<'InstallSnapshot'> {
   readonly snapshot: SnapshotInfo;
   /** Where the bytes start in the file. */
   readonly offset: number;
-  /** Whole blocks of the file. */
+  /** The piece itself, which consists of whole blocks of the snapshot file. */
   readonly bytes: Uint8Array;
 }
 
-/** How much of a snapshot the sender has. It promises nothing. The sender acknowledges the complete
- *  snapshot like entries, with an AppendEntriesResponse (or SuspectResponse) for its index. */
+/**
+ * Tells the leader how much of a snapshot the sender has received. It makes no promise of durability. The
+ * sender acknowledges the complete snapshot like entries, with an AppendEntriesResponse (or
+ * SuspectResponse) for its index.
+ */
 export interface InstallSnapshotResponse extends Addressed<'InstallSnapshotResponse'> {
-  /** Identifies the sender's process. The incomplete files of an earlier one are gone. */
+  /** Identifies the sender's process. A partly received snapshot doesn't survive a restart. */
   readonly incarnation: Incarnation;
   readonly snapshotIndex: Index;
   readonly snapshotId: number;
-  /** The sender has every byte before this one. */
+  /** The sender has every byte of the snapshot before this offset. */
   readonly offset: number;
   /** The end offset of the piece that this message answers, so that a late answer is recognized. */
   readonly sentOffset: number;

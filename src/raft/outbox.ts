@@ -44,7 +44,8 @@ export class Outbox {
     this.promises.push(message);
   }
 
-  /** Like `promise`. An acknowledgement replaces an earlier one to the same leader in this turn. */
+  /** Sends an acknowledgement once the writes of this turn are durable. It replaces an earlier one to the
+   *  same leader in this turn. */
   promiseAcknowledgement(message: AppendEntriesResponse | SuspectResponse): void {
     const last = this.promises.at(-1);
     const covered =

@@ -33,16 +33,17 @@ export type Standing = 'unheard' | 'suspect' | 'sound';
 /** A snapshot that is being sent to a follower, one piece at a time. */
 export class SnapshotSending {
   readonly snapshot: SnapshotInfo;
-  /** The follower has said that it has every byte before this one. */
+  /** The follower has reported that it has every byte of the snapshot before this offset. */
   offset = 0;
-  /** Where the last piece ended. Only the answer to that piece counts. */
+  /** The end offset of the last piece that was sent. Answers to other pieces are ignored. */
   sentOffset = 0;
   /** The last piece has not been answered. */
   isWaiting = false;
-  /** The follower hasn't taken the last piece, and no heartbeat has come since. If its disk is full, it
-   *  drops every piece, so the leader doesn't repeat one at once. */
+  /** Whether sending pauses until the next heartbeat, because the follower didn't store the last piece. A
+   *  follower with a full disk drops every piece, so the leader doesn't resend at once. */
   isPaused = false;
-  /** The follower has said how much it has. Until then, no bytes are sent. */
+  /** Whether the follower has reported how much of the snapshot it already has. Until then, no bytes are
+   *  sent. */
   isStarted = false;
 
   constructor(snapshot: SnapshotInfo) {
@@ -63,8 +64,8 @@ export class Progress {
   readonly peer: NodeId;
   /** Identifies the peer's process that the other fields are about. Followers use it too. */
   incarnation: Incarnation = NO_INCARNATION;
-  /** What the peer's build supports, as announced on the current connection; 0 if there is none.
-   *  Followers use it too. */
+  /** The highest feature level that the peer has announced on the current connection; 0 without a
+   *  connection. Followers use this field too. */
   featureLevel: FeatureLevel = 0;
   /** The highest index up to which the follower's durable log is known to equal the leader's. It
    *  never decreases within a term and an incarnation (S16). */
@@ -72,10 +73,8 @@ export class Progress {
   /** The next entry to send. Invariant: matchIndex < nextIndex <= lastIndex + 1. */
   nextIndex: Index = indexPlus(INDEX_ZERO, 1);
   state: ProgressState = 'probe';
-  /**
-   * Whether the follower's acknowledgements count. A node that doesn't lead uses this only to explain why
-   * no leader can be elected.
-   */
+  /** Whether the follower's log is intact, so that its acknowledgements count. A node that doesn't lead
+   *  uses this only to explain why no leader can be elected. */
   standing: Standing = 'unheard';
   /** The follower has said that its data isn't loaded, so it can't lead yet, and a learner isn't
    *  promoted. Its acknowledgements still count, because they are about its log. */
@@ -86,12 +85,12 @@ export class Progress {
   /** When the follower last answered in this term. A leader that doesn't hear a majority steps
    *  down. */
   lastHeardMs = 0;
-  /** Only in `probe`: the last AppendEntries has not been answered. */
+  /** Whether the last AppendEntries is still unanswered. Used only in the state `probe`. */
   probeInFlight = false;
-  /** Only in `replicate`; empty in other states. */
+  /** The AppendEntries that the follower has not answered yet. Empty except in the state `replicate`. */
   readonly inflights: Inflights;
-  /** The follower lacks more entries than are in flight. Until it has them, it receives them at a
-   *  limited rate, unless the cluster needs it (replication/catch-up.ts). */
+  /** Whether the follower lacks more entries than are in flight. It then receives entries at a limited
+   *  rate, unless the cluster needs it for a majority (replication/catch-up.ts). */
   isCatchingUp = false;
   readonly pace = new Pace();
   /** Entries that the host is reading from disk for this follower, one request at a time. The host
@@ -139,7 +138,8 @@ export class Progress {
     this.sending?.interrupted();
   }
 
-  /** §7: the log no longer has the next entry to send. nextIndex stays where it is. */
+  /** Switches to sending a snapshot, because the log no longer has the follower's next entry (§7).
+   *  nextIndex stays where it is. */
   becomeSnapshot(): void {
     this.state = 'snapshot';
     this.startCatchingUp();
@@ -176,12 +176,13 @@ export class Progress {
   }
 
   /**
-   * The follower has everything up to `index` on disk.
-   * @returns whether this is new.
+   * Records that the follower has everything up to `index` on disk.
+   * @returns whether matchIndex has grown.
    */
   acknowledged(index: Index): boolean {
     this.inflights.freeTo(index);
-    // This answers the probe or something later, so the logs agree at least up to nextIndex - 1.
+    // The acknowledgement covers the entry that the leader was probing, so the logs agree at least up to
+    // nextIndex - 1.
     if (this.state === 'probe' && index >= this.nextIndex - 1) {
       this.becomeReplicate();
       this.probeInFlight = false;
@@ -201,7 +202,7 @@ export class Progress {
   refused(rejectedIndex: Index, mayAgreeAt: Index): void {
     if (rejectedIndex <= this.matchIndex || rejectedIndex >= this.nextIndex) return;
     if (this.state === 'snapshot') return;
-    // A probe is sent one at a time, so this answers an earlier one.
+    // Only one probe is in flight at a time, so a refusal of any other index answers an earlier probe.
     if (this.state === 'probe' && rejectedIndex !== this.nextIndex - 1) return;
     const next = Math.min(rejectedIndex, mayAgreeAt + 1);
     this.becomeProbe(Math.max(next, this.matchIndex + 1) as Index);

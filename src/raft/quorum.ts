@@ -15,7 +15,7 @@ export function reachedByMajority(values: Float64Array): number {
     for (; at > 0 && values[at - 1]! > value; at--) values[at] = values[at - 1]!;
     values[at] = value;
   }
-  // In ascending order, the majority is the upper part. This is its lowest value.
+  // With the values in ascending order, the upper ones form the majority. Return the lowest of those.
   return values[values.length - majorityOf(values.length)]!;
 }
 
@@ -38,7 +38,10 @@ export class VoterSet {
     return majorityOf(this.voters.length);
   }
 
-  /** @param own the value of this node */
+  /**
+   * The largest value that a majority of these voters has reached.
+   * @param own the value of this node
+   */
   reached(own: number, read: (progress: Progress) => number): number {
     const { others, values } = this;
     for (let i = 0; i < others.length; i++) values[i] = read(others[i]!);

@@ -59,10 +59,10 @@ export class Raft {
   readonly status: RaftStatus;
   /** Whether clients should wait for a leader. */
   readonly search: LeaderSearch;
-  /** The last commitIndex that an `Effects` contained. */
+  /** The commitIndex that was last reported to the host in an `Effects`. */
   private toldCommitIndex: Index = INDEX_ZERO;
-  /** The deadline that a late tick has extended. If the tick at this deadline is late too, it isn't
-   *  extended again. */
+  /** The timer deadline after it was extended because a tick came late. It is extended only once, even if
+   *  the next tick is late too. */
   private excusedUntilMs = -1;
   /** Something has happened since the last `takeEffects`. Set by `changing`. */
   private hasInput = true;
@@ -78,8 +78,8 @@ export class Raft {
     this.search = new LeaderSearch(this.state, options.nowMs);
   }
 
-  /** The state, for an input that changes it. Notes the input, so that the next `takeEffects` looks for
-   *  new effects. */
+  /** Gives an input access to the state in order to change it. The access is recorded, so that the next
+   *  `takeEffects` looks for new effects. */
   private get changing(): RaftState {
     this.hasInput = true;
     return this.state;
@@ -93,9 +93,10 @@ export class Raft {
   }
 
   /**
-   * Handles the timers. If the tick is late, the process was paused and has not read what the others sent
-   * during the pause. So a node doesn't act on their silence yet, but waits one more heartbeat. It does
-   * this only once in a row: on a machine that is always slow, a node must still be able to campaign.
+   * Handles the timers. A late tick means that the process was paused, and has not read what the other
+   * nodes sent during the pause. So the node waits one more heartbeat interval before it acts on their
+   * silence. It waits only once in a row: on a machine that is always slow, a node must still be able to
+   * campaign.
    */
   tick(nowMs: number): void {
     const state = this.changing;
@@ -139,11 +140,13 @@ export class Raft {
   ): Index | 'not-leader' | 'too-long' | 'overloaded' | 'transferring' {
     const { state } = this;
     if (state.role !== 'leader') return 'not-leader';
-    // Storage and peers would reject a longer entry. Every proposal passes this one check.
+    // Storage and peers would reject an entry above the size limit. This is the one place that checks it
+    // for all proposals.
     if (record.length > entryBytesMaxAt(state.limits, state.log.clusterLevel)) return 'too-long';
     if (state.transfer !== null) return 'transferring';
-    // An entry stays in memory until it is committed, synced and applied. If no other entry is
-    // waiting for that, there is room for one of any size. A configuration is never refused.
+    // An entry stays in memory until it is committed, synced and applied, so commands are refused when
+    // too many are pending. If no entry is pending, one of any size is accepted. A configuration is never
+    // refused.
     const { appliedIndex, durability, log } = state;
     const isWaiting = appliedIndex < log.lastIndex || durability.stableIndex < log.lastIndex;
     if (type === EntryType.Command && isWaiting && !hasRoomFor(state, record)) return 'overloaded';
@@ -185,7 +188,8 @@ export class Raft {
     this.search.update(nowMs);
   }
 
-  /** The disk has completed a sync, so it isn't stalled. A request may need several. */
+  /** Called when the disk has completed a sync, which shows that it isn't stalled. One write request may
+   *  need several syncs. */
   diskProgressed(nowMs: number): void {
     this.state.durability.progressed(nowMs);
   }
@@ -256,7 +260,8 @@ export class Raft {
     return snapshotReceived(this.changing, nowMs, snapshot, configuration);
   }
 
-  /** The connection to the peer is open, and the peer has said how often it has been started. */
+  /** Called when the connection to a peer has opened, and the peer has reported its incarnation (how
+   *  often it has been started). */
   peerConnected(nowMs: number, peer: NodeId, incarnation: Incarnation): void {
     peerConnected(this.changing, nowMs, peer, incarnation);
     this.search.update(nowMs);
@@ -330,8 +335,8 @@ export class Raft {
     this.applied(index);
   }
 
-  /** Whether `takeEffects` may return something. If not, the host can skip the turn: the invariants
-   *  have been checked here. */
+  /** Whether `takeEffects` may have something to return. If not, this getter checks the invariants
+   *  itself, so the host can skip the turn. */
   get wantsTurn(): boolean {
     if (!this.hasInput) return false;
     const isIdle = this.state.outbox.isEmpty && this.isSettled;
@@ -351,8 +356,8 @@ export class Raft {
     );
   }
 
-  /** The messages to send now, if there is nothing else to do; otherwise none, and `takeEffects` returns
-   *  them. So the host can answer a heartbeat without a turn. */
+  /** Returns the pending messages if sending them is all that the host has to do, so that it can answer a
+   *  heartbeat without a full turn. Otherwise returns none, and leaves them to `takeEffects`. */
   takeAnswers(): readonly FreeMessage[] {
     const { outbox } = this.state;
     const { messages } = outbox;
@@ -379,7 +384,8 @@ export class Raft {
     this.toldCommitIndex = commitIndex;
     const { messages, promises, reads, snapshotReads, chunks, install } = outbox;
     outbox.clear();
-    // Everything that the promises depend on has been handed to the disk by now.
+    // The promised messages wait for the latest disk request, which includes everything that they depend
+    // on.
     const promisesAfter = promises.length === 0 ? NO_SEQUENCE : state.durability.lastSequence;
     return {
       messages,

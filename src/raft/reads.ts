@@ -14,8 +14,8 @@ import type { RaftState } from './state.ts';
  * The rounds in which one node confirms its reads. A leader asks the voters, and a follower its leader.
  */
 export class ReadRounds {
-  /** The last round that was started. No number is used twice by a process, so a late answer can't
-   *  confirm a later round. */
+  /** The number of the last read round that was started. A process never reuses a number, so a late
+   *  answer can't confirm a later round. */
   last = 0;
   /** The last round is not confirmed yet. Only one round is open at a time. */
   isOpen = false;
@@ -23,7 +23,7 @@ export class ReadRounds {
   isDue = false;
   /** An answer has arrived that may confirm the open round. */
   hasAnswer = false;
-  /** Reads wait for a round that hasn't started. */
+  /** Whether reads are waiting for the next round to start. */
   isWanted = false;
   /** The last round that was confirmed, and the index that must be applied before its reads are
    *  answered. */
@@ -65,13 +65,14 @@ export class ReadRounds {
 /** A follower's request for a read index, which the leader has not answered yet. */
 export interface AskedIndex {
   readonly incarnation: Incarnation;
-  /** The follower's number for its request. */
+  /** The number that the follower gave its request. */
   readonly round: number;
-  /** This leader's round, which must be confirmed before it answers. */
+  /** The read round of this leader that must be confirmed before the leader answers the follower. */
   readonly confirmedBy: number;
 }
 
-/** Starts and ends rounds. Runs in each turn. */
+/** Starts a round that confirms waiting reads, and ends the open round once it is confirmed. Runs in each
+ *  turn. */
 export function runReadRounds(state: RaftState): void {
   const { reads, role } = state;
   if (role !== 'leader') {
@@ -151,8 +152,11 @@ export function handleReadRoundResponse(state: RaftState, response: ReadRoundRes
   if (response.round === state.reads.last) state.reads.hasAnswer = true;
 }
 
-/** The request itself shows that its sender was in this term after its reads had arrived. Together with
- *  this leader, that may be a majority. */
+/**
+ * Handles a follower's request for a read index. The request proves that the follower was still in this
+ * term after its reads arrived. If follower and leader form a majority, the leader answers without asking
+ * the others.
+ */
 export function handleReadIndex(state: RaftState, { from, incarnation, round }: ReadIndex): void {
   const progress = state.peer(from);
   if (state.role !== 'leader' || progress === null) return;

@@ -29,11 +29,12 @@ export function becomeFollower(
   state.votes.clear();
   state.transfer = null;
   state.heartbeatDue = false;
-  // The timer starts anew: a leader has no election timer, and a candidate's was for its own election.
+  // The election timer starts anew: a leader had none running, and a candidate's timer was for its own
+  // election.
   state.armElectionTimer(nowMs);
 }
 
-/** Asks for pre-votes. Neither the term nor the vote changes. */
+/** Makes the node a pre-candidate, which asks for pre-votes. Neither the term nor the vote changes. */
 export function becomePreCandidate(state: RaftState, nowMs: number, reason: string): void {
   setRole(state, 'precandidate', reason);
   state.leaderId = NOBODY;
@@ -43,7 +44,7 @@ export function becomePreCandidate(state: RaftState, nowMs: number, reason: stri
   state.armElectionTimer(nowMs);
 }
 
-/** §5.2: increments currentTerm, votes for itself, and resets the election timer. */
+/** §5.2: a new candidate increments currentTerm, votes for itself, and resets the election timer. */
 export function becomeCandidate(state: RaftState, nowMs: number, reason: string): void {
   enterTerm(state, term(state.currentTerm + 1));
   setRole(state, 'candidate', reason);
@@ -83,7 +84,8 @@ export function becomeLeader(state: RaftState, nowMs: number): void {
   for (const progress of state.peers) {
     progress.startAnew(state.log.lastIndex);
     progress.readFailed = false;
-    // A quorum has just voted for this leader, so it has a full election timeout to answer.
+    // A quorum has just voted for this leader, so each follower gets a full election timeout before it
+    // counts as silent.
     progress.lastHeardMs = nowMs;
   }
 }

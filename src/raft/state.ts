@@ -42,7 +42,7 @@ export interface RaftOptions {
     readonly base: LogPoint;
     readonly lastIndex: Index;
     readonly termRuns: readonly TermRun[];
-    /** Where the cluster's feature level rose, in the snapshot or in the log. */
+    /** The entries at which the cluster's feature level rose, in the snapshot or in the log. */
     readonly levelRises: readonly LevelRise[];
     /** The configuration of the snapshot, and those in the log. */
     readonly configurations: readonly ConfigurationPoint[];
@@ -53,7 +53,7 @@ export interface RaftOptions {
   readonly snapshot: SnapshotInfo | null;
   /** How far the log was known to be committed; 0 if unknown. */
   readonly commitIndex: Index;
-  /** Entry 1, which the cluster's first leader appends. */
+  /** The encoded configuration that the cluster's first leader appends as entry 1. */
   readonly firstConfiguration: Uint8Array | null;
   readonly timing: RaftTiming;
   /** How long a node that is the only voter waits before it leads. */
@@ -68,9 +68,9 @@ export interface RaftOptions {
 /** A leadership transfer that is in progress (dissertation §3.10). */
 export interface Transfer {
   readonly to: NodeId;
-  /** If the transfer takes longer than this, the leader accepts proposals again. */
+  /** If the transfer isn't finished by this time, the leader accepts proposals again. */
   readonly deadlineMs: number;
-  /** TimeoutNow has been sent. */
+  /** Whether the leader has sent TimeoutNow to the target. */
   asked: boolean;
 }
 
@@ -116,8 +116,8 @@ export class RaftState {
   /** The node that has led `currentTerm`, even if this node no longer follows it. There is at most
    *  one (§5.2, S1). */
   leaderOfTerm: NodeId = NOBODY;
-  /** Until this time the leader counts as alive, and this node refuses its vote to others (§6). It
-   *  begins as the time at which the node started. */
+  /** Until this time the leader counts as alive, and this node refuses its vote to others (§6). Its
+   *  initial value is the time at which the node started. */
   loyalUntilMs: number;
   /** The leader's process has ended, so this node repeats its campaign quickly. */
   leaderProcessGone = false;
@@ -131,8 +131,10 @@ export class RaftState {
   readonly reads = new ReadRounds();
 
   // Volatile state on candidates.
-  /** The nodes that have voted for this one in `currentTerm`. Its own vote counts once it is durable.
-   *  They stay while it asks for pre-votes again. Empty on followers and leaders. */
+  /**
+   * The nodes that have voted for this one in `currentTerm`. Its own vote counts once it is durable. The
+   * votes are kept if the node times out and asks for pre-votes again. Empty on followers and leaders.
+   */
   readonly votes = new Set<NodeId>();
   /** The nodes that have granted a pre-vote since `preVoteSinceMs`, and those that have answered at
    *  all. */
@@ -144,7 +146,7 @@ export class RaftState {
   // Volatile state on leaders, reinitialized after election (Figure 2).
   /** What is known about each other member. Followers use only the fields whose comments say so. */
   peers: readonly Progress[] = [];
-  /** The first entry of this leader's term. */
+  /** The index of the first entry of this leader's term. */
   termStart: Index = INDEX_ZERO;
   heartbeatDeadlineMs = 0;
   heartbeatDue = false;
@@ -153,16 +155,17 @@ export class RaftState {
   /** The cost of sending everything that this leader has appended so far. Only differences between
    *  two moments matter (replication/catch-up.ts). */
   grownCost = 0;
-  /** When a follower that is catching up may receive more. */
+  /** When the rate limit next lets a follower that is catching up receive entries. */
   feedDueMs = Number.POSITIVE_INFINITY;
-  /** The commitIndex when a lagging follower was last sent entries, and since when it has not advanced
-   *  although entries are waiting. This detects stalled commits (replication/catch-up.ts). */
+  /** The last commitIndex that the catch-up rate limit has seen, and since when that index has not
+   *  advanced although entries are waiting. They reveal stalled commits (replication/catch-up.ts). */
   seenCommitIndex: Index = INDEX_ZERO;
   seenCommitMs = 0;
   transfer: Transfer | null = null;
   /** The one piece of a snapshot that the host is reading, for any follower. */
   snapshotReading: ReadSnapshot | null = null;
-  /** The follower for which a piece was read last. The others come first next time. */
+  /** The follower for which a snapshot piece was read last. The other followers get their pieces first
+   *  next time. */
   lastSnapshotReader: NodeId = NOBODY;
 
   constructor(options: RaftOptions) {
@@ -261,8 +264,8 @@ export class RaftState {
     return this.log.configurations.configuration;
   }
 
-  /** This node's log was corrupt, and it is not yet durable that a leader has repaired it. Until
-   *  then the node has no vote. */
+  /** Whether this node is a suspect: its log was corrupt, and no repair by a leader is on disk yet. A
+   *  suspect has no vote. */
   get isSuspect(): boolean {
     return this.durability.durable.suspect;
   }
@@ -284,8 +287,8 @@ export class RaftState {
     return this.peer(peer)?.standing === 'suspect';
   }
 
-  /** §6: whether this node refuses to help depose the leader, which is itself or has just been
-   *  heard. */
+  /** §6: whether this node refuses votes and pre-votes, because it leads or has just heard from the
+   *  leader. */
   isLoyal(nowMs: number): boolean {
     return this.role === 'leader' || (this.leaderId !== NOBODY && nowMs < this.loyalUntilMs);
   }
@@ -295,7 +298,8 @@ export class RaftState {
     return this.quorum.hasAll(new Set([this.id]));
   }
 
-  /** The disk seems to be broken: a leader lets others lead, and other nodes don't campaign (L10). */
+  /** Whether the disk has stopped completing syncs. Then a leader steps down, and other nodes don't
+   *  campaign (L10). */
   isStorageStalled(nowMs: number): boolean {
     return this.durability.silentMs(nowMs) > this.timing.storageStallMs;
   }

@@ -30,8 +30,9 @@ import { handleReinstate, hearSound } from './suspects/suspect.ts';
  *  then the rules for its kind. */
 export function step(state: RaftState, nowMs: number, message: Message): void {
   if (message.to !== state.id || message.from === state.id) return;
-  // The sender may be unknown here because this log lacks the entry that added it. It can still lead, and
-  // may need this node's vote (dissertation §4.2.2). So only its responses are ignored.
+  // The sender may be unknown here because this log lacks the entry that added it. Such a sender can
+  // still lead, and may need this node's vote (dissertation §4.2.2). So its requests are handled, and
+  // only its responses are ignored.
   if (state.peer(message.from) === null && isAnswer(message)) return;
 
   if (message.term < state.currentTerm) {
@@ -65,11 +66,12 @@ function answerEarlierTerm(state: RaftState, nowMs: number, message: Message): v
       handlePreVote(state, nowMs, message);
       return;
     case 'SuspectResponse':
-      // The suspect has refused a pre-vote, and so has not adopted its term.
+      // A suspect that refuses a pre-vote doesn't adopt the proposed term, so its answer counts even with
+      // an earlier term.
       hearSuspect(state, message);
       return;
     default:
-      // This answers a request of an earlier term.
+      // Answers to requests of an earlier term are ignored.
       return;
   }
 }
@@ -128,7 +130,8 @@ function dispatch(state: RaftState, nowMs: number, message: Message): void {
 
 const isAnswer = ({ kind }: Message): boolean => kind.endsWith('Response');
 
-/** §5.1: a node adopts any later term that it sees, unless no node is in that term yet. */
+/** Whether this node must adopt the later term in a message (§5.1). It must, unless the term is only
+ *  proposed by a pre-vote. */
 function raisesTerm(message: Message): boolean {
   switch (message.kind) {
     case 'PreVote':

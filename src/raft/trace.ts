@@ -2,7 +2,8 @@ import type { Index, NodeId, Term } from '../base/ids.ts';
 
 export type Role = 'follower' | 'precandidate' | 'candidate' | 'leader';
 
-/** A transition of the core. Nothing is allocated if no one listens. */
+/** A state transition of the consensus core, for logs and the simulator. No event is allocated if tracing
+ *  is off. */
 export type TraceEvent =
   | {
       readonly kind: 'role';

@@ -10,26 +10,28 @@ import type { Turns } from './turns.ts';
 
 /** The log, as the applier reads it. */
 export interface CommittedLog {
-  /** Null if `from` is not in memory: it was released, or not read since the start. */
+  /** Returns entries from memory; null if `from` isn't in memory, because it was evicted or has not been
+   *  read since the start. */
   entriesInMemory(from: Index, bytesMax: number, to: Index): readonly Entry[] | null;
-  /** Calls back later with at least one entry, beginning with `from`. An error is fatal to the
-   *  node, so the applier doesn't hear of it. */
+  /** Reads entries from disk, and calls back later with at least one, beginning with `from`. A read error
+   *  stops the node, so it isn't reported to the applier. */
   readFromDisk(
     from: Index,
     to: Index,
     bytesMax: number,
     done: (entries: readonly Entry[]) => void,
   ): void;
-  /** Whether a client of this node may wait for the reply. Otherwise a read is skipped. */
+  /** Whether a client of this node may be waiting for the entry's reply. A read that no client waits for
+   *  is skipped. */
   awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
 }
 
 /**
- * A turn applies only a part of a long backlog, so that heartbeats are not delayed. The limits are
- * on the bytes of commands (`applyBytesPerTurnMax`), on the bytes of replies, since a short GET may
- * return a megabyte, and on the work in the state machine (`Data.work`), since a short command may
- * cause much.
+ * The most reply bytes that one turn produces. A turn applies only a part of a long backlog, so that
+ * heartbeats are not delayed. Replies are limited because a short GET may return a megabyte. Separate
+ * limits cover the bytes of commands (`applyBytesPerTurnMax`) and the work of the state machine
+ * (`Data.work`).
  */
 const REPLY_BYTES_PER_TURN = 8 * 1024 * 1024;
 const WORK_PER_TURN = 10_000;
@@ -55,9 +57,9 @@ export class Applier {
   /** The entries that follow `ready`. They are read from disk while `ready` is being applied. */
   private ahead: readonly Entry[] | null = null;
   private reading = false;
-  /** A snapshot is being installed. */
+  /** Whether applying is paused while a snapshot is being installed. */
   private held = false;
-  /** The number of the latest read; results of earlier ones are ignored. */
+  /** Counts the reads from disk, so that the results of all but the latest can be ignored. */
   private reads = 0;
 
   constructor(
@@ -87,8 +89,8 @@ export class Applier {
     return this.commitIndex > 0 && this.machine.lastApplied >= this.commitIndex;
   }
 
-  /** Applies nothing until `release`: the machine gets the state of a snapshot. What was read so
-   *  far belongs to a log that no longer exists. */
+  /** Pauses applying until `release`, while a snapshot replaces the state. Entries that were already read
+   *  are dropped, because they belong to the replaced log. */
   hold(): void {
     this.held = true;
     this.ready = null;
@@ -160,7 +162,7 @@ export class Applier {
     return this.log.entriesInMemory(from, READ_BYTES, this.last);
   }
 
-  /** Reads from disk while the entries before `from` are applied. */
+  /** Starts reading the entries from `from` on from disk, while the earlier ones are being applied. */
   private readAhead(from: Index): void {
     if (from <= this.last && this.fromMemory(from) === null) this.startReading(from);
   }

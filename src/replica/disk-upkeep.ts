@@ -5,10 +5,11 @@ import type { DiskRoom } from './space/disk-room.ts';
 /** After this time without a write, the log gets a mark: an empty batch that proves that the last batch
  *  was synced. */
 const MARK_AFTER_IDLE_MS = 100;
-/** How often the node tries to allocate on a full disk. */
+/** How often a node with a full disk tries again to allocate the next log segment. */
 const RETRY_ALLOCATION_MS = 500;
 
-/** `low`: the data can't grow much more. `full`: the log has no room at all. */
+/** How much disk space is left. `low`: the data can't grow much more. `full`: the log has no room at
+ *  all. */
 export type DiskSpace = 'ok' | 'low' | 'full';
 
 /** Regular maintenance of the log on disk. */
@@ -55,10 +56,8 @@ export class DiskUpkeep {
     this.operatorLog.space(space, room, storage.nextSegmentBytes);
   }
 
-  /**
-   * While the disk is full or tight, tries again to allocate the next segment, also after a start at
-   * which nothing could be written at all.
-   */
+  /** Periodically retries allocating the next log segment while the disk is full or nearly full. That
+   *  includes a start at which nothing could be written at all. */
   private retryAllocation(nowMs: number): void {
     if (!this.storage.wantsRoom) {
       this.retryAtMs = Number.POSITIVE_INFINITY;

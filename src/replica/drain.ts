@@ -23,7 +23,7 @@ export class Drain {
   /** When to call `isOver` next. */
   wakeAtMs: number;
   private readonly deadlineMs: number;
-  /** Infinity until another node leads. */
+  /** Until when this node waits for clients that keep sending; Infinity until another node leads. */
   private lingerUntilMs = Number.POSITIVE_INFINITY;
 
   constructor(nowMs: number) {
@@ -31,7 +31,8 @@ export class Drain {
     this.wakeAtMs = this.deadlineMs;
   }
 
-  /** Must be called in each turn. Refuses the requests that can't be served any more. */
+  /** Whether the stopping node can close its connections now. Must be called in each turn, because it
+   *  also refuses the requests that can't be served any more. */
   isOver(nowMs: number, { leader, role, self, voters }: NodeView, service: Service): boolean {
     const isAlone = voters.length === 1;
     const isReplaced = leader !== null && leader.id !== self.id;

@@ -1,12 +1,12 @@
 import { errorRemedy, REMEDIES, type Refusal } from '../storage/recovery/refusal.ts';
 
-/** Why a node can't start or continue. The reason is its environment, not its code. The process
- *  ends with these sentences and an exit code. */
+/** Why a node can't start or continue, when the cause is its environment and not a bug. The process
+ *  prints the message and the remedy, and ends with an exit code. */
 export interface Failure {
   readonly code: FailureCode;
   /** What happened, and where. */
   readonly message: string;
-  /** What to do about it. */
+  /** What the operator should do about the failure. */
   readonly remedy: string;
 }
 
@@ -38,8 +38,8 @@ export const failureOf = (refusal: Refusal): Failure => ({
   remedy: refusal.remedy,
 });
 
-/** `peer` knows the name `self` with another directory. This directory has not voted or acknowledged
- *  anything yet. */
+/** The failure of a node whose data directory was emptied: `peer` knows the name `self` with another
+ *  directory. The new directory has not voted or acknowledged anything yet. */
 export const emptied = (self: string, peer: string): Failure => ({
   code: 'emptied',
   message:
@@ -73,7 +73,10 @@ export const removed = (self: string): Failure => ({
     'and a new directory.',
 });
 
-/** @param checked the entry after which the states were compared */
+/**
+ * The failure of a node whose data differs from that of a majority.
+ * @param checked the entry after which the states were compared
+ */
 export const diverged = (self: string, checked: number): Failure => ({
   code: 'diverged',
   message:
@@ -104,7 +107,10 @@ export const unreadable = (index: number, message: string): Failure => ({
     'log and gets the entries from the leader. Delete nothing in its directory.',
 });
 
-/** @param errorCode the error code of the operating system */
+/**
+ * The failure of a node whose disk has reported an error.
+ * @param errorCode the error code of the operating system
+ */
 export const diskFailed = (message: string, errorCode = 'EIO'): Failure => ({
   code: 'disk',
   message,

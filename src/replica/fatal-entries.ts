@@ -7,12 +7,14 @@ import type { Clock } from '../platform/clock.ts';
 import type { ApplyNote, ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
 
-/** An entry is noted on disk once it has run for this long. No entry can fill the heap sooner. */
+/** If applying an entry takes this long, the node notes the entry on disk in case the process dies. No
+ *  entry can fill the heap sooner. */
 const LONG_MS = 20;
 /** An entry is blamed after this many crashes while it was applied. A single crash may be chance. */
 const ATTEMPTS_TO_BLAME = 2;
 const NO_NOTE: ApplyNote = { index: 0, opcode: 0, attempts: 0 };
-/** These commands are as quick as those with Redis's flag `fast`, so a replay doesn't note them. */
+/** Commands that are as quick as those with Redis's flag `fast`. A replay doesn't note them on disk
+ *  before it applies them. */
 const QUICK: readonly string[] = ['set', 'setex', 'mset', 'del', 'tick'];
 
 /**
@@ -39,9 +41,10 @@ export class FatalEntries {
   private earlier: ApplyNote | null;
   /** The entry being applied. */
   private entry: Entry | null = null;
-  /** When the current entry first called `busy`. */
+  /** When the entry being applied first reported slow work by calling `busy`. */
   private busySinceMs = Number.POSITIVE_INFINITY;
-  /** The entry that this process has put into the file; null: the file has `earlier`, or no note. */
+  /** The entry that this process has noted on disk; null if the file has no note, or only that of an
+   *  earlier process. */
   private noted: Entry | null = null;
 
   constructor(file: ApplyNoteFile, clock: Clock, operatorLog: OperatorLog, replayedTo: Index) {
@@ -95,11 +98,12 @@ export class FatalEntries {
     else this.file.close();
   }
 
-  /** Applying the entry has thrown, so the entry is certainly to blame. The process is about to end. */
+  /** Called when applying an entry has thrown, so that entry is certainly to blame. The process is about
+   *  to end. */
   threw(error: unknown): void {
     const entry = this.entry!;
     const operation = operationOf(entry);
-    // A command of a newer build is no bug, and its error says what to do.
+    // An unknown command comes from a newer build. That is no bug, and its error already says what to do.
     if (operation === undefined) return;
     this.note(entry);
     this.operatorLog.entryThrew(entry.index, printedName(operation), String(error));

@@ -17,9 +17,9 @@ export interface NodeView {
   readonly members: readonly Member[];
   /** The members that have a vote now. The others are learners. */
   readonly voters: readonly Member[];
-  /** 32 hexadecimal digits; all 0 until the first configuration is committed. */
+  /** The cluster's id as 32 hexadecimal digits; all 0 until the first configuration is committed. */
   readonly clusterId: string;
-  /** Null while no leader is known. */
+  /** The current leader; null while none is known. */
   readonly leader: Member | null;
   /** Requests wait for a leader until this time, because there may soon be one. Infinity while one
    *  is known. */
@@ -51,14 +51,14 @@ export interface NodeView {
   readonly suspects: readonly Member[];
   /** The progress of the other members, if this node leads; empty otherwise. */
   readonly followers: readonly FollowerView[];
-  /** Where others find this node, perhaps before the log says so. */
+  /** The address at which others reach this node. It may be newer than the address in the log. */
   readonly place: Place;
   /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
   /** The cluster's feature level, which every member supports. Only features up to it can be used. */
   readonly clusterLevel: FeatureLevel;
   readonly elections: ElectionCounts;
-  /** Milliseconds since 1970, by the clock of the host. Only shown: nothing depends on it. */
+  /** The host's wall clock, in ms since 1970. It is only displayed, and no decision depends on it. */
   readonly wallMs: number;
   /** The cluster has a leader, and this node has applied everything that the leader had recently
    *  committed. */
@@ -78,8 +78,8 @@ export interface NodeView {
   /** The number of other members that are known to have all entries up to `index` on disk, if this
    *  node leads; 0 otherwise. */
   othersHolding(index: Index): number;
-  /** The keys in the state of this node with a lower serial, newest first. The state must not change
-   *  while they are read. */
+  /** The keys in this node's state whose serial number is below `serial`, newest first. The state must
+   *  not change while they are read. */
   keysBefore(serial: number): Iterable<Pick<Item, 'key' | 'serial'>>;
 }
 
@@ -88,19 +88,21 @@ export interface ElectionCounts {
   /** How often this node was a candidate. */
   campaigns: number;
   won: number;
-  /** The leaders that it has known, including itself. */
+  /** How many leaders this node has known, including itself. */
   leaders: number;
 }
 
 export interface FollowerView {
   readonly id: NodeId;
   readonly matchIndex: Index;
-  /** Milliseconds since its last reply; null if it has never replied to this leader. */
+  /** Milliseconds since the follower's last reply; null if it has never replied to this leader. */
   readonly lastHeardMs: number | null;
   readonly state: string;
-  /** "suspect": its log was found to be corrupt, so its acknowledgements don't count. */
+  /** Whether the follower's log is intact. "suspect" means that it was corrupt, so the follower's
+   *  acknowledgements don't count. */
   readonly standing: string;
-  /** Why this node can't connect to it (protocol/dial-trouble.ts); null: it can, or that isn't known. */
+  /** Why this node can't connect to the follower (protocol/dial-trouble.ts); null if it can, or if that
+   *  isn't known. */
   readonly trouble: string | null;
 }
 
@@ -110,8 +112,8 @@ export interface LevelBlocker {
   readonly featureLevel: FeatureLevel | null;
 }
 
-/** Greater than the longest election timeout. A running follower replies to a heartbeat within that
- *  time. */
+/** A follower counts as silent after this time. It exceeds the longest election timeout, within which a
+ *  running follower replies to a heartbeat. */
 export const SILENT_AFTER_MS = 1000;
 
 /** Whether the follower seems to be down or unreachable. */

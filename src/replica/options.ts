@@ -21,11 +21,14 @@ export interface ReplicaOptions {
   /** The members of a new cluster in the order of their ids: the same on every node. Later, the log says
    *  who is a member. */
   readonly members: readonly Member[];
-  /** `members` is a list that the owner edits as the cluster grows. So it may name nodes that have not
-   *  joined yet, and a first start asks every listed node: a silent one may have a cluster already. */
+  /**
+   * Whether `members` is a list that the operator edits as the cluster grows. Such a list may name nodes
+   * that have not joined yet. A first start then asks every listed node, because one that doesn't answer
+   * may already have a cluster.
+   */
   readonly isListEditable?: boolean;
-  /** The configuration that has added this node to a running cluster; null or absent: none has. Used only
-   *  if the directory is new. */
+  /** The encoded configuration that added this node to a running cluster; null or absent if the node
+   *  didn't join one. Used only if the directory is new. */
   readonly joined?: Uint8Array | null;
   /** The address at which other nodes reach this one, if it differs from that in the log; otherwise null
    *  or absent. */
@@ -34,12 +37,14 @@ export interface ReplicaOptions {
   readonly listenClients: Address | null;
   readonly listenPeers: Address | null;
   readonly disk: Disk;
-  /** Absent if no other process can take over the directory. */
+  /** This process's exclusive right to the data directory. Absent if no other process can take the
+   *  directory over. */
   readonly claim?: DirectoryClaim;
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Prng;
-  /** 16 unpredictable bytes each. Used only if the directory is new. */
+  /** Random ids for the directory and the cluster, of 16 unpredictable bytes each. Used only if the
+   *  directory is new. */
   readonly freshDirectoryId: Uint8Array;
   readonly freshClusterId: Uint8Array;
   /** 8 unpredictable bytes that identify this start of the directory (base/start-history.ts). */
@@ -52,7 +57,7 @@ export interface ReplicaOptions {
    * The feature level that this node supports; absent: that of this build. For tests of mixed clusters.
    */
   readonly featureLevel?: FeatureLevel;
-  /** Figures for INFO; absent if there is no process. */
+  /** Statistics about the process, for INFO; absent if the node has no process of its own. */
   readonly host?: HostFigures;
   readonly log: Log;
   /** Receives every transition of the core. Null turns tracing off, at no cost. */

@@ -13,14 +13,18 @@ export interface Probe {
   opened(storage: Storage, machine: StateMachine): void;
   /** The core has started: this node may vote from now on. */
   coreStarted(state: RaftState): void;
-  /** The message leaves the replica. If it promises something, that is durable. The connection to
-   *  the peer may be down. */
+  /** Called when a message leaves the replica, even if the connection to the peer is down. Whatever the
+   *  message promises is durable by then. */
   sent(message: Message): void;
   /** A message has arrived, and the core has handled it. */
   heard(message: Message): void;
-  /** @param reply `SKIPPED` for a read that no client of this node awaits */
+  /**
+   * Called when an entry has been applied.
+   * @param reply `SKIPPED` for a read that no client of this node awaits
+   */
   applied(entry: Entry, reply: Reply): void;
-  /** The log had no room for a command: more is appended than the disks have written. */
+  /** Called when a command found no room in the log, because entries are appended faster than the disks
+   *  write them. */
   logFull(): void;
   /** A snapshot of this node is durable. */
   snapshotTaken(info: SnapshotInfo): void;

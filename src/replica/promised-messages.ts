@@ -16,7 +16,8 @@ export class PromisedMessages {
   private durable = NO_SEQUENCE;
   private readonly send: (message: PromiseMessage, sinceMs: number) => void;
 
-  /** @param send gets a message with its `sinceMs` */
+  /** @param send sends a message that has become safe to send, and gets the `sinceMs` with which it was
+   *  held */
   constructor(send: (message: PromiseMessage, sinceMs: number) => void) {
     this.send = send;
   }

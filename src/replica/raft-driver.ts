@@ -33,11 +33,13 @@ import { CurrentState } from './time/current-state.ts';
 import { ExpiryTicks } from './time/expiry-ticks.ts';
 import { LogTime } from './time/log-time.ts';
 
-/** The most keys that one turn examines to put the keys in order. That takes one or two milliseconds. */
+/** The most keys that one turn examines while it sorts the keys of a restored state. That takes one or
+ *  two milliseconds. */
 const ARRANGE_WORK_PER_TURN = 20_000;
 /** While a command takes long, a node sends heartbeats this often. */
 const BUSY_HEARTBEAT_MS = 50;
-/** The longest duration that is reported to the leader. In µs, it still fits into 32 bits. */
+/** The longest duration that a follower reports to the leader for EXPLAIN. In µs, it still fits into 32
+ *  bits. */
 const REPORTED_MS_MAX = 4_000_000;
 
 /**
@@ -114,7 +116,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   propose(record: Uint8Array): ReturnType<Raft['propose']> | 'outdated' {
     const { raft } = this;
     if (raft.status.role !== 'leader') return 'not-leader';
-    // This build writes nothing newer than its own level.
+    // A record can be too new only while the cluster's feature level is below this build's, so it is
+    // checked only then.
     const isMixed = raft.status.log.clusterLevel < FEATURE_LEVEL;
     if (isMixed && levelOf(record) > raft.status.log.clusterLevel) return 'outdated';
     const nowMs = this.clock.now();
@@ -152,7 +155,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.service.committed(message.term, message.leaderCommit);
   }
 
-  /** Sends what needs no turn, such as the answer to a heartbeat. */
+  /** Sends the messages that don't have to wait for a turn, such as the answer to a heartbeat. */
   answer(): void {
     for (const message of this.raft.takeAnswers()) this.send(message);
   }
@@ -166,8 +169,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (this.currentState.awaitsDisk) this.context.turns.soon();
   }
 
-  /** The disk has completed a sync. That doesn't count as progress while an older sync hangs, or while
-   *  the log waits for space (L10). */
+  /** Called when the disk has completed a sync. The core treats that as proof of a working disk, except
+   *  while an older sync hangs or the log waits for space (L10). */
   private synced(isInOrder: boolean): void {
     if (this.closed) return;
     const { operatorLog, storage } = this.context;
@@ -205,13 +208,13 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     return Math.min(raft.nextTickMs, expiryTicks.nextMs, checkMs, snapshots.nextDeadlineMs);
   }
 
-  /** Whether a turn would find something to do. */
+  /** Whether the driver has work for a turn of the main loop. */
   get wantsTurn(): boolean {
     const { raft } = this;
     return raft.status.leaderId !== this.knownLeader || this.snapshots.isAtWork || raft.wantsTurn;
   }
 
-  // Effects of the core.
+  // Carrying out the effects of the consensus core.
 
   /** Notices a change of the leader, because requests may be waiting for one. */
   noticeLeader(): void {
@@ -244,7 +247,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.service.sending(effects);
     for (const message of effects.messages) this.send(message);
     if (effects.persist !== null) {
-      // The followers write the entries while this node writes them, too (dissertation §10.2.1).
+      // Send the entries before writing them, so that the followers and this node write at the same time
+      // (dissertation §10.2.1).
       if (effects.messages.length > 0) this.peers.flush();
       storage.persist(effects.persist);
     }
@@ -277,7 +281,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.knownConfiguration = configuration;
     this.logTime.membersChanged();
     const { outgoing, voters } = this.raft.status.membership;
-    // A node that joins also receives all earlier configurations, which don't list it.
+    // Log only configurations that list this node. A node that joins also receives all earlier ones.
     const isMember = configuration.members.some(({ id }) => id === view.self.id);
     if (!isFirst && isMember && outgoing.length === 0) {
       operatorLog.membersChanged(configuration.members, voters);
@@ -305,7 +309,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.peers.send(message);
   }
 
-  /** Does one turn's part of what may take many turns: snapshots, and applying committed
+  /** Does this turn's share of the work that may take many turns: snapshots, and applying committed
    *  entries. */
   work(nowMs: number): void {
     this.snapshots.run(nowMs);
@@ -335,7 +339,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.peers.showLife();
   }
 
-  // Committed entries.
+  // Reading and applying committed entries.
 
   entriesInMemory(from: Index, bytesMax: number, to: Index): readonly Entry[] | null {
     return this.raft.status.log.entriesInMemory(from, bytesMax, to);
@@ -359,7 +363,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       from,
       to,
       bytesMax,
-      // Term 0 stands for entries that were compacted during the read. No stored entry matches it.
+      // Return term 0 for entries that were compacted during the read. No stored entry has that term, so
+      // they are skipped.
       (at) => (at < raft.status.log.base.index ? TERM_ZERO : raft.status.log.termAt(at)),
       (result) => {
         if (this.closed) return;
@@ -399,7 +404,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.applier.release();
   }
 
-  /** The cluster has its id once the first configuration is committed. */
+  /** Handles a committed configuration entry. The first one gives the cluster its id. */
   private onConfiguration(at: Index, payload: Uint8Array): void {
     const { storage, view } = this.context;
     const configuration = decodeConfiguration(payload);

@@ -22,13 +22,11 @@ export interface ReplicaContext {
   readonly operatorLog: OperatorLog;
   readonly turns: Turns;
   readonly room: DiskRoom;
-  /** Null if the node has no process of its own, so that no entry can crash one. */
+  /** Detects entries that crash the process; null if the node has no process of its own. */
   readonly fatalEntries: FatalEntries | null;
   /** Stops the node at once, after a failure that it can't recover from. */
   fail(failure: Failure): void;
-  /**
-   * Stops the node because its data is wrong. The next start uses no snapshot of a later entry than
-   * `proven`.
-   */
+  /** Stops the node because its data is wrong. The next start ignores all snapshots of entries after
+   *  `proven`. */
   distrust(proven: Index, failure: Failure): void;
 }

@@ -60,14 +60,14 @@ export class Replica {
   private readonly turns: Turns;
   private readonly joining: Joining;
   private readonly upkeep: DiskUpkeep;
-  /** Null until this node may vote. */
+  /** Drives the consensus core; null until this node may vote. */
   private driver: RaftDriver | null = null;
-  /** Set once, by `stop` or by a failure. All later input is ignored. */
+  /** Whether the replica was closed, by `stop` or by a failure. All later input is ignored. */
   private closed = false;
   /** A member of the cluster to which this node belonged before it lost its directory. */
   private acquaintance: Member | null = null;
   private whenStopped: (() => void) | null = null;
-  /** Null until `stop`. */
+  /** Tracks the graceful shutdown; null until `stop` is called. */
   private drain: Drain | null = null;
 
   /** Opens the data directory, or creates it if it is empty. Nothing is served before `start`.
@@ -161,7 +161,8 @@ export class Replica {
     this.operatorLog.recovered(this.storage);
     checkHeap(this.options.host, this.operatorLog);
     this.context.fatalEntries?.report(this.context.machine.lastApplied);
-    // The core must exist before the first connection opens, because it counts them.
+    // The consensus core must exist before the first peer connection opens, because it must be told of
+    // each one.
     if (this.storage.state.established) this.startCore();
     const { host, port, peerPort } = this.view.self;
     const listenClients = this.options.listenClients ?? { host, port };
@@ -180,7 +181,8 @@ export class Replica {
 
   /** Hands over the leadership, answers what is pending, and closes everything. Calls back once. */
   stop(done: () => void): void {
-    // A node that was removed may be stopping already.
+    // A node that was removed from the cluster may be stopping already. Then `done` is called when that
+    // shutdown ends.
     this.whenStopped = done;
     if (this.drain !== null) return;
     this.view.phase = 'stopping';
@@ -212,7 +214,8 @@ export class Replica {
 
   // Startup.
 
-  /** From now on this node may vote and acknowledge, and has a log to append to. */
+  /** Starts the consensus core. From then on this node may vote, acknowledge entries and append to its
+   *  log. */
   private startCore(): void {
     if (this.closed) return;
     const { options, view } = this;
@@ -229,8 +232,9 @@ export class Replica {
   }
 
   /**
-   * Begins the admission. A new node that is listed alone first waits to be dialed: it may have lost its
-   * directory after its cluster grew, and must not start a second, empty cluster.
+   * Begins the admission of a new data directory to the cluster. A node that is listed as the only member
+   * first waits for others to dial it: it may have lost its directory after its cluster grew, and must
+   * not start a second, empty cluster.
    */
   private beginJoining(): void {
     const isAlone = this.view.members.length === 1 && !this.storage.state.established;
@@ -312,8 +316,8 @@ export class Replica {
     this.heardSomething();
   }
 
-  /** Must be checked before this node appends or answers anything. Stops the node if it has lost its
-   *  directory. */
+  /** Whether this process still holds its data directory; if not, stops the node. Must be checked before
+   *  the node appends or answers anything. */
   private ownsDirectory(): boolean {
     const lost = this.options.claim?.check() ?? null;
     if (lost !== null) this.fail(lost);
@@ -376,12 +380,13 @@ export class Replica {
   }
 
   private continueStopping(nowMs: number, drain: Drain): void {
-    // An earlier leadership transfer may have failed, if a disk is slow. During a transfer, this call
-    // does nothing.
+    // Retry the leadership transfer, because an earlier one may have failed on a slow disk. The call does
+    // nothing while a transfer is in progress.
     this.driver?.raft.transferLeadership(nowMs, null);
     if (!drain.isOver(nowMs, this.view, this.service)) return;
     this.close();
-    // The last writes may fail, too, and then `close` never calls back.
+    // The last writes may fail, and then the storage's `close` never calls back. So report such a failure
+    // directly.
     this.storage.onFatal = (error) => this.options.onFatal(brokenDisk(error));
     this.storage.close(() => this.whenStopped!());
   }

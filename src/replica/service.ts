@@ -40,14 +40,14 @@ export interface Service {
   readonly clients: number;
   listen(address: Address, done: (error: string | null) => void): void;
   stopListening(): void;
-  /** This node may vote now. Called once. */
+  /** Called once, when this node may vote and has a log to append to. */
   started(log: ReplicaLog): void;
   /** Closes all client connections for good. */
   close(): void;
 
   // The parts of a turn, in this order.
 
-  /** Runs commands that have waited for a turn. */
+  /** Runs the commands that were deferred to the next turn. */
   beginTurn(): void;
   /** Answers the requests that have timed out. */
   expire(nowMs: number): void;
@@ -60,7 +60,8 @@ export interface Service {
 
   /** When the service needs its next turn. */
   readonly nextDeadlineMs: number;
-  /** A client waits for something that any event may bring, so every event needs a turn. */
+  /** Whether a client is waiting for something that any event may bring about, so that every event must
+   *  start a turn. */
   readonly wantsTurn: boolean;
 
   // Events of the log.
@@ -71,12 +72,12 @@ export interface Service {
   committed(term: Term, index: Index): void;
   /** Called just before these effects go to the followers and the disk. */
   sending(effects: Effects): void;
-  /** More of the log is on the disk of this node. */
+  /** Called when more of the log has become durable on this node. */
   stored(nowMs: number): void;
-  /** The state machine begins its work of this turn. */
+  /** Called before the state machine applies the entries of this turn. */
   applying(): void;
-  /** Whether a client of this node may wait for the reply. If not, a read is skipped
-   *  (kv/skipped-reads.ts). */
+  /** Whether a client of this node may be waiting for the entry's reply. A read that no client waits for
+   *  is skipped (kv/skipped-reads.ts). */
   awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
   /** The state was replaced by that of a snapshot. */

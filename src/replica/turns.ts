@@ -27,8 +27,8 @@ export class Turns {
   }
 
   /**
-   * Runs a turn at this time, which replaces the last one given; Infinity: at no time. The timer is
-   * moved only if it must fire earlier. A deadline that is put off, as by every heartbeat, costs no
+   * Schedules a turn at this time, replacing the previous deadline; Infinity schedules none. The timer is
+   * moved only if it must fire earlier, so postponing the deadline, as every heartbeat does, costs no
    * system call.
    */
   at(deadlineMs: number): void {

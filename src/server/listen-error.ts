@@ -9,7 +9,10 @@ export type PortUser = 'listener' | 'connection' | 'unknown';
 
 const TCP_LISTEN = '0A';
 
-/** @param error the operating system's code */
+/**
+ * The failure of a node that can't listen at an address.
+ * @param error the operating system's code
+ */
 export function listenFailure(
   self: Member,
   audience: Audience,
@@ -72,7 +75,10 @@ function socketTable(name: string): string {
   }
 }
 
-/** @param table as /proc/net/tcp: `N: ADDRESS:PORT ADDRESS:PORT STATE …`, in hexadecimal */
+/**
+ * Finds out what occupies a port.
+ * @param table as /proc/net/tcp: `N: ADDRESS:PORT ADDRESS:PORT STATE …`, in hexadecimal
+ */
 export function portUserIn(table: string, port: number): PortUser {
   const states = table
     .split('\n')

@@ -7,7 +7,7 @@ import type { ServeSettings } from './serve-contract.ts';
 
 // Log lines of the `dkvs serve` command. The node itself logs through replica/reports/operator-log.ts.
 
-/** Shows the settings that are most often wrong. */
+/** The first log line of a node. It shows the settings that are most often wrong. */
 export function starting({ self, dataDirectory, listen, listenPeers }: ServeSettings): LogLine {
   const data = resolve(dataDirectory);
   const clients = formatAddress(listen);

@@ -4,7 +4,7 @@ import { LogThrottle } from '../replica/reports/log-throttle.ts';
 
 export const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
 
-/** A log line with its time and its node, and its fields beside them. */
+/** Flattens a log line into one object with its time, its node and its fields. */
 export function logRecord({ level, event, message, fields }: LogLine, node: string) {
   return { time: new Date().toISOString(), level, node, event, message, ...fields };
 }

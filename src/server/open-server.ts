@@ -61,13 +61,14 @@ export interface ServerSettings extends Given, Partial<Optional> {
   readonly dataDirectory: string;
   /** The secret by which members recognize each other; null if they don't authenticate. */
   readonly peerSecret: Uint8Array | null;
-  /** The secret before a change, which some members may still have; null or absent: there is none. */
+  /** The previous secret while the secret is being rotated, which some members may still have; null or
+   *  absent if there is none. */
   readonly oldPeerSecret?: Uint8Array | null;
   /** The user that a new cluster begins with. Default: admin. */
   readonly adminUser?: string;
-  /** Absent: no connection uses TLS. */
+  /** How connections use TLS; absent if none does. */
   readonly tls?: TlsPolicy;
-  /** Allows `setCutOff`. Default: false. */
+  /** Whether a network partition can be simulated with `setCutOff`. Default: false. */
   readonly canBeCutOff?: boolean;
 }
 
@@ -84,12 +85,12 @@ export interface RunningServer {
   readonly address: Address;
   /** This node, as the cluster knows it. */
   readonly self: Member;
-  /** 32 hexadecimal digits; all 0 until the cluster has had a leader. */
+  /** The cluster's id as 32 hexadecimal digits; all 0 until the cluster has had a leader. */
   clusterId(): string;
   hasLeader(): boolean;
-  /** False for a new member that is still getting the data. */
+  /** Whether this node is a voter. A new member that is still receiving the data is not. */
   hasVote(): boolean;
-  /** Null while no leader is known. */
+  /** This node's contact with the leader; null while no leader is known. */
   leaderContact(): LeaderContact | null;
   /** Why a client of this node can't write now, as a sentence; null if it can. */
   whyNotReady(): string | null;
@@ -104,7 +105,8 @@ export interface RunningServer {
   readonly joined: Promise<void>;
   /** The members that a first start still waits for, by name; empty once `joined` has resolved. */
   waitingFor(): readonly string[];
-  /** Whether the node loses all bytes from and to other members. Needs `canBeCutOff`. */
+  /** Begins or ends a simulated partition, in which all bytes from and to other members are lost. Needs
+   *  `canBeCutOff`. */
   setCutOff(isCutOff: boolean): void;
   /** Hands leadership over, drains and closes. */
   stop(): Promise<void>;
@@ -147,7 +149,8 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
   const stop = () =>
     new Promise<void>((resolve) => {
       replica.stop(resolve);
-      // A node that was removed has stopped by itself.
+      // A node that was removed from the cluster has stopped by itself, so its removal also resolves the
+      // stop.
       void failure.then(({ code }) => code === 'removed' && resolve());
     }).then(directory.release);
   const unheard = await listen(replica, replica.view.self);
@@ -199,7 +202,8 @@ async function joinedBy(
   if (join === undefined) return null;
   try {
     if (hasLeft(dataDirectory)) {
-      // The old data stays until the cluster has shown that it still exists.
+      // The old data is deleted only after the join has succeeded, which shows that the cluster still
+      // exists.
       const configuration = await join();
       clearLeftDirectory(disk);
       return configuration;
@@ -290,7 +294,8 @@ function descriptorLimit(): number {
   }
 }
 
-/** The nonces must be unpredictable, or a recorded handshake could be replayed. */
+/** The authentication of peers by their shared secret. The nonces must be unpredictable, or a recorded
+ *  handshake could be replayed. */
 function peerAuthOf({ peerSecret: secret, oldPeerSecret = null }: ServerSettings): PeerAuth | null {
   const nonce = () => randomBytes(NONCE_BYTES);
   return secret === null ? null : { secret, oldSecret: oldPeerSecret, nonce };

@@ -10,10 +10,8 @@ import { serveSettings } from './settings/serve-settings.ts';
 
 // The life of a node, from its settings to its stop. `dkvs serve` and `startNode` share it.
 
-/**
- * At a first start, the node logs the missing members at this interval. After FIRST_START_LOOKS
- * intervals, it prints `ready` anyway.
- */
+/** At a first start, the node logs the missing members at this interval. After FIRST_START_LOOKS
+ *  intervals, it prints `ready` even if some are still missing. */
 const FIRST_START_LOOK_MS = 1000;
 const FIRST_START_LOOKS = 10;
 
@@ -22,9 +20,10 @@ export interface NodeOwner<Server> {
   /** `first` resolves on a request to stop cleanly, `second` on one to stop at once, each with the
    *  reason. */
   readonly stops: { readonly first: Promise<string>; readonly second: Promise<string> };
-  /** The node listens. */
+  /** Called when the node has begun to listen. */
   started(server: Server): void;
-  /** The node can take part in its cluster, or has waited long enough for a first start. */
+  /** Called when the node can take part in its cluster, or has waited long enough for the other members
+   *  at a first start. */
   ready(server: Server): void;
 }
 
@@ -32,7 +31,8 @@ export interface NodeOwner<Server> {
 export function prepareNode(settings: Settings, print: Log, env: Environment): ServeSettings {
   let first: LogLine | null = null;
   const log: Log = (line) => {
-    // A rejected start logs nothing, so that only the reason is printed.
+    // The "starting" line is held back until the node logs something else, so that a rejected start
+    // prints only the reason.
     if (first !== null) print(first);
     first = null;
     print(line);
@@ -57,7 +57,8 @@ export async function runNode<Server extends RunningServer>(
 ): Promise<boolean> {
   const { log } = serve;
   const { stops } = owner;
-  // The start can take long, for example if another process holds the lock of the directory.
+  // A request to stop must be able to interrupt the start, which can take long, for example if another
+  // process holds the directory's lock.
   const server = await Promise.race([startServer(serve), stops.first]);
   if (typeof server === 'string') {
     log(stopped('Stopped before the start was complete'));
@@ -81,7 +82,7 @@ export async function runNode<Server extends RunningServer>(
   return isClean;
 }
 
-/** Unlike a failure of the environment, a bug is reported with its stack. */
+/** Whether an error is a bug, and not a failure of the environment. A bug is reported with its stack. */
 export const isBug = (error: Error): boolean =>
   error instanceof AssertionError || error instanceof TypeError;
 

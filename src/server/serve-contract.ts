@@ -10,7 +10,8 @@ import type { Administrator } from './settings/admin-password.ts';
 import type { MemberAddress } from './settings/member-addresses.ts';
 import type { PeerSecrets } from './settings/peer-secret.ts';
 
-/** Lines that a supervisor writes to the standard input of its nodes. Older builds ignore them. */
+/** The lines that a supervisor writes to a node's standard input to begin and end a simulated partition.
+ *  Older builds ignore them. */
 export const CUT_OFF = 'cut-off';
 export const CONNECT = 'connect';
 
@@ -20,9 +21,10 @@ export interface ServeSettings extends PeerSecrets {
   readonly self: MemberAddress;
   /** The first members of the cluster, with this node; empty for a node that joins a running cluster. */
   readonly members: readonly MemberAddress[];
-  /** See `ReplicaOptions`. Default: false. */
+  /** Whether the operator edits the list of members as the cluster grows (see `ReplicaOptions`). Default:
+   *  false. */
   readonly isListEditable?: boolean;
-  /** Null: the node starts with `members`. */
+  /** How the node joins a running cluster; null if it starts with `members` instead. */
   readonly join: JoinSettings | null;
   readonly dataDirectory: string;
   readonly listen: Address;
@@ -36,7 +38,7 @@ export interface ServeSettings extends PeerSecrets {
   readonly administrator: Administrator | null;
   /** Other machines can reach this node, and --insecure wasn't given, so the node must be secured. */
   readonly isExposed: boolean;
-  /** Null: no connection uses TLS. */
+  /** The node's TLS files; null if no connection uses TLS. */
   readonly tls: ServerTlsFiles | null;
   readonly log: Log;
   readonly limits: Limits;

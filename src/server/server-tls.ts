@@ -17,7 +17,8 @@ export interface ServerTlsFiles extends TlsFiles {
 export interface ServerTls {
   readonly policy: TlsPolicy;
   readonly credentials: Credentials;
-  /** For a client in this process that dials some hosts at another address than their certificate's. */
+  /** A TLS policy for a client in this process that dials some hosts at an address other than the one in
+   *  their certificate. */
   policyWith(names: ReadonlyMap<string, string>): TlsPolicy;
   /** Stops watching the certificate files for changes. */
   stop(): void;

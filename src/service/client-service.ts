@@ -135,9 +135,8 @@ export class ClientService implements Service {
   }
 
   /**
-   * Tells pub/sub of a commit index, which decides from which entry on it delivers messages.
-   * Subscribers that were accepted before that was known may have missed some, and are
-   * disconnected.
+   * Passes a commit index to pub/sub, which uses it to decide from which entry on messages are delivered.
+   * Subscribers that were accepted before that decision may have missed messages, and are disconnected.
    */
   committed(term: Term, index: Index): void {
     const { subscriptions, turns } = this.context;

@@ -28,8 +28,9 @@ export interface RequestTiming {
    */
   readonly outcomeWaitMs: number;
   /**
-   * How long a deposed leader waits for news of its successor, whose log decides about its pending
-   * entries. The wait goes on while an election can succeed, and restarts with each applied entry.
+   * How long a deposed leader waits to hear from its successor, whose log decides the outcome of the
+   * pending entries. The wait goes on while an election can succeed, and restarts with each applied
+   * entry.
    */
   readonly deposedWaitMs: number;
 }
@@ -42,9 +43,9 @@ export const defaultRequestTiming: RequestTiming = {
 
 /** A `Probe` that also observes reads without a log entry. */
 export interface NodeProbe extends Probe {
-  /** A read waits until this node's state is recent enough to answer it. */
+  /** Called when a read without a log entry begins to wait until this node's state is recent enough. */
   readBegan(read: Request): void;
-  /** Such a read was answered from the current state. */
+  /** Called when a read without a log entry has been answered from the current state. */
   readAnswered(read: Request, reply: Reply): void;
 }
 
@@ -63,7 +64,7 @@ export interface NodeOptions extends ReplicaOptions {
   readonly follower?: FollowerMode;
   /** The master names that SENTINEL MASTERS lists. Default: mymaster. */
   readonly sentinelMasters?: readonly string[];
-  /** How the reads of clients are answered that don't ask for a level. Default: log. */
+  /** The read level for clients that don't ask for one. Default: log. */
   readonly reads?: ReadLevel;
   /** The simulator's observer; null on a real node. */
   readonly probe: NodeProbe | null;

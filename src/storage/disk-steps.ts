@@ -13,7 +13,8 @@ export function step(done: (error: DiskError) => void, body: () => void): void {
   }
 }
 
-/** The disk operations of one storage. The first error ends all of them. */
+/** Chains the asynchronous disk operations of one `Storage`. After the first error, no further step
+ *  runs. */
 export class DiskSteps {
   /** No further step runs, because the storage was closed or an operation has failed. */
   ended = false;

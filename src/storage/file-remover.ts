@@ -21,7 +21,7 @@ export class FileRemover {
     this.failed = failed;
   }
 
-  /** Calls back, perhaps at once, when all of them have been removed. */
+  /** Queues files for removal. Calls back, perhaps at once, when all of them have been removed. */
   add(names: readonly string[], done: () => void = () => {}): void {
     this.batches.push({ names: [...names], done });
     this.next();

@@ -6,11 +6,12 @@ import type { SnapshotInfo } from '../base/snapshot.ts';
 import { TRUNCATION_BYTES } from './log/batch.ts';
 import type { LogWriter } from './log/log-writer.ts';
 
-/** The requests that `fill` has moved into a batch. */
+/** Describes the write requests that `fill` has moved into one batch. */
 export interface Filled {
-  /** The newest hard state in them, which is written before the batch; null if there is none. */
+  /** The newest hard state in these requests, which is written before the batch; null if they have
+   *  none. */
   readonly hardState: HardState | null;
-  /** The last request that the batch completes, or NO_SEQUENCE. */
+  /** The sequence of the last request that this batch completes; NO_SEQUENCE if it completes none. */
   readonly completes: WalSequence;
   /** Whether there is anything to write. */
   readonly any: boolean;
@@ -50,7 +51,7 @@ export class PersistQueue {
     );
     let { hardState } = persist;
     const needless: SnapshotInfo[] = [];
-    // A reset that has begun must finish first.
+    // If a snapshot is already replacing the log, that request stays in the queue and finishes first.
     const stay = this.resetTaken ? 1 : 0;
     while (this.requests.length > stay) {
       const last = this.requests.pop()!;
@@ -70,19 +71,23 @@ export class PersistQueue {
     return this.requests.length > 0 && this.waitsForReset(this.requests.peek()!);
   }
 
-  /** Begins the reset. */
+  /** Takes the request that replaces the log with a snapshot, so that the caller can carry it out. */
   takeReset(): Persist & { readonly reset: SnapshotInfo } {
     const persist = this.requests.peek()!;
     this.resetTaken = true;
     return { ...persist, reset: persist.reset! };
   }
 
-  /** The reset has failed for lack of space, and will be tried again. */
+  /** Puts back the request that replaces the log with a snapshot. It has failed for lack of space, and
+   *  will be retried. */
   putBackReset(): void {
     this.resetTaken = false;
   }
 
-  /** Records that the reset is durable. @returns the request's sequence, if the reset completes it */
+  /**
+   * Records that a snapshot has durably replaced the log.
+   * @returns the sequence of that request, if it has nothing else to write
+   */
   settleReset(): WalSequence {
     const { reset, entries, sequence } = this.requests.peek()!;
     if (reset!.index > this.commitIndex) this.commitIndex = reset!.index;
@@ -110,7 +115,8 @@ export class PersistQueue {
       // A request with only hard state needs no batch, so it never waits for space in the log.
       const bytes = this.nextRecordBytes;
       if ((bytes > 0 || persist.hardState === null) && !writer.batch.fits(bytes)) break;
-      // The hard state is written before the batch, so it belongs to the request's first record.
+      // The hard state is written before the batch, so it is taken together with the request's first
+      // record.
       if (this.isUntouched) hardState = persist.hardState ?? hardState;
       if (persist.commitIndex > this.commitIndex) this.commitIndex = persist.commitIndex;
       any = true;

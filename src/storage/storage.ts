@@ -38,7 +38,7 @@ import type { StateFiles } from './state/hard-state-files.ts';
 /** Statistics for INFO, counted since the start. */
 export interface StorageStats {
   readonly batches: number;
-  /** Written to the log. */
+  /** The number of bytes written to the log. */
   readonly bytes: number;
   /** How many syncs there were, of log batches and of the hard state. */
   readonly syncs: number;
@@ -46,7 +46,7 @@ export interface StorageStats {
   readonly segments: number;
   /** How long it took to write and sync the last batch; 0 without a clock. */
   readonly lastSyncMs: number;
-  /** The time of all `syncs` together, with the writes before them. */
+  /** The total time of all syncs, including the writes before them. */
   readonly syncMs: number;
 }
 
@@ -59,12 +59,13 @@ export interface SegmentRequest {
   readonly isWaiting: boolean;
 }
 
-/** `wait`: there will be room. `full`: there is none. */
+/** Decides whether the log may allocate another segment. `take`: it may. `wait`: not yet, but there will
+ *  be room. `full`: the disk has no room. */
 export type SegmentRule = (request: SegmentRequest) => 'take' | 'wait' | 'full';
 
-/** What is written next: first the hard state, then a batch. */
+/** One round of writing to disk: first the hard state, then a batch of the log. */
 interface Round {
-  /** Null if the hard state doesn't change. */
+  /** The hard state to write; null if it doesn't change. */
   readonly state: DurableState | null;
   readonly batch: boolean;
   /** The last request that this round completes. */
@@ -88,7 +89,7 @@ export class Storage {
   readonly recovered: Recovered;
   readonly snapshots: SnapshotStore;
   readonly logCheck: LogCheck;
-  /** Everything up to this sequence is durable. */
+  /** Called when all write requests up to this sequence number are durable. */
   onPersisted: (sequence: WalSequence) => void = () => {};
   onFatal: (error: DiskError) => void = () => {};
   /**
@@ -111,7 +112,8 @@ export class Storage {
   private readonly steps = new DiskSteps((error) => this.failed(error));
   private readonly counts = { batches: 0, bytes: 0, syncs: 0, lastSyncMs: 0, syncMs: 0 };
   private identityChanges: { change: IdentityChange; done: () => void }[] = [];
-  /** Whether the last batch has records, so that no later mark proves that they were synced. */
+  /** Whether the last batch has records. Then no empty batch follows it yet to prove that they were
+   *  synced. */
   private dirty: boolean;
   private markWanted = false;
   private busy = false;
@@ -205,7 +207,7 @@ export class Storage {
     return { ...this.counts, syncs, segments: this.segments.count };
   }
 
-  /** The same value as in `stats`, but cheaper to read. */
+  /** How long it took to write and sync the last batch. It is cheaper to read here than from `stats`. */
   get lastSyncMs(): number {
     return this.counts.lastSyncMs;
   }
@@ -221,8 +223,11 @@ export class Storage {
     return this.spare.lacksRoom || this.resetLacksRoom ? 'full' : 'ok';
   }
 
-  /** Whether `retryAllocation` may help. A leader may hold back all commands until then, so no write
-   *  would lead to another attempt. */
+  /**
+   * Whether the next segment could not be allocated, so that `retryAllocation` should be called
+   * regularly. Writes can't be relied on to retry it, because a leader may hold back all commands until
+   * there is room.
+   */
   get wantsRoom(): boolean {
     return this.space === 'full' || this.isSpareDeferred;
   }
@@ -350,7 +355,8 @@ export class Storage {
     return this.segments.bytes + this.spare.bytes - this.bytesBefore(upTo);
   }
 
-  /** Whether `writeMark` has something to do. */
+  /** Whether records were written since the last mark, the empty batch that proves that they were
+   *  synced. */
   get dirtySinceMark(): boolean {
     return this.dirty;
   }
@@ -391,7 +397,8 @@ export class Storage {
       return;
     }
     if (waitsForRoom && this.spare.state === 'none') this.allocateSpare();
-    // If the allocation failed at once, it has called `advance`.
+    // Check again: an allocation that failed at once has already called `advance`, which may have started
+    // an operation.
     if (this.busy || this.steps.ended) return;
     const round = this.nextRound();
     const allocating = waitsForRoom && this.spare.state === 'allocating';
@@ -417,7 +424,8 @@ export class Storage {
         filled.hardState,
         changes.map(({ change }) => change),
       ),
-      // A request that only raises the commit index needs a batch without records, like a mark.
+      // A request that only raises the commit index still needs a batch, because the batch header stores
+      // that index.
       batch: this.writer.batch.records > 0 || mark || (filled.any && filled.hardState === null),
       completes: filled.completes,
       saved: changes.map(({ done }) => done),
@@ -455,7 +463,8 @@ export class Storage {
     this.counts.bytes += this.writer.write(this.queue.commitIndex, written);
   }
 
-  /** Reports what is durable. Requests that the callbacks make go into the next round. */
+  /** Reports the requests that a round of writing has made durable. New requests from the callbacks go
+   *  into the next round. */
   private finish(round: Round): void {
     if (round.completes !== NO_SEQUENCE) this.onPersisted(round.completes);
     for (const done of round.saved) done();
@@ -501,7 +510,8 @@ export class Storage {
     else this.save({ state }, () => replace(null));
   }
 
-  /** Frees the space of the spare segment, and tries again. */
+  /** Postpones replacing the log with a snapshot, because the disk is full. Frees the space of the spare
+   *  segment, and tries again. */
   private postponeReset(): void {
     this.queue.putBackReset();
     this.resetLacksRoom = true;

@@ -46,7 +46,7 @@ export interface CreatedBeacon {
  */
 export type Probe = 'alive' | 'gone' | 'removed' | 'unknown';
 
-/** The beacons of this process that are not sockets. */
+/** The beacons of this process that are symbolic links, because their file system has no sockets. */
 const own = new Set<string>();
 
 export function parseBeacon(name: string): Beacon | null {
@@ -62,7 +62,10 @@ export function parseBeacon(name: string): Beacon | null {
   };
 }
 
-/** When this returns, the kernel accepts connections to the beacon. @throws what node:fs throws */
+/**
+ * Creates the beacon for a lock. When this function returns, the kernel accepts connections to it.
+ * @throws what node:fs throws
+ */
 export function createBeacon(directory: string, number: number): CreatedBeacon {
   const reach = isLocalFileSystem(directory) ? 'local' : 'shared';
   const random = randomBytes(4).toString('hex');
@@ -86,13 +89,17 @@ export function createBeacon(directory: string, number: number): CreatedBeacon {
 
 function listen(directory: string, name: string): net.Server | null {
   const server = net.createServer((socket) => socket.on('error', () => {}).destroy());
-  // `listening` reports a failure at once; this event comes later.
+  // A failure to listen is detected at once through `server.listening`, so the later error event is
+  // ignored.
   server.on('error', () => {});
   withSocketPath(directory, name, (address) => server.listen(address));
   return server.listening ? server.unref() : null;
 }
 
-/** @param owner the process that the lock names */
+/**
+ * Finds out from a beacon whether the owner of a lock is alive.
+ * @param owner the process that the lock names
+ */
 export async function probeBeacon(
   directory: string,
   beacon: Beacon,
@@ -110,8 +117,9 @@ export async function probeBeacon(
   }
   const answer = await connect(directory, beacon.name);
   if (answer !== 'refused') return answer;
-  // A socket can only be reached through the mounted file system on which it was created. If both
-  // processes see a local file system, it is the same one, or the machine has been restarted since.
+  // A refused connection proves that the owner is gone only on the mounted file system on which the
+  // socket was created. If both processes see a local file system, it is the same one, or the machine has
+  // been restarted since.
   const isLocalToBoth = beacon.isLocal && isLocalFileSystem(directory);
   const isSameMount = isSameKernel && beacon.device === deviceOf(directory);
   return isLocalToBoth || isSameMount ? 'gone' : 'unknown';

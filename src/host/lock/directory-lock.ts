@@ -13,7 +13,8 @@ import {
 } from './lock-files.ts';
 
 const RENEW_MS = 4000;
-/** How long the owner relies on a renewal. Other machines wait longer before they take the lock. */
+/** How long the lock's owner assumes that it still holds the lock after renewing it. Other machines wait
+ *  longer before they take the lock. */
 export const TRUST_MS = 10_000;
 
 /**
@@ -27,9 +28,8 @@ interface Moment {
 
 const now = (): Moment => ({ monotonicMs: performance.now(), wallMs: Date.now() });
 
-/**
- * The time since a moment. It is never too short, unless the clock was set while the machine slept.
- */
+/** The time that has passed since a moment. It is never underestimated, unless the wall clock was set
+ *  while the machine slept. */
 const msSince = ({ monotonicMs, wallMs }: Moment): number =>
   Math.max(performance.now() - monotonicMs, Math.abs(Date.now() - wallMs));
 
@@ -46,7 +46,8 @@ export class DirectoryLock {
   /** This process, as the lock describes it. */
   private readonly owner: string;
   private beacon: CreatedBeacon;
-  /** Keeps the directory open. So /proc tells whether a lock was copied together with its directory. */
+  /** Keeps the directory open, so that other processes can tell from /proc whether this process uses it,
+   *  or the lock was merely copied with its directory. */
   private readonly descriptor: number;
   private readonly timer: NodeJS.Timeout;
   private state: 'held' | 'lost' | 'released' = 'held';
@@ -63,8 +64,8 @@ export class DirectoryLock {
     this.timer = setInterval(() => this.renew(), RENEW_MS).unref();
   }
 
-  /** To be called before every write and reply. It only compares times, and makes no system call unless
-   *  the last renewal is too old. */
+  /** Whether this process still holds the lock. Call it before every write and reply: it only compares
+   *  times, and makes no system call unless the last renewal is too old. */
   isHeld(): boolean {
     if (this.state !== 'held') return false;
     return msSince(this.renewed) < TRUST_MS || this.verify();
@@ -100,15 +101,15 @@ export class DirectoryLock {
       }
       this.beacon.remove();
     } catch {
-      // The lock stays, and is free as soon as this process has ended.
+      // If releasing fails, the lock stays, and is free as soon as this process has ended.
     }
     fs.closeSync(this.descriptor);
   }
 
   /**
-   * Asynchronous, because a network volume may be slow. A client of NFS may list the directory from its
-   * cache. So a renewal only counts if the previous one was recent and this one was quick: then no
-   * other machine can have taken the lock. Otherwise `verify` decides.
+   * Renews the lock, asynchronously because a network volume may be slow. An NFS client may list the
+   * directory from its cache. So a renewal only counts if the previous one was recent and this one was
+   * quick: then no other machine can have taken the lock. Otherwise `verify` decides.
    */
   private async renew(): Promise<void> {
     if (this.isRenewing) return;
@@ -125,7 +126,8 @@ export class DirectoryLock {
       if (this.state !== 'held' || !this.check(found)) return;
       if (isTouched && wasTrusted && msSince(begun) < RENEW_MS) this.renewed = begun;
     } catch {
-      // The next renewal tries again. If none succeeds in time, `isHeld` verifies the lock.
+      // Ignore the error: the next renewal tries again. If none succeeds in time, `isHeld` verifies the
+      // lock.
     } finally {
       this.isRenewing = false;
     }

@@ -12,7 +12,7 @@ const WATCH_INTERVAL_MS = 250;
 const OPENING_MS = 100;
 
 export interface LockHeld {
-  /** A sentence: which process has the directory. */
+  /** A sentence for the operator that says which process holds the directory. */
   readonly heldBy: string;
   /** The owner's process id, in its own PID namespace. */
   readonly pid: number;
@@ -40,7 +40,8 @@ interface Free {
   readonly watched: readonly WatchedLock[];
 }
 
-/** Finds out whether a living process holds one of these locks. `changed`: list the directory again. */
+/** Finds out whether a living process holds one of these locks. The result `changed` means that the
+ *  caller must list the directory again. */
 export async function findHolder(
   directory: string,
   numbers: readonly number[],
@@ -69,7 +70,8 @@ export async function findHolder(
   return { watched };
 }
 
-/** There may be several beacons: a process that failed to create this lock may have left one. */
+/** Probes all beacons of a lock. There may be several, because a process that failed to create this lock
+ *  may have left one. */
 async function probeAny(
   directory: string,
   beacons: readonly Beacon[],
@@ -155,7 +157,7 @@ function lookAt(path: string): WatchedLock {
     // This call changes nothing, but makes an NFS client ask the server for the true time of the renewal.
     fs.lchownSync(path, uid, gid);
   } catch {
-    // The lock is gone, or belongs to another user.
+    // Ignore the error: the lock is gone, or belongs to another user.
   }
   const found = fs.lstatSync(path, { bigint: true, throwIfNoEntry: false });
   return { path, renewal: String(found?.mtimeNs ?? 'gone') };

@@ -42,7 +42,10 @@ export function makeFreeLock(directory: string, number: number): boolean {
   return isMade(() => fs.closeSync(fs.openSync(lockPath(directory, number), 'wx', 0o600)));
 }
 
-/** Null if the lock has no owner, or no longer exists. @throws what node:fs throws */
+/**
+ * The process that a lock names as its owner; null if the lock has no owner, or no longer exists.
+ * @throws what node:fs throws
+ */
 export function readOwner(directory: string, number: number): ProcessIdentity | null {
   try {
     return decodeIdentity(fs.readlinkSync(lockPath(directory, number)));
@@ -54,8 +57,8 @@ export function readOwner(directory: string, number: number): ProcessIdentity | 
   }
 }
 
-/** Makes an NFS client list the directory anew, instead of from its cache. It must drop the cache when it
- *  changes a directory that others have changed too. */
+/** Makes an NFS client list the directory anew instead of from its cache, by changing the directory. The
+ *  client must drop its cache when it changes a directory that others have changed too. */
 export function refreshListing(directory: string): void {
   if (isLocalFileSystem(directory)) return;
   const file = path.join(directory, 'lock.refresh');

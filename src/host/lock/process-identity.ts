@@ -22,7 +22,8 @@ export function identifySelf(): ProcessIdentity {
 }
 
 function identify(pid: number): ProcessIdentity {
-  // Field 22 of /proc/PID/stat; the second field, the name in brackets, may hold anything.
+  // The start time is field 22 of /proc/PID/stat. Fields are counted from the end of the second one, the
+  // name in brackets, which may hold any characters.
   const stat = readText(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const isZombie = fields[0] === 'Z';
@@ -30,12 +31,12 @@ function identify(pid: number): ProcessIdentity {
   return { pid, startTime, bootId: bootId() };
 }
 
-/** `PID:STARTTIME:BOOTID`: at most 56 bytes. */
+/** Encodes a process identity as `PID:STARTTIME:BOOTID`, in at most 56 bytes. */
 export function encodeIdentity({ pid, startTime, bootId }: ProcessIdentity): string {
   return `${pid}:${startTime}:${bootId}`;
 }
 
-/** Null when the text names no process. */
+/** Decodes a process identity; null if the text names no process. */
 export function decodeIdentity(text: string): ProcessIdentity | null {
   const [, pid, startTime, bootId] = /^(\d+):(\d*):(.*)$/.exec(text) ?? [];
   if (pid === undefined) return null;
@@ -47,8 +48,8 @@ export function isRunning(identity: ProcessIdentity): boolean {
   const now = identify(identity.pid);
   if (identity.bootId !== now.bootId) return false;
   if (identity.startTime !== '') return identity.startTime === now.startTime;
-  // Without /proc only the id is known. This process's own id then belonged to an earlier process: in a
-  // container every process that is started has id 1.
+  // Without /proc, only the process id is known. If it equals this process's own id, it belonged to an
+  // earlier process: in a container, each new main process has id 1.
   if (identity.pid === process.pid) return false;
   try {
     process.kill(identity.pid, 0);
@@ -58,7 +59,7 @@ export function isRunning(identity: ProcessIdentity): boolean {
   }
 }
 
-/** Whether the process has the directory open; null when this user may not know. */
+/** Whether the process has the directory open; null if this user isn't allowed to find out. */
 export function hasOpen(pid: number, directory: string): boolean | null {
   try {
     const { dev, ino } = fs.statSync(directory, { bigint: true });
@@ -72,12 +73,13 @@ export function hasOpen(pid: number, directory: string): boolean | null {
   }
 }
 
-/** Different for every boot of every machine; '' where there is no /proc. */
+/** The kernel's boot id, which differs for every boot of every machine; '' where there is no /proc. */
 export function bootId(): string {
   return readText('/proc/sys/kernel/random/boot_id').trim();
 }
 
-/** Processes of one namespace see each other under the same ids. '' where there is no /proc. */
+/** Identifies this process's PID namespace, within which processes see each other under the same ids; ''
+ *  where there is no /proc. */
 export function processNamespace(): string {
   return readLink('/proc/self/ns/pid');
 }

@@ -21,7 +21,7 @@ export function readConfig(file: string, names: readonly string[]): ReadonlyMap<
   try {
     parsed = JSON.parse(withoutLastCommas(text));
   } catch (error) {
-    // The message can contain several lines of the file.
+    // The parser's message can quote several lines of the file, so it is joined into one line.
     const cause = (error as Error).message.replaceAll(/\s+/g, ' ');
     throw usageError(
       `can't read the configuration ${file}: ${cause}`,
@@ -52,7 +52,8 @@ function withoutLastCommas(json: string): string {
   return json.replaceAll(/"(?:\\.|[^"\\])*"|,(?=\s*[\]}])/g, (part) => (part === ',' ? ' ' : part));
 }
 
-/** The value, or the items of an array, in the form that the flag takes. */
+/** Converts a setting's value in the configuration file, or the items of an array, to the text that its
+ *  flag takes. */
 function configTexts(file: string, name: string, value: unknown): Texts {
   const items = Array.isArray(value) ? value : [value];
   if (items.every((item) => ['string', 'number', 'boolean'].includes(typeof item))) {

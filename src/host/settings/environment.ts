@@ -15,7 +15,8 @@ export const environmentName = (option: string): string => PREFIX + variableSuff
 
 const variableSuffix = (option: string): string => option.toUpperCase().replaceAll('-', '_');
 
-/** For a program that must not depend on what the user has set for DKVS. */
+/** The environment without any DKVS variables, for a program that must not depend on the user's
+ *  settings. */
 export function withoutSettings(env: Environment): Environment {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith(PREFIX)));
 }
@@ -27,7 +28,8 @@ export function withoutSettings(env: Environment): Environment {
 export function unquoted(text: string): string {
   const line = text.replace(/[\r\n]+$/, '');
   const meant = /^(["'])(.*)\1$/s.exec(line)?.[2] ?? line;
-  // Earlier versions kept the quotes, so a file or directory may have them in its name.
+  // Earlier versions kept the quotes, so a file or directory may have them in its name. If such a file
+  // exists, the text stays as it is.
   return meant !== text && existsSync(text) ? text : meant;
 }
 
@@ -45,7 +47,8 @@ export function settingInEnvironment(env: Environment, option: string): string |
   return unquoted(text);
 }
 
-/** The variables of DKVS that are none of these settings, and that no orchestrator has set. */
+/** The DKVS variables in the environment that belong to none of these settings, and that no orchestrator
+ *  has set. */
 function othersThan(env: Environment, options: readonly string[]): readonly string[] {
   const known = new Set([...options.map(variableSuffix), ...RESERVED].map((name) => PREFIX + name));
   return Object.entries(env).flatMap(([name, text = '']) => {

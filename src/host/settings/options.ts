@@ -13,21 +13,22 @@ export interface OptionSpec {
   /** The name of the value in the help. Empty for flags. */
   readonly placeholder: string;
   readonly summary: string;
-  /** The default, as a user would type it. */
+  /** The default value, as a user would type it. */
   readonly fallback?: string;
   /**
    * The flag can be repeated, and `Settings.texts` returns all values. For any other setting the
    * last value counts. In the environment, commas separate the values.
    */
   readonly repeats?: boolean;
-  /**
-   * Only the command line can have this setting. In the environment and the file, the name belongs
-   * to a setting of another command.
-   */
+  /** Whether the setting can only be given as a flag, because in the environment and the configuration
+   *  file its name belongs to another command's setting. */
   readonly flagOnly?: boolean;
 }
 
-/** @param usage its name and the name of the value, as in `node NAME` */
+/**
+ * Defines a setting that has a value.
+ * @param usage its name and the name of the value, as in `node NAME`
+ */
 export function option(usage: string, summary: string, fallback?: string | number): OptionSpec {
   const [name = '', ...placeholder] = usage.split(' ');
   const more = fallback === undefined ? {} : { fallback: String(fallback) };

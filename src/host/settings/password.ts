@@ -7,9 +7,9 @@ import { invalidBytesOf } from './process-text.ts';
 import type { Settings } from './settings.ts';
 
 /**
- * The bytes that a file or an environment variable has for a password (client/nodes/login.ts); null:
- * there are none. As for other settings, a flag overrides the environment, which overrides the --config
- * file.
+ * Reads a password from the file or the environment variable that the settings name
+ * (client/nodes/login.ts); null if there is none. As for other settings, a flag overrides the
+ * environment, which overrides the --config file.
  * @param option the setting that names the password file
  */
 export function passwordOf(

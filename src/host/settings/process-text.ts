@@ -21,7 +21,8 @@ export function exactArguments(
   if (!argv.some((text) => text.includes(REPLACEMENT))) return argv;
   // Node's own flags and the script come first, so the arguments are counted from the end.
   const typed = processItems('cmdline').slice(-argv.length);
-  // npm is a Node program too, and has already replaced the bytes.
+  // Under npm, the original bytes are lost: npm is a Node program too, and has already replaced invalid
+  // UTF-8.
   const isFromNpm = env['npm_command'] !== undefined;
   return argv.map((text, at) => {
     if (!text.includes(REPLACEMENT)) return text;

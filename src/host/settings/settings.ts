@@ -34,7 +34,10 @@ export class Settings {
     return this.values.get(name)?.source === `--${name}`;
   }
 
-  /** @throws CliError if there is no value. */
+  /**
+   * The value of a setting.
+   * @throws CliError if it has none.
+   */
   text(name: string): string {
     const value = this.values.get(name);
     if (value !== undefined) return value.text;
@@ -63,7 +66,10 @@ export class Settings {
     return !this.has(name) || ['off', 'false', '0', ''].includes(this.text(name));
   }
 
-  /** @throws CliError unless it is one of these words. */
+  /**
+   * The value of a setting that is a choice of words.
+   * @throws CliError unless it is one of these words.
+   */
   word<Word extends string>(name: string, words: readonly Word[]): Word {
     const text = this.text(name);
     const word = words.find((known) => known === text);
@@ -71,7 +77,10 @@ export class Settings {
     throw this.bad(name, `one of ${words.join(', ')}`, didYouMean(text, words));
   }
 
-  /** @throws CliError unless it is a whole number from `min` to `max`. */
+  /**
+   * The value of a setting as a number.
+   * @throws CliError unless it is a whole number from `min` to `max`.
+   */
   count(name: string, min: number, max: number): number {
     const text = this.text(name);
     const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
@@ -79,7 +88,10 @@ export class Settings {
     throw this.bad(name, `a whole number from ${min} to ${max}`);
   }
 
-  /** A time in ms. @throws CliError unless it is valid and between `minMs` and a day. */
+  /**
+   * The value of a setting as a duration in ms.
+   * @throws CliError unless it is valid and between `minMs` and a day.
+   */
   duration(name: string, minMs: number): number {
     const match = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s)?$/.exec(this.text(name));
     const value = match === null ? Number.NaN : Number(match[1]) * (match[2] === 's' ? 1000 : 1);
@@ -120,7 +132,7 @@ export class Settings {
 }
 
 export interface Value {
-  /** The value, or the last of several. */
+  /** The setting's value, or the last one if it was given several times. */
   readonly text: string;
   /** All values, if the setting can be repeated. */
   readonly texts?: readonly string[];
@@ -152,7 +164,7 @@ export function resolveSettings(
     const sources: [Texts | undefined, string][] = [
       [flags.get(name)?.map(unquoted), `--${name}`],
       [repeats ? listItems(inEnvironment ?? '') : listOf(inEnvironment), environmentName(name)],
-      // In the file, a list can also be an array.
+      // In the configuration file, a comma-separated list can also be given as an array.
       [repeats ? inConfig : listOf(inConfig?.join(',')), `${JSON.stringify(name)} in ${file}`],
       [listOf(fallback), `the default of --${name}`],
     ];

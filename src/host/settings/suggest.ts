@@ -32,7 +32,8 @@ export function nearest(word: string, known: Iterable<string>): string | null {
   return best;
 }
 
-/** "did you mean `x`?", or an empty text. */
+/** Suggests the most similar known word, as in "did you mean `x`?". Returns an empty text if none is
+ *  similar. */
 export function didYouMean(word: string, known: Iterable<string>, prefix = ''): string {
   const found = nearest(word, known);
   return found === null ? '' : `did you mean \`${prefix}${found}\`?`;

@@ -28,9 +28,9 @@ export function decodeText(bytes: Uint8Array, name: string): string {
 
 /** A line of text without its line end. */
 export interface TextLine {
-  /** Starts at 1. */
+  /** The line number, starting at 1. */
   readonly number: number;
-  /** In UTF-8 if the text was UTF-16; otherwise the original bytes. */
+  /** The line's bytes: converted to UTF-8 if the text was UTF-16, and otherwise unchanged. */
   readonly bytes: Uint8Array;
 }
 
@@ -66,9 +66,8 @@ export async function* textLines(chunks: AsyncIterable<Uint8Array>): AsyncGenera
     yield { number: number++, bytes };
 }
 
-/**
- * Joins the parts of a line. Any line can start with a byte-order mark if files were concatenated.
- */
+/** Joins the parts of a line, and removes a byte-order mark. Any line can start with one if files were
+ *  concatenated. */
 function lineOf(parts: readonly Uint8Array[]): Uint8Array {
   const line = concatBytes(parts);
   const from = BYTE_ORDER_MARK.every((byte, at) => line[at] === byte) ? BYTE_ORDER_MARK.length : 0;

@@ -5,7 +5,7 @@ import type { Credentials } from './credentials.ts';
 import type { TlsMode, TlsNotice } from './settings.ts';
 import { tlsDetail } from './trouble.ts';
 
-/** A refused client has this time to read why. */
+/** A refused client gets this long to read the reason before its connection is closed. */
 const REFUSED_MS = 1000;
 
 export interface TlsPolicyOptions {
@@ -40,7 +40,8 @@ export class TlsAcceptor {
     credentials.serve(this.server, needsClientCertificate);
     this.server.on('secureConnection', (socket) => this.secured(socket));
     this.server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-      // A client that hangs up says nothing about certificates.
+      // A client that just hangs up isn't logged, because that doesn't indicate a problem with
+      // certificates.
       if (error.code === 'ECONNRESET') return;
       this.notice(socket, `the TLS handshake failed: ${tlsDetail(error)}`);
     });
@@ -109,8 +110,8 @@ const endsOf = ({ remoteAddress, remotePort, localAddress, localPort }: Socket):
   `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 
 /**
- * Whether these are the first bytes of a TLS client; null: there are too few to know. They are the type
- * of a record (0x16), its version (3, n) and length, the type of a message, its length and its version
+ * Whether these are the first bytes of a TLS client; null if there are too few to know. A TLS client
+ * begins with a record type (0x16), a version (3, n), a length, a message type, a length and a version
  * (3, n). Commands never begin with 0x16. A member's frame begins with a checksum, which can be any four
  * bytes, but its tenth byte is its version, 1 (protocol/peer/frames.ts).
  */
@@ -119,12 +120,16 @@ function startsWithTls(bytes: Uint8Array): boolean | null {
   return bytes.length < 10 ? null : bytes[1] === 3 && bytes[9] === 3;
 }
 
-/** Clients send text, such as `*1` or `PING`. The frames of members have zeros in their length. */
+/** Whether a connection begins with text, such as a client's `*1` or `PING`. A member's frame doesn't,
+ *  because its length field contains zeros. */
 const isText = (bytes: Uint8Array): boolean => {
   return bytes.subarray(0, 12).every((byte) => byte >= 0x20 || (byte >= 9 && byte <= 13));
 };
 
-/** @param reason the text to send to the client; null if the client would not understand one */
+/**
+ * Refuses a connection.
+ * @param reason the text to send to the client; null if the client would not understand one
+ */
 function refuse(socket: Socket, reason: string | null): void {
   socket.on('error', () => {});
   if (reason === null) {

@@ -95,8 +95,8 @@ function privateKeyIn(pem: string | Uint8Array): KeyObject {
 const textOf = (pem: string | Uint8Array): string =>
   typeof pem === 'string' ? pem : Buffer.from(pem).toString('latin1');
 
-/** `cat` joins two blocks in one line if the first file lacks its last line end. OpenSSL would ignore
- *  both. */
+/** Separates PEM blocks that share a line, which OpenSSL would both ignore. `cat` produces them if the
+ *  first file lacks its last line end. */
 function asPem(pem: string | Uint8Array): string | Buffer {
   const text = textOf(pem).replaceAll(JOINED_BLOCKS, '$1\n');
   return typeof pem === 'string' ? text : Buffer.from(text, 'latin1');

@@ -1,13 +1,13 @@
 /** Encodes the parts of ASN.1's DER (X.690) that certificates need. */
 
-/** Joins the contents under a tag and their length. */
+/** Encodes a DER value: the tag, the length, and the joined contents. */
 export function tagged(tag: number, ...contents: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(contents);
   return Buffer.concat([Buffer.from([tag, ...lengthOf(content.length)]), content]);
 }
 
-/** Encodes a length: up to 127 in one byte; else the number of bytes with the top bit set, and then the
- *  bytes. */
+/** Encodes a DER length. Up to 127, it is one byte. A larger length is a byte with the top bit set that
+ *  counts the bytes of the length, followed by those bytes. */
 function lengthOf(length: number): readonly number[] {
   if (length < 0x80) return [length];
   const bytes = bytesOf(length);
@@ -23,7 +23,7 @@ export const sequence = (...items: readonly Uint8Array[]): Buffer => tagged(0x30
 
 export const set = (...items: readonly Uint8Array[]): Buffer => tagged(0x31, ...items);
 
-/** A field of a SEQUENCE that has a number: [0], [1], … */
+/** Encodes a numbered (context-specific) field of a SEQUENCE: [0], [1], … */
 export const field = (number: number, content: Uint8Array): Buffer => {
   return tagged(0xa0 + number, content);
 };
@@ -34,7 +34,10 @@ export const utf8String = (text: string): Buffer => tagged(0x0c, Buffer.from(tex
 
 export const octetString = (content: Uint8Array): Buffer => tagged(0x04, content);
 
-/** @param unusedBits at the end of the last byte */
+/**
+ * Encodes a BIT STRING.
+ * @param unusedBits the number of bits at the end of the last byte that don't count
+ */
 export const bitString = (content: Uint8Array, unusedBits = 0): Buffer => {
   return tagged(0x03, Buffer.from([unusedBits]), content);
 };
@@ -43,18 +46,21 @@ export const bitString = (content: Uint8Array, unusedBits = 0): Buffer => {
 export function integer(magnitude: Uint8Array): Buffer {
   const start = magnitude.findIndex((byte) => byte !== 0);
   const digits = start < 0 ? Buffer.from([0]) : magnitude.subarray(start);
-  // With its top bit set, the number would be negative.
+  // If the top bit is set, a zero byte is put in front, or the integer would be read as negative.
   return tagged(0x02, Buffer.from(digits[0]! < 0x80 ? [] : [0]), digits);
 }
 
-/** @param text as in "1.2.840.10045.4.3.2" */
+/**
+ * Encodes an OBJECT IDENTIFIER.
+ * @param text as in "1.2.840.10045.4.3.2"
+ */
 export function objectIdentifier(text: string): Buffer {
   const [first = 0, second = 0, ...rest] = text.split('.').map(Number);
   const bytes = [40 * first + second, ...rest].flatMap((arc) => base128(arc));
   return tagged(0x06, Buffer.from(bytes));
 }
 
-/** Seven bits a byte; all but the last one have the top bit set. */
+/** Encodes a number with seven bits in each byte. All bytes but the last have the top bit set. */
 function base128(arc: number): readonly number[] {
   const last = arc % 0x80;
   const higher = Math.floor(arc / 0x80);

@@ -32,7 +32,7 @@ export interface Issued {
 }
 
 export interface CertificateOptions {
-  /** The common name, for people. */
+  /** The certificate's common name (CN), which is only shown to people. */
   readonly name: string;
   readonly fromMs: number;
   readonly untilMs: number;
@@ -116,13 +116,16 @@ function certificate(
 
 const nameOf = (text: string): Uint8Array => sequence(set(sequence(COMMON_NAME, utf8String(text))));
 
-/** @param isCritical software that doesn't know this extension must refuse the certificate */
+/**
+ * Encodes a certificate extension.
+ * @param isCritical software that doesn't know this extension must refuse the certificate
+ */
 function extension(id: string, value: Uint8Array, isCritical = false): Uint8Array {
   const critical = isCritical ? [boolean(true)] : [];
   return sequence(objectIdentifier(id), ...critical, octetString(value));
 }
 
-/** Connects a certificate with that of its authority (RFC 5280, §4.2.1.2). */
+/** The key identifier, which links a certificate to that of its authority (RFC 5280, §4.2.1.2). */
 function keyId(key: KeyObject): Uint8Array {
   const encoded = key.export({ type: 'spki', format: 'der' });
   return createHash('sha256').update(encoded).digest().subarray(0, 20);

@@ -26,7 +26,8 @@ export const certificateFiles = (directory: string) => {
   };
 };
 
-/** The secrets of a cluster in the same directory. */
+/** The paths of a cluster's peer secret and admin password, which are in the same directory as its
+ *  certificates. */
 export const secretFiles = (directory: string) => ({
   peerSecret: join(directory, 'peer-secret'),
   adminPassword: join(directory, 'admin-password'),
@@ -50,7 +51,8 @@ export function createSecret(file: string): void {
   }
 }
 
-/** The names and addresses in the certificate of the nodes; empty: there is none. */
+/** The host names and addresses in the nodes' certificate; empty if the directory has no such
+ *  certificate. */
 export function hostsIn(directory: string): readonly string[] {
   const { cert } = certificateFiles(directory).node;
   if (!existsSync(cert)) return [];
@@ -90,7 +92,8 @@ export function writeCertificates(directory: string, { hosts, days }: LocalCerti
   return isNew === true;
 }
 
-/** Replaces each file at once, because a running node may read it at any time. */
+/** Writes a certificate and its key. Each file is replaced atomically, because a running node may read it
+ *  at any time. */
 function write(files: Issued, { cert, key }: Issued): void {
   replaceFile(files.key, key, 0o600);
   replaceFile(files.cert, cert, 0o644);
@@ -105,7 +108,7 @@ function replaceFile(path: string, text: string, mode: number): void {
 
 /** How a local cluster uses TLS. */
 export interface LocalTls {
-  /** The file with its authority; null: without TLS. */
+  /** The file with the certificate of the cluster's authority; null if the cluster doesn't use TLS. */
   readonly authority: string | null;
   /** The TLS flags for `dkvs serve`. */
   readonly flags: readonly string[];
@@ -115,7 +118,7 @@ export interface LocalTls {
 /** Switches TLS off explicitly, because the environment may have TLS settings for another cluster. */
 export const NO_TLS: LocalTls = { authority: null, flags: ['--tls=off'], client: false };
 
-/** Renews the certificates at every start. */
+/** Sets up TLS for a local cluster. The certificates are renewed at every start. */
 export function localTls(directory: string): LocalTls {
   writeCertificates(directory, { hosts: LOCAL_HOSTS, days: LOCAL_DAYS });
   const { authority, node } = certificateFiles(directory);

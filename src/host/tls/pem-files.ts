@@ -8,7 +8,10 @@ export interface PemFiles {
   readonly key?: string;
 }
 
-/** @throws Error that names the file */
+/**
+ * Reads the files with the certificates and the key.
+ * @throws Error that names the file
+ */
 export async function readPemFiles({ ca, cert, key }: PemFiles): Promise<TlsIdentity> {
   const [caPem, certPem, keyPem] = await Promise.all([ca, cert, key].map(readPem));
   return {

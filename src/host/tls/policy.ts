@@ -13,7 +13,7 @@ export class TlsPolicy {
     this.options = options;
   }
 
-  /** See `TlsAcceptor`. */
+  /** Accepts an incoming connection, with or without TLS (`TlsAcceptor.admit`). */
   admit(socket: Socket, ready: (socket: Socket) => void): void {
     this.acceptor ??= new TlsAcceptor(this.options);
     this.acceptor.admit(socket, ready);

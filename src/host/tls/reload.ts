@@ -6,7 +6,7 @@ import { isSameIdentity, type PemFiles, readPemFiles } from './pem-files.ts';
 import type { TlsIdentity } from './settings.ts';
 import { tlsDetail } from './trouble.ts';
 
-/** How often the files are read, to see whether they have changed. */
+/** How often the certificate files are read, to see whether they have changed. */
 const LOOK_MS = 5000;
 const DAY_MS = 86_400_000;
 /** Warn this many days before the certificate expires. */
@@ -20,7 +20,7 @@ const EXPIRY_DAYS = 14;
 export class CertificateReloader {
   private readonly files: PemFiles;
   private readonly credentials: Credentials;
-  /** Where the others reach this node. */
+  /** The host name or address at which the other members reach this node. */
   private readonly host: string;
   private readonly log: Log;
   private used: TlsIdentity;
@@ -78,7 +78,8 @@ export class CertificateReloader {
     try {
       if (!this.isNamedIn(found) && this.isNamedIn(this.used) && isValid(ownIn(this.used))) {
         this.warnOfName('The new TLS certificate', 'The old one stays in use until it expires');
-        // Try these files again later: they are better than the old certificate once that has expired.
+        // The rejected files are tried again later, because even a certificate without this node's
+        // address is better than the old one once that has expired.
         this.tried = this.used;
         return;
       }
@@ -121,7 +122,7 @@ export class CertificateReloader {
   }
 }
 
-/** The certificate of the node itself; null: it has none. */
+/** The node's own certificate, which is the first in its chain; null if the node has none. */
 function ownIn({ cert }: TlsIdentity): X509Certificate | null {
   return cert === undefined ? null : (certificatesIn(cert)[0] ?? null);
 }

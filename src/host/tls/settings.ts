@@ -11,7 +11,7 @@ export type TlsMode = 'optional' | 'required';
 export interface TlsIdentity {
   /** The certificates of the trusted authorities; absent: those that Node trusts. */
   readonly ca?: string | Uint8Array;
-  /** The own certificate, with those of intermediate authorities after it. */
+  /** This side's own certificate, followed by those of intermediate authorities. */
   readonly cert?: string | Uint8Array;
   /** The private key of `cert`. */
   readonly key?: string | Uint8Array;
@@ -23,9 +23,10 @@ export interface ClientTls extends TlsIdentity {
   readonly mode?: TlsMode;
 }
 
-/** Something that an operator should know. */
+/** A TLS problem that is reported in the operator's log. */
 export type TlsNotice =
-  /** A connection to another host failed; `isPlain`: it is repeated without TLS. */
+  /** The TLS handshake of an outgoing connection failed. If `isPlain` is set, the connection is retried
+   *  without TLS. */
   | {
       readonly kind: 'dialed';
       readonly address: Address;

@@ -1,6 +1,7 @@
 import type { TlsTrouble } from '../../platform/network.ts';
 
-/** Codes of OpenSSL's verification and of Node's check of the host name. */
+/** Maps the error codes of OpenSSL's verification and of Node's host name check to the causes that DKVS
+ *  reports. */
 const TROUBLES: ReadonlyMap<string, TlsTrouble> = new Map([
   ['ERR_TLS_CERT_ALTNAME_INVALID', 'wrong-host'],
   ['CERT_HAS_EXPIRED', 'expired'],
@@ -28,7 +29,8 @@ export function tlsTroubleOf({ code = '', message }: NodeJS.ErrnoException): Tls
   return TROUBLES.get(code) ?? 'tls-failed';
 }
 
-/** The readable part of an error: OpenSSL's has its source file and numbers around it. */
+/** The readable part of a TLS error message, without the source file and the numbers that OpenSSL
+ *  adds. */
 export function tlsDetail({ message }: Error): string {
   const [, reason] = /:SSL routines:[^:]*:([^:]+):/.exec(message) ?? [];
   return reason ?? message.replace(/\s+/g, ' ').trim();

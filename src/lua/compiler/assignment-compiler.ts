@@ -32,7 +32,8 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
     const assign = variableAssignment(variable);
     const closure = this.closure(body);
     return (frame) => {
-      // The variable is declared first, because a recursive function refers to it.
+      // A local function's variable is declared before the function is created, so that the function can
+      // call itself.
       declare(frame, undefined);
       assign(frame, closure(frame));
       return undefined;
@@ -51,7 +52,7 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
     const places = targets.map((each) => this.place(each));
     const evaluate = this.values(values);
     return (frame) => {
-      // Nothing changes until all expressions have their values.
+      // In a multiple assignment, no variable changes until all expressions have been evaluated.
       const assigns = places.map((place) => place(frame));
       const results = evaluate(frame);
       frame.machine.holdList(results);

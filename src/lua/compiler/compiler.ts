@@ -22,7 +22,10 @@ import { BREAK, type Evaluate, Frame, type Run } from './frame.ts';
 import { genericFor, numericFor, repeatLoop, whileLoop } from './loops.ts';
 import { siteOf } from './sites.ts';
 
-/** Turns a parsed script into a function. @returns also about how much memory that takes */
+/**
+ * Turns a parsed script into a function.
+ * @returns the function, and an estimate of the memory that it takes
+ */
 export function compileScript(body: FunctionBody): { main: LuaFunction; heapBytes: number } {
   const compiler = new Compiler();
   const main = compiler.script(body);
@@ -31,7 +34,8 @@ export function compileScript(body: FunctionBody): { main: LuaFunction; heapByte
 
 type Create = (upvalues: Frame['upvalues']) => LuaFunction;
 
-/** The variable `arg`: a list of the arguments, and `n`, their number. */
+/** Builds the implicit variable `arg` of a vararg function: a list of the extra arguments, with their
+ *  number in the field `n`. */
 function argTable(machine: Machine, varargs: LuaValues): LuaTable {
   machine.allocate(TABLE_BYTES + TABLE_ENTRY_BYTES + TABLE_ITEM_BYTES * varargs.length);
   const table = machine.newTable([...varargs]);
@@ -57,7 +61,7 @@ class Compiler extends AssignmentCompiler {
     };
   }
 
-  /** Compiles a function. The result creates an instance of it from its upvalues. */
+  /** Compiles a function definition. The result creates a closure of that function from its upvalues. */
   private creator({ parameters, hasVarargs, arg, nesting, upvalues, body }: FunctionBody): Create {
     const count = parameters.length;
     const variables = arg === null ? parameters : [...parameters, arg.variable];
@@ -84,7 +88,8 @@ class Compiler extends AssignmentCompiler {
     };
   }
 
-  /** Compiles a block. The steps of all its statements are charged when it starts. */
+  /** Compiles a block. The steps of all its statements are charged to the script's budget when the block
+   *  starts. */
   private block(block: Block): Run {
     const { statementParts } = this;
     const [statements, cost] = this.priced(() => block.map((each) => this.wholeStatement(each)));
@@ -106,7 +111,8 @@ class Compiler extends AssignmentCompiler {
     };
   }
 
-  /** A long statement needs memory for the values of its parts, at each level of a recursion. */
+  /** Compiles a statement. A long one reserves memory for the values of its parts while it runs, because
+   *  a recursion needs that memory again at each level. */
   private wholeStatement(statement: Statement): Run {
     this.statementParts = 0;
     this.addParts(1);

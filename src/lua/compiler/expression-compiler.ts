@@ -14,10 +14,10 @@ import { siteOf } from './sites.ts';
  * need that.
  */
 export abstract class ExpressionCompiler {
-  /** The steps of the code that has been compiled so far in the current block. */
+  /** The cost, in steps, of the code that has been compiled so far in the current block. */
   protected cost = 0;
-  /** The names, constants, operations and statements that were compiled: all of them, and those of the
-   *  current statement without its blocks. */
+  /** How many names, constants, operations and statements have been compiled: in total, and in the
+   *  current statement without its nested blocks. */
   parts = 0;
   protected statementParts = 0;
 
@@ -85,7 +85,8 @@ export abstract class ExpressionCompiler {
     }
   }
 
-  /** All values of a list. Only the last expression can have more than one. */
+  /** Compiles a list of expressions that yields all their values. Only the last expression can yield more
+   *  than one. */
   protected values(list: readonly Expression[]): EvaluateAll {
     const last = list.at(-1);
     if (last === undefined) return () => NOTHING;

@@ -8,7 +8,7 @@ export class Frame {
   readonly locals: LuaValue[];
   readonly boxes: Box[] = [];
   readonly upvalues: readonly Box[];
-  /** The values of `...`. */
+  /** The extra arguments of the call, which the expression `...` yields. */
   readonly varargs: LuaValues;
 
   constructor(machine: Machine, locals: LuaValue[], upvalues: readonly Box[], varargs: LuaValues) {

@@ -3,7 +3,10 @@ import { isTrue, type LuaValue } from '../runtime/values.ts';
 import type { Assign } from './assignment-compiler.ts';
 import { BREAK, type Evaluate, type EvaluateAll, type Frame, type Run } from './frame.ts';
 
-/** @param cost the steps of the condition */
+/**
+ * Builds a `while` loop.
+ * @param cost the steps that one evaluation of the condition costs
+ */
 export function whileLoop(condition: Evaluate, cost: number, body: Run): Run {
   return (frame) => {
     const { memory } = frame.machine;
@@ -16,7 +19,10 @@ export function whileLoop(condition: Evaluate, cost: number, body: Run): Run {
   };
 }
 
-/** @param cost the steps of the condition */
+/**
+ * Builds a `repeat … until` loop.
+ * @param cost the steps that one evaluation of the condition costs
+ */
 export function repeatLoop(body: Run, condition: Evaluate, cost: number): Run {
   return (frame) => {
     const { memory } = frame.machine;
@@ -56,7 +62,10 @@ export function numericFor(declare: Assign, range: Range, body: Run, line: numbe
   };
 }
 
-/** @param values the iterator, its state, and its first control value */
+/**
+ * Builds a `for … in` loop.
+ * @param values yields the iterator, its state, and its first control value
+ */
 export function genericFor(
   declare: readonly Assign[],
   values: EvaluateAll,

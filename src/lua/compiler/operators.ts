@@ -18,11 +18,12 @@ const add = (a: number, b: number): number => a + b;
 const subtract = (a: number, b: number): number => a - b;
 const multiply = (a: number, b: number): number => a * b;
 const divide = (a: number, b: number): number => a / b;
-/** The result has the sign of the divisor. */
+/** Lua's modulo operation. Unlike in JavaScript, the result has the sign of the divisor. */
 const modulo = (a: number, b: number): number => a - Math.floor(a / b) * b;
 const negate = (a: number): number => -a;
 
-/** The usual case, two numbers, is written out for each operator: a shared function would be slower. */
+/** Compiles a binary operator. The usual case, two numbers, is written out for each operator, because a
+ *  shared function would be slower. */
 export function binary(
   operator: BinaryOperator,
   left: Evaluate,

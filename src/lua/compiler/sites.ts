@@ -5,7 +5,7 @@ export function siteOf(line: number, ...operands: readonly Expression[]): Site {
   return { line, names: operands.map(nameOf) };
 }
 
-/** What error messages call an operand. */
+/** The name of an operand in error messages, such as "local 'x'". */
 function nameOf(expression: Expression): string {
   switch (expression.kind) {
     case 'local':

@@ -7,7 +7,7 @@ import { LuaTable } from '../runtime/table.ts';
 import { isTrue, LightUserdata, type LuaValue, type LuaValues, typeOf } from '../runtime/values.ts';
 import { type Native, type NativeCall, nativeFunction } from './native-call.ts';
 
-/** As Lua's `tostring`. */
+/** Converts a value to a string, as Lua's `tostring` does. */
 export function toStringValue(machine: Machine, value: LuaValue): LuaValue {
   const handler = metamethod(machine, value, '__tostring');
   if (typeof handler === 'function') return machine.call(handler, [value])[0];
@@ -138,7 +138,8 @@ const functions: Readonly<Record<string, Native>> = {
   },
 };
 
-/** The global functions that edition 2 adds or replaces. Its `error` treats a number as a message. */
+/** The global functions that edition 2 adds or replaces. In that edition, `error` treats a number as a
+ *  message. */
 const later: Readonly<Record<string, Native>> = {
   collectgarbage: (call) => {
     const option = call.has(1) ? call.string(1) : 'collect';
@@ -157,8 +158,8 @@ const later: Readonly<Record<string, Native>> = {
   gcinfo: ({ machine }) => [Math.floor(machine.allocatedBytes / 1024)],
 };
 
-/** The results of `collectgarbage`, which are fixed because it collects nothing. "step" returns true,
- *  because a script may loop until it does. */
+/** The results of `collectgarbage` for each option. They are fixed, because the function collects nothing
+ *  here. "step" returns true, because a script may loop until it does. */
 const GARBAGE_OPTIONS: ReadonlyMap<string, LuaValue> = new Map<string, LuaValue>([
   ['collect', 0],
   ['count', 0],
@@ -176,7 +177,7 @@ function callHandler(machine: Machine, handler: LuaValue, error: LuaValue): LuaV
   return typeof handler === 'function' ? machine.call(handler, [error]) : [error];
 }
 
-/** Whole numbers in any base, as C's `strtoul` reads them. */
+/** Parses a whole number in any base, as C's `strtoul` does. */
 function parseInteger(text: string, base: number): number | undefined {
   const parts = /^[ \t-\r]*([+-]?)(0x(?=[\da-f]))?([\da-z]+)[ \t-\r]*$/i.exec(text);
   if (parts === null) return undefined;
@@ -188,7 +189,8 @@ function parseInteger(text: string, base: number): number | undefined {
     if (digit >= base) return undefined;
     value = value * base + digit;
   }
-  // A negative number wraps around in C.
+  // As with C's `strtoul`, a number that is too large becomes the maximum, and a negative one wraps
+  // around.
   if (value >= 2 ** 64) return 2 ** 64;
   return sign === '-' && value !== 0 ? 2 ** 64 - value : value;
 }

@@ -10,7 +10,7 @@ const SPACES = /[ \t\r\n]*/y;
 const NUMBER = /-?(?:0x[\da-f]+|\d+(?:\.\d+)?(?:e[+-]?\d+)?)/iy;
 /** The start of a number that JSON doesn't allow. */
 const INVALID_START = /\+|-?(?:0[\dx]|inf|nan)/iy;
-/** What C's `strtod` reads. */
+/** Matches every form of number that C's `strtod` accepts. */
 const ANY_NUMBER = new RegExp(
   [
     '[+-]?(?:inf(?:inity)?|nan',
@@ -20,7 +20,7 @@ const ANY_NUMBER = new RegExp(
   'iy',
 );
 const NOTHING = /(?:)/y;
-/** Text without quotes, backslashes or zeros. */
+/** Matches the part of a JSON string that needs no decoding: no quotes, backslashes or zero bytes. */
 const PLAIN = /[^"\\\0]*/y;
 const ESCAPES: Readonly<Record<string, string>> = {
   '"': '"',
@@ -33,7 +33,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   t: '\t',
 };
 
-/** What error messages call the next part of the text. */
+/** Maps the start of each JSON token to its name in error messages. */
 const TOKENS: readonly (readonly [start: RegExp, name: string])[] = [
   [/^$/, 'T_END'],
   [/^\{/, 'T_OBJ_BEGIN'],
@@ -48,7 +48,7 @@ const TOKENS: readonly (readonly [start: RegExp, name: string])[] = [
   [/^null/, 'T_NULL'],
 ];
 
-/** `cjson.decode` of Redis. */
+/** Parses JSON into Lua values, like Redis's `cjson.decode`. */
 export class JsonDecoder {
   private readonly machine: Machine;
   private readonly text: string;
@@ -209,7 +209,7 @@ export class JsonDecoder {
   }
 }
 
-/** A code point as a byte string. */
+/** Encodes a code point in UTF-8, as a byte string. */
 function utf8(code: number): string {
   if (code < 0x80) return String.fromCharCode(code);
   const tail = (shift: number) => 0x80 | ((code >> shift) & 0x3f);

@@ -25,7 +25,8 @@ const escaped = (text: string): string =>
     return ESCAPES[char] ?? `\\u${code}`;
   });
 
-/** `cjson.encode` of Redis. Objects keep the order of their table. */
+/** Encodes Lua values as JSON, like Redis's `cjson.encode`. The keys of an object keep the order that
+ *  they have in the table. */
 export class JsonEncoder {
   private readonly machine: Machine;
   private readonly jsonNull: LuaValue;
@@ -104,7 +105,8 @@ export class JsonEncoder {
     this.nesting--;
   }
 
-  /** The largest key if all keys are positive whole numbers, else 0. */
+  /** The length of a table as a JSON array: its largest key if all keys are positive whole numbers, else
+   *  0. */
   private listLength(table: LuaTable): number {
     let [largest, count] = [0, 0];
     for (const [key] of entriesOf(table, this.machine)) {

@@ -6,9 +6,10 @@ import type { Native, NativeCall } from './native-call.ts';
 export interface JsonSettings {
   /** In edition 1, scripts can't change the settings, and numbers and error texts differ. */
   readonly edition: Edition;
-  /** A list with many gaps becomes an object, instead of an error. */
+  /** Whether a sparse list (one with many gaps) is encoded as an object. Otherwise it is an error. */
   convertsSparse: boolean;
-  /** A list has many gaps if it is longer than `sparseMin` and than this many times its items. */
+  /** A list counts as sparse if its largest index exceeds both `sparseMin` and this multiple of its
+   *  number of items. */
   sparseRatio: number;
   sparseMin: number;
   encodeDepthMax: number;
@@ -36,11 +37,15 @@ export const newJsonSettings = (edition: Edition = 2): JsonSettings => ({
 export const PRECISION_MAX = 14;
 const INT_MAX = 2 ** 31 - 1;
 
-/** @param settingsOf returns the settings of the run, or those of an object from `cjson.new` */
+/**
+ * Creates the functions of `cjson` that read and change its settings.
+ * @param settingsOf returns the settings of the run, or those of an object from `cjson.new`
+ */
 export function jsonSettingFunctions(
   settingsOf: (call: NativeCall) => JsonSettings,
 ): Readonly<Record<string, Native>> {
-  /** A function of up to `count` arguments that returns the settings after it has changed them. */
+  /** Creates a `cjson` function that takes up to `count` arguments, changes settings, and returns their
+   *  new values. */
   const setting =
     (count: number, change: (settings: JsonSettings, call: NativeCall) => LuaValues): Native =>
     (call) => {
@@ -83,7 +88,8 @@ export function jsonSettingFunctions(
   };
 }
 
-/** The first argument: a boolean, "on" or "off"; nil changes nothing. */
+/** Reads an on/off setting from the first argument: a boolean, "on" or "off". Nil keeps the current
+ *  value. */
 function choice<T>(call: NativeCall, before: T): T | boolean {
   const [value] = call.args;
   if (value === undefined) return before;

@@ -8,7 +8,7 @@ import { JsonEncoder } from './json-encoder.ts';
 import { type JsonSettings, jsonSettingFunctions, newJsonSettings } from './json-settings.ts';
 import { library, type Native, type NativeCall, nativeFunction } from './native-call.ts';
 
-/** JSON's null, which a table can contain. */
+/** The value `cjson.null`, which stands for JSON's null. Unlike nil, it can be stored in a table. */
 const jsonNull = new LightUserdata('userdata: (nil)');
 
 function expectOne(call: NativeCall): void {
@@ -43,7 +43,7 @@ function settingsOfRun({ machine }: NativeCall): JsonSettings {
   return settings;
 }
 
-/** All functions for one set of settings. */
+/** Creates all functions of `cjson` for one set of settings. */
 const functionsFor = (settingsOf: SettingsOf): Readonly<Record<string, Native>> => ({
   ...converters(settingsOf),
   ...jsonSettingFunctions(settingsOf),

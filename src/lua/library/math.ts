@@ -20,7 +20,7 @@ function pair(call: NativeCall): [number, number] {
   return [call.number(1), second];
 }
 
-/** The largest or smallest argument. */
+/** Creates `math.max` or `math.min`, which return the largest or smallest argument. */
 const extreme =
   (isBetter: (a: number, b: number) => boolean): Native =>
   (call) => {
@@ -37,7 +37,7 @@ const remainder: Native = (call) => {
   return [dividend % divisor];
 };
 
-/** As C's `frexp`: the number is the fraction, from 0.5 to 1, times a power of two. */
+/** Splits a number into a fraction from 0.5 to 1 and a power of two, as C's `frexp` does. */
 function fractionAndExponent(value: number): [fraction: number, exponent: number] {
   if (value === 0 || !Number.isFinite(value)) return [value, 0];
   let [fraction, exponent] = [value, 0];
@@ -46,8 +46,8 @@ function fractionAndExponent(value: number): [fraction: number, exponent: number
   return [fraction, exponent];
 }
 
-/** As C's `ldexp`. The power of two is applied in two factors, because a single one could be infinite or
- *  0. */
+/** Multiplies a fraction by a power of two, as C's `ldexp` does. The power is applied in two factors,
+ *  because a single one could be infinite or 0. */
 function scaled(fraction: number, exponent: number): number {
   const limited = Math.max(-2200, Math.min(exponent, 2200));
   const half = Math.trunc(limited / 2);
@@ -55,7 +55,8 @@ function scaled(fraction: number, exponent: number): number {
   return fraction * 2 ** quarter * 2 ** (half - quarter) * 2 ** (limited - half);
 }
 
-/** Trigonometric functions are missing: JavaScript's may differ between versions of Node. */
+/** Lua's `math` library. It has no trigonometric functions, because JavaScript's results may differ
+ *  between versions of Node. */
 export const mathLibraries = libraries(
   {
     abs: simple(Math.abs),

@@ -5,9 +5,9 @@ import type { Machine } from '../runtime/machine.ts';
 import type { LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 
-/** `cmsgpack.unpack` of Redis: reads one value after another. */
+/** Decodes MessagePack values one after another, like Redis's `cmsgpack.unpack`. */
 export class MessagePackDecoder {
-  /** Where the next value starts. */
+  /** The offset in the input at which the next value starts. */
   at: number;
   private readonly machine: Machine;
   private readonly text: string;

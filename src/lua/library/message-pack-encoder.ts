@@ -4,15 +4,15 @@ import { entriesOf, LuaTable } from '../runtime/table.ts';
 import type { LuaValue } from '../runtime/values.ts';
 import { TextBuilder } from '../text/text-builder.ts';
 
-/** Tables within more tables than this become nil, as in Redis. */
+/** A table that is nested more deeply than this is encoded as nil, as in Redis. */
 const NESTING_MAX = 16;
 
-/** First bytes of the forms for a number that is stored in 1, 2, 4 or 8 more bytes. */
+/** The MessagePack type bytes of integers that are stored in 1, 2, 4 or 8 further bytes. */
 const UNSIGNED = [0xcc, 0xcd, 0xce, 0xcf];
 const SIGNED = [0xd0, 0xd1, 0xd2, 0xd3];
 
-/** How a length is written: up to `shortMax` within the first byte, else after one of the bytes in
- *  `long`, as a number of 1, 2 or 4 bytes. */
+/** How MessagePack encodes the length of a type. A length up to `shortMax` is part of the type byte. A
+ *  longer one follows one of the type bytes in `long`, as a number of 1, 2 or 4 bytes. */
 interface LengthForm {
   readonly short: number;
   readonly shortMax: number;
@@ -31,7 +31,8 @@ function lengthBytes({ short, shortMax, long }: LengthForm, length: number): str
   return byte(long[index]!) + integerBytes(length, 2 ** index);
 }
 
-/** `cmsgpack.pack` of Redis. Maps keep the order of their table. */
+/** Encodes Lua values as MessagePack, like Redis's `cmsgpack.pack`. The keys of a map keep the order that
+ *  they have in the table. */
 export class MessagePackEncoder {
   /** The output so far. */
   readonly text: TextBuilder;
@@ -55,7 +56,7 @@ export class MessagePackEncoder {
     else this.table(value, nesting + 1);
   }
 
-  /** An array if the keys are 1, 2, 3 and so on, else a map. */
+  /** Encodes a table: as an array if its keys are 1, 2, 3 and so on, and otherwise as a map. */
   private table(table: LuaTable, nesting: number): void {
     let count = 0;
     let isArray = true;

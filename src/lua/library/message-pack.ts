@@ -36,7 +36,7 @@ function unpackSome(call: NativeCall, limit: number, offset: number): LuaValues 
   return [decoder.isAtEnd ? -1 : decoder.at, ...values];
 }
 
-/** MessagePack, as in Redis. */
+/** Redis's `cmsgpack` library, which encodes and decodes MessagePack. */
 export const messagePackLibrary = library(
   {
     pack: (call) => {

@@ -5,7 +5,8 @@ import { toNumber, toText } from '../runtime/operations.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { type LuaFunction, type LuaValue, type LuaValues, typeOf } from '../runtime/values.ts';
 
-/** A call of a library function. It checks the arguments, which are counted from 1, as in errors. */
+/** A call of a library function, with methods that read and check its arguments. Argument positions start
+ *  at 1, as in Lua's error messages. */
 export class NativeCall {
   readonly machine: Machine;
   readonly args: LuaValues;
@@ -21,7 +22,7 @@ export class NativeCall {
     return this.args[position - 1] !== undefined;
   }
 
-  /** An argument of any type. It may be nil, but not missing. */
+  /** Reads an argument of any type. It may be nil, but not missing. */
   value(position: number): LuaValue {
     if (position > this.args.length) throw this.badArgument(position, 'value expected');
     return this.args[position - 1];
@@ -31,14 +32,14 @@ export class NativeCall {
     return toNumber(this.machine, this.args[position - 1]) ?? this.wrongType(position, 'number');
   }
 
-  /** A number without its fraction. As in C on x86, everything out of range is the smallest 64-bit
-   *  integer. */
+  /** Reads a number argument and drops its fraction. As in C on x86, a value out of range becomes the
+   *  smallest 64-bit integer. */
   integer(position: number): number {
     const value = this.number(position);
     return Math.abs(value) < 2 ** 63 ? Math.trunc(value) : -(2 ** 63);
   }
 
-  /** Like `integer`, for functions that keep only the lowest 32 bits. */
+  /** Reads an integer argument, and keeps only its lowest 32 bits. */
   int32(position: number): number {
     return this.integer(position) | 0;
   }
@@ -65,7 +66,8 @@ export class NativeCall {
   badArgument(position: number, reason: string): LuaError {
     const { machine } = this;
     const { callKind } = machine;
-    // Lua takes the function's name from the calling source code, so a call by a library has none.
+    // Lua takes the function's name from the calling source code, so a function that a library calls has
+    // no name in the error.
     const name = callKind === 'callback' ? '?' : this.name;
     const shown = callKind === 'method' ? position - 1 : position;
     if (callKind === 'method' && shown === 0)
@@ -82,7 +84,10 @@ export class NativeCall {
 
 export type Native = (call: NativeCall) => LuaValues;
 
-/** @param name for error messages */
+/**
+ * Wraps JavaScript code as a function that scripts can call.
+ * @param name the function's name in error messages
+ */
 export function nativeFunction(name: string, run: Native): LuaFunction {
   return (machine, args) => {
     machine.holdList(args);

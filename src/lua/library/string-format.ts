@@ -5,7 +5,7 @@ import type { NativeCall } from './native-call.ts';
 
 const DIRECTIVE = /^([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/s;
 const FLAGS_MAX = 5;
-/** Formatting a fraction costs FRACTION_STEPS once more for every this many digits. */
+/** Formatting a fractional number costs FRACTION_STEPS, and as much again for every this many digits. */
 const DIGITS_PER_ROUND = 10;
 const WORD = 2n ** 64n;
 
@@ -16,7 +16,7 @@ interface Directive {
   readonly conversion: string;
 }
 
-/** `string.format`, whose first argument is the format. */
+/** Implements `string.format`. The first argument of the call is the format. */
 export function format(call: NativeCall): string {
   const template = call.string(1);
   const { machine } = call;
@@ -64,7 +64,7 @@ function formatted(call: NativeCall, position: number, directive: Directive): st
   if (position > call.args.length) throw call.badArgument(position, 'no value');
   switch (conversion) {
     case 'c':
-      // C takes a zero byte for the end of the text.
+      // As in C, a zero byte ends the text, so nothing after it is kept.
       return padded(String.fromCharCode(call.integer(position) & 0xff), directive).split('\0')[0]!;
     case 'd':
     case 'i':
@@ -108,7 +108,7 @@ function wholeNumber(value: number, directive: Directive): string {
   return padded(digits, directive, precision === undefined);
 }
 
-/** The 64-bit integer that C makes of a number on x86, also if it's out of range. */
+/** Converts a number to a 64-bit integer as C does on x86, also if it is out of range. */
 function integerOf(value: number, isSigned: boolean): bigint {
   if (Math.abs(value) < 2 ** 63) return BigInt(Math.trunc(value));
   if (isSigned || !(value > 0)) return -(2n ** 63n);
@@ -142,7 +142,7 @@ function padded(text: string, { flags, width }: Directive, mayHaveZeros = false)
   return prefix + text.slice(prefix.length).padStart(width - prefix.length, '0');
 }
 
-/** The inside of a string literal that Lua can read. */
+/** Escapes a text for `%q`, so that Lua can read it back between quotes. */
 const escaped = (text: string): string =>
   text
     .replace(/["\\\n]/g, '\\$&')

@@ -27,7 +27,7 @@ function converted(call: NativeCall, convert: (memory: Memory, text: string) => 
   return [convert(call.machine.memory, text)];
 }
 
-/** Only ASCII letters, as in the C locale. */
+/** Converts to upper case. Only ASCII letters change, as in the C locale. */
 const upper = (memory: Memory, text: string): string =>
   convertedText(memory, text, (slice) => slice.replace(/[a-z]+/g, (part) => part.toUpperCase()));
 const lower = (memory: Memory, text: string): string =>
@@ -60,7 +60,8 @@ function repeated(call: NativeCall): LuaValues {
   call.machine.allocateString(text.length * count);
   const { memory } = call.machine;
   const result = text.repeat(text === '' ? 0 : count);
-  // `repeat` returns a small tree of pieces, which becomes one string when it is first read.
+  // JavaScript's `repeat` returns a small tree of pieces, which becomes one string when it is first read.
+  // So only a short result is copied at once.
   if (result.length < LARGE_TEXT_BYTES) return [memory.own(result)];
   memory.addString(result.length);
   return [result];
@@ -74,7 +75,8 @@ function search(call: NativeCall, isFind: boolean): LuaValues {
   const from = Math.min(Math.max(start - 1, 0), text.length);
   if (isFind) call.machine.search(wanted, SEARCHED_BYTES_PER_STEP);
   if (isFind && (isTrue(call.args[3]) || !PATTERN_CHARACTERS.test(wanted))) {
-    // In the worst case, the search compares both strings at each position.
+    // The steps are charged for the worst case, in which the search compares both strings at each
+    // position.
     const rounds = 1 + Math.floor(wanted.length / SEARCH_BYTES_PER_ROUND);
     call.machine.step(rounds * Math.floor(text.length / SEARCHED_BYTES_PER_STEP));
     const at = text.indexOf(wanted, from);
@@ -152,7 +154,8 @@ function replaced(
   return text;
 }
 
-/** Adds the template, with captures for `%1` and so on. `%0` is the whole match. */
+/** Appends the replacement text of `gsub`, with the captures in place of `%1` and so on. `%0` is the
+ *  whole match. */
 function expand(
   machine: Machine,
   pattern: Pattern,

@@ -9,7 +9,7 @@ const INT32_MAX = 2 ** 31 - 1;
 /** The alignment that `!` sets if no number follows it. */
 const DEFAULT_ALIGNMENT = 8;
 const INTEGERS = 'bBhHlLTiI';
-/** Bytes of the types whose size isn't in the format. */
+/** The size in bytes of each format letter whose size is fixed. */
 const SIZES: Readonly<Record<string, number>> = {
   ...{ b: 1, B: 1, h: 2, H: 2, l: 8, L: 8, T: 8 },
   ...{ f: 4, d: 8, x: 1, s: 0 },
@@ -18,9 +18,9 @@ const SIZES: Readonly<Record<string, number>> = {
 /** One letter of a format, with the number after it. */
 interface Field {
   readonly letter: string;
-  /** 0 if it depends on the value. */
+  /** The size of the field in bytes; 0 if it depends on the value. */
   readonly size: number;
-  /** The zero bytes that align the field. */
+  /** How many zero bytes come before the field to align it. */
   readonly padding: number;
   readonly isBigEndian: boolean;
 }
@@ -41,8 +41,10 @@ class Format {
     this.text = text.split('\0', 1)[0]!;
   }
 
-  /** The next field that isn't a setting.
-   *  @param offset where it starts, without its padding */
+  /**
+   * Reads the next field of the format, after any letters that only change settings.
+   * @param offset where the field starts, without its padding
+   */
   next(offset: number): Field | undefined {
     while (this.at < this.text.length) {
       this.call.machine.step(1);
@@ -93,7 +95,8 @@ class Format {
   }
 }
 
-/** Integers and floats, the lowest byte first unless the format says otherwise. */
+/** Puts the bytes of an integer or float in the field's byte order: little-endian unless the format says
+ *  otherwise. */
 const ordered = (text: string, { isBigEndian }: Field): string =>
   isBigEndian ? text : [...text].reverse().join('');
 
@@ -168,7 +171,7 @@ function unpack(call: NativeCall): LuaValues {
   return [...values, at + 1];
 }
 
-/** `c0` takes as many bytes as the number before it says. */
+/** The length of a `c0` field, which is given by the number that was unpacked just before it. */
 function previousSize(call: NativeCall, values: LuaValue[]): number {
   const size = toNumber(call.machine, values.pop());
   if (size === undefined) throw call.machine.error("format 'c0' needs a previous size");

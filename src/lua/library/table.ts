@@ -68,7 +68,8 @@ const functions: Readonly<Record<string, Native>> = {
   },
 };
 
-/** Deprecated functions, from edition 2 on. The loops end when the callback returns a value. */
+/** The deprecated table functions, which exist from edition 2 on. Those that loop end when the callback
+ *  returns a value. */
 const later: Readonly<Record<string, Native>> = {
   foreach: (call) => {
     const [table, visit] = tableAndFunction(call);

@@ -6,28 +6,32 @@ export interface Digits {
   readonly point: number;
 }
 
-/**
- * JavaScript rounds to the nearest number as C's `printf` does, except that it rounds ties up, and C to
- * even. A tie with this many decimals is a multiple of 2^-(decimals + 1).
- */
+/** Whether rounding to this many decimals may be a tie. Only then do the results differ: JavaScript
+ *  rounds ties up, and C's `printf` to even. A tie is always a multiple of 2^-(decimals + 1). */
 function mayBeTie(value: number, decimals: number): boolean {
   return decimals < 0 || Number.isInteger(value * powerOfTwo(decimals + 1));
 }
 
-/** @param value finite and not negative */
+/**
+ * Rounds a number to `count` significant digits, as C's `printf` does.
+ * @param value finite and not negative
+ */
 export function withSignificantDigits(value: number, count: number): Digits {
   if (value === 0) return { text: '0'.repeat(count), point: 1 };
   const [digits, exponent] = value.toExponential(count - 1).split('e') as [string, string];
   const point = Number(exponent) + 1;
-  // A value that was rounded up to the next power of ten has one decimal more.
+  // The check for a tie uses one more decimal, in case the value was rounded up to the next power of ten.
   if (!mayBeTie(value, count - point + 1)) return { text: digits.replace('.', ''), point };
   const exact = rounded(exactDigits(value), count);
   return { text: exact.text.slice(0, count), point: exact.point };
 }
 
-/** The whole part has at least one digit. @param value finite and not negative */
+/**
+ * Formats a number with a fixed number of decimals, and at least one digit before the point.
+ * @param value finite and not negative
+ */
 export function withDecimals(value: number, decimals: number): string {
-  // JavaScript writes larger numbers with an exponent.
+  // `toFixed` works only below 10^21, because JavaScript writes larger numbers with an exponent.
   if (value < 1e21 && !mayBeTie(value, decimals)) return value.toFixed(decimals);
   const exact = exactDigits(value);
   const { text, point } = rounded(exact, exact.point + decimals);
@@ -36,7 +40,7 @@ export function withDecimals(value: number, decimals: number): string {
   return decimals === 0 ? whole : `${whole}.${digits.slice(-decimals)}`;
 }
 
-/** All digits of a number. */
+/** The exact decimal expansion of a number, without any rounding. */
 function exactDigits(value: number): Digits {
   if (value === 0) return { text: '', point: 0 };
   const { mantissa, exponent } = partsOf(value);
@@ -44,7 +48,7 @@ function exactDigits(value: number): Digits {
     const text = String(mantissa << BigInt(exponent));
     return { text, point: text.length };
   }
-  // m / 2^e = m × 5^e / 10^e
+  // Dividing by a power of two is exact in decimal digits, because m / 2^e = m × 5^e / 10^e.
   const text = String(mantissa * 5n ** BigInt(-exponent));
   return { text, point: text.length + exponent };
 }
@@ -59,6 +63,6 @@ function rounded({ text, point }: Digits, count: number): Digits {
   const isOdd = Number(kept.at(-1) ?? '0') % 2 === 1;
   if (rest < half || (rest === half && !isOdd)) return { text: kept, point };
   const up = String(BigInt(`0${kept}`) + 1n).padStart(count, '0');
-  // 9.99 became 10.0, which has one digit more before the point.
+  // If rounding up has added a digit, as from 9.99 to 10.0, the decimal point moves by one place.
   return up.length > count ? { text: up, point: point + 1 } : { text: up, point };
 }

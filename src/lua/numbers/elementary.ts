@@ -1,18 +1,18 @@
 import { floatOf, partsOf } from './floats.ts';
 
 /**
- * Exponential function, logarithm and power. JavaScript's own ones may differ between versions of
- * Node, and all replicas must get the same result. These compute with 160 binary places, so their
- * results are the nearest numbers except in extremely rare cases.
+ * Exponential function, logarithm and power. JavaScript's own ones may differ between versions of Node,
+ * and all replicas must get the same result. The functions here compute with 160 binary places, so their
+ * results are correctly rounded except in extremely rare cases.
  */
 const PLACES = 160;
 const BITS = BigInt(PLACES);
 const ONE = 1n << BITS;
-/** ln 2 = 2 artanh(1/3) */
+/** The natural logarithm of 2, computed as 2 artanh(1/3). */
 const LN2 = 2n * artanh(ONE / 3n);
 /** Above this argument `exp` is infinite, and below its negative `exp` is zero. */
 const EXPONENT_MAX = 750;
-/** Whole exponents up to this have exact results before rounding. */
+/** A power with a whole exponent up to this value is computed exactly, and only then rounded. */
 const EXACT_POWER_MAX = 64;
 
 export function exponential(x: number): number {
@@ -55,13 +55,13 @@ export function power(x: number, y: number): number {
   return signed < BigInt(-EXPONENT_MAX) * ONE ? sign * 0 : sign * exponentialOf(signed);
 }
 
-/** A power with an infinite exponent, or of zero or infinity. */
+/** The result of a power whose exponent is infinite, or whose base is zero or infinite. */
 function limitOfPower(magnitude: number, y: number): number {
   if (magnitude === 1) return 1;
   return magnitude > 1 === y > 0 ? Number.POSITIVE_INFINITY : 0;
 }
 
-/** x = k ln 2 + rest, so exp(x) = 2^k exp(rest). */
+/** The exponential function of a fixed-point number. With x = k ln 2 + rest, exp(x) = 2^k exp(rest). */
 function exponentialOf(x: bigint): number {
   const k = (2n * x + LN2) / (2n * LN2);
   const rest = x - k * LN2;
@@ -74,7 +74,8 @@ function exponentialOf(x: bigint): number {
   return floatOf(sum, Number(k) - PLACES);
 }
 
-/** x = 2^k m with m between 1 and 2, so ln x = k ln 2 + 2 artanh((m - 1) / (m + 1)). */
+/** The natural logarithm as a fixed-point number. With x = 2^k m and m between 1 and 2, ln x = k ln 2 + 2
+ *  artanh((m - 1) / (m + 1)). */
 function logarithmOf(x: number): bigint {
   const { mantissa, exponent } = partsOf(x);
   const length = mantissa.toString(2).length - 1;
@@ -82,7 +83,7 @@ function logarithmOf(x: number): bigint {
   return BigInt(exponent + length) * LN2 + 2n * artanh(((m - ONE) * ONE) / (m + ONE));
 }
 
-/** z + z³/3 + z⁵/5 + … */
+/** The inverse hyperbolic tangent, computed by its series z + z³/3 + z⁵/5 + … */
 function artanh(z: bigint): bigint {
   const square = (z * z) / ONE;
   let sum = 0n;
@@ -106,7 +107,8 @@ const numberOf = (value: bigint): number =>
 const shifted = (value: bigint, by: number): bigint =>
   by >= 0 ? value << BigInt(by) : value >> BigInt(-by);
 
-/** Like `floatOf`, for a mantissa that may be too long for a number. */
+/** The number nearest to `mantissa` × 2^`exponent`, even if the mantissa is too long to convert to a
+ *  number directly. */
 function rounded(mantissa: bigint, exponent: number): number {
   const extra = mantissa.toString(16).length * 4 - 256;
   if (extra <= 0) return floatOf(mantissa, exponent);

@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { native } from '../../base/native.ts';
 
-/** Numbers as byte strings, the highest byte first. */
+/** Converts numbers to and from big-endian byte strings. */
 
 const HIGH = 2 ** 32;
 const WIDTH = 8;
@@ -20,7 +20,7 @@ export function integerBytes(value: number, size: number): string {
   return zeros + byteString(bytes, Math.max(WIDTH - size, 0));
 }
 
-/** Reads what `integerBytes` writes. */
+/** Decodes a big-endian integer from a byte string. */
 export function integerOf(text: string, isSigned: boolean): number {
   const isNegative = isSigned && text.charCodeAt(0) > 0x7f;
   const lowest = text.slice(-WIDTH);
@@ -29,7 +29,7 @@ export function integerOf(text: string, isSigned: boolean): number {
   return (isSigned ? view.getInt32(0) : view.getUint32(0)) * HIGH + view.getUint32(4);
 }
 
-/** An IEEE 754 number of 4 or 8 bytes. */
+/** Encodes a number as a big-endian IEEE 754 float of 4 or 8 bytes. */
 export function floatBytes(value: number, size: 4 | 8): string {
   // JavaScript doesn't define the bits of NaN. These are the bits of 0 / 0 in C on x86.
   if (Number.isNaN(value)) return size === 4 ? '\xff\xc0\0\0' : '\xff\xf8\0\0\0\0\0\0';
@@ -38,7 +38,7 @@ export function floatBytes(value: number, size: 4 | 8): string {
   return byteString(bytes, 0, size);
 }
 
-/** Reads what `floatBytes` writes. */
+/** Decodes a big-endian IEEE 754 float from a byte string. */
 export function floatFrom(text: string): number {
   native.writeByteString(bytes, 0, text);
   return text.length === 4 ? view.getFloat32(0) : view.getFloat64(0);

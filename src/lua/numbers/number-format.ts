@@ -1,10 +1,10 @@
 import { type Digits, withDecimals, withSignificantDigits } from './digits.ts';
 
-/** Lua 5.1 converts numbers with `%.14g`. */
+/** The number of significant digits when a number becomes text, as in Lua 5.1's `%.14g`. */
 const DIGITS = 14;
 /** Matches fractions that JavaScript writes as `%.14g` does: with few digits and no exponent. */
 const SHORT_FRACTION = /^-?(?=.{3,15}$)\d+\.\d+$/;
-/** Smaller numbers are written with an exponent. */
+/** Numbers below this are written with an exponent, as by `%g`. */
 const FRACTION_MIN = 1e-4;
 
 export function numberToString(value: number): string {
@@ -14,8 +14,8 @@ export function numberToString(value: number): string {
   return isShort ? text : general(value, DIGITS);
 }
 
-/** `%.Ng` of C: exponential for very large and very small numbers, without zeros at the end unless
- *  `keepsZeros`. */
+/** Formats a number like C's `%.Ng`: with an exponent if it is very large or very small, and without
+ *  trailing zeros unless `keepsZeros` is set. */
 export function general(value: number, precision: number, keepsZeros = false): string {
   if (!Number.isFinite(value)) return notFinite(value);
   const count = Math.max(precision, 1);
@@ -31,19 +31,19 @@ export function general(value: number, precision: number, keepsZeros = false): s
   return signOf(value) + (isLong ? text.replace(/^([^e]*?)\.?0+(?=e|$)/, '$1') : text);
 }
 
-/** `%.Nf` of C. */
+/** Formats a number with a fixed number of decimals, like C's `%.Nf`. */
 export function fixed(value: number, decimals: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   return signOf(value) + withDecimals(Math.abs(value), decimals);
 }
 
-/** `%.Ne` of C. */
+/** Formats a number with an exponent, like C's `%.Ne`. */
 export function exponential(value: number, decimals: number): string {
   if (!Number.isFinite(value)) return notFinite(value);
   return signOf(value) + scientific(withSignificantDigits(Math.abs(value), decimals + 1));
 }
 
-/** "1.5e+20" */
+/** Writes digits in scientific notation, as in "1.5e+20". */
 function scientific({ text, point }: Digits): string {
   const exponent = point - 1;
   const fraction = text.length === 1 ? '' : `.${text.slice(1)}`;
@@ -51,7 +51,7 @@ function scientific({ text, point }: Digits): string {
   return `${text[0]}${fraction}e${exponent < 0 ? '-' : '+'}${size}`;
 }
 
-/** "0.0015" */
+/** Writes digits without an exponent, as in "0.0015". */
 function positional({ text, point }: Digits): string {
   if (point <= 0) return `0.${'0'.repeat(-point)}${text}`;
   return point >= text.length ? text : `${text.slice(0, point)}.${text.slice(point)}`;
@@ -59,7 +59,8 @@ function positional({ text, point }: Digits): string {
 
 const signOf = (value: number): string => (value < 0 || Object.is(value, -0) ? '-' : '');
 
-/** JavaScript doesn't tell NaNs apart. The usual ones, like 0/0, are negative on x86. */
+/** The text for infinity or NaN. NaN is always "-nan": JavaScript doesn't tell NaNs apart, and the usual
+ *  ones, like 0/0, are negative on x86. */
 function notFinite(value: number): string {
   if (Number.isNaN(value)) return '-nan';
   return value < 0 ? '-inf' : 'inf';

@@ -19,7 +19,8 @@ export function parseNumber(text: string): number | undefined {
   return named[1] === '-' ? -value : value;
 }
 
-/** A regular expression would take quadratic time if there are many spaces within the text. */
+/** Trims spaces from both ends. A regular expression would take quadratic time if there are many spaces
+ *  within the text. */
 function withoutSpaces(text: string): string {
   let [from, to] = [0, text.length];
   while (isSpace(text.charCodeAt(from))) from++;

@@ -5,16 +5,19 @@ const MASK = 2n ** 48n - 1n;
 const SEED_LOW = 0x330en;
 const RANGE = 2 ** 31 - 1;
 
-/** The generator of `math.random`: that of lrand48, as in Redis. */
+/** The generator behind `math.random`. It uses the algorithm of lrand48, as Redis does. */
 export class Random {
   private state = SEED_LOW;
 
-  /** @param seed a signed 32-bit integer */
+  /**
+   * Restarts the generator.
+   * @param seed a signed 32-bit integer
+   */
   seed(seed: number): void {
     this.state = (BigInt(seed >>> 0) << 16n) | SEED_LOW;
   }
 
-  /** Uniform in [0, 1). */
+  /** The next random number, uniformly distributed in [0, 1). */
   next(): number {
     this.state = (this.state * MULTIPLIER + INCREMENT) & MASK;
     return (Number(this.state >> 17n) % RANGE) / RANGE;

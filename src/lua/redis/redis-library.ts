@@ -14,8 +14,8 @@ import { LuaTable } from '../runtime/table.ts';
 import type { LuaValue, LuaValues } from '../runtime/values.ts';
 import { ReplyConverter, type RespVersion } from './replies.ts';
 
-/** Runs a command of a script. The arguments include its name. What takes long has to be counted with
- *  `machine.step`. */
+/** Runs a Redis command for a script. The arguments include the command's name. The implementation must
+ *  charge slow work to the script with `machine.step`. */
 export type CallCommand = (args: Uint8Array[], machine: Machine) => Reply;
 
 /** What a script can set for the rest of its run. */
@@ -23,15 +23,16 @@ export interface ScriptSettings {
   respVersion: RespVersion;
 }
 
-/** The release of Redis whose scripts run here. */
+/** The Redis version that is reported to scripts, and whose behaviour they get. */
 const VERSION = '7.0.15';
 const VERSION_NUMBER = 0x07000f;
 const LOG_LEVELS = { LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 };
 const REPLICATION = { REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 };
-/** A number in a command gets this many digits, which is exact. Lua's own conversion has only 14. */
+/** A number that is passed to a command is written with this many digits, so that it loses no precision.
+ *  Lua's own conversion has only 14. */
 const ARGUMENT_DIGITS = 17;
 
-/** The table `redis` of scripts. */
+/** Creates the global table `redis`, through which scripts call commands. */
 export function redisLibrary(
   callCommand: CallCommand,
   settings: ScriptSettings,
@@ -85,7 +86,10 @@ export function redisLibrary(
   );
 }
 
-/** @returns an error if the arguments aren't those of a command */
+/**
+ * Converts the arguments of `redis.call` to bytes.
+ * @returns an error if they aren't valid for a command
+ */
 function commandArguments({ args, machine }: NativeCall, arena: Arena): Uint8Array[] | string {
   if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call';
   const texts: string[] = [];

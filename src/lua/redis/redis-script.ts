@@ -19,9 +19,10 @@ export interface ScriptArguments {
   readonly sha: string;
   readonly keys: readonly string[];
   readonly argv: readonly string[];
-  /** Where `math.random` starts: a signed 32-bit integer. */
+  /** The seed of `math.random`: a signed 32-bit integer. */
   readonly seed: number;
-  /** What the host keeps for earlier commands of the same entry. It counts as the script's memory. */
+  /** The memory that the state machine holds for earlier commands of the same log entry. It counts
+   *  towards the script's memory limit. */
   readonly hostBytes?: number;
 }
 
@@ -111,7 +112,10 @@ export class ScriptRunner {
     return result;
   }
 
-  /** @throws LimitExceeded */
+  /**
+   * Turns the outcome of a run into its reply.
+   * @throws LimitExceeded
+   */
   private resultOf(outcome: Outcome, machine: Machine, sha: string): ScriptResult {
     if (outcome.kind === 'stopped') return stopped(outcome.reason, machine, sha);
     const { memory, steps: stepsOfRun } = machine;

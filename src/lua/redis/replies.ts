@@ -63,13 +63,17 @@ export class ReplyConverter {
     return this.machine.memory.own(text);
   }
 
-  /** A table with one field. Its memory is counted before its value is made. */
+  /** Creates a table with one field. The table's memory is counted before the field's value is
+   *  created. */
   private record(name: string, value: () => LuaValue): LuaTable {
     this.machine.allocate(TABLE_BYTES + TABLE_ENTRY_BYTES);
     return this.machine.newRecord(name, value());
   }
 
-  /** @param items for a list of pairs, each name before its value */
+  /**
+   * Converts a list of replies to a table.
+   * @param items for a list of pairs, each name before its value
+   */
   private replies(kind: ListKind, items: readonly Reply[]): LuaTable {
     let at = 0;
     return this.list(kind, items.length / widthOf(kind), () => this.convert(items[at++]!));
@@ -84,7 +88,8 @@ export class ReplyConverter {
   }
 
   /**
-   * @param count of items, or of pairs
+   * Converts a list, set or map to a table.
+   * @param count the number of items, or of pairs
    * @param next converts the next item, or the next half of a pair
    */
   private list(kind: ListKind, count: number, next: () => LuaValue): LuaTable {

@@ -20,7 +20,8 @@ import type { RespVersion } from './replies.ts';
 
 const REASON = 'the reply of the script is too large';
 const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
-/** A longer list stays packed (base/packed-reply.ts). */
+/** A reply list with more items than this stays packed as bytes instead of becoming objects
+ *  (base/packed-reply.ts). */
 const OBJECT_ITEMS_MAX = 2048;
 const OBJECT_BYTES_MAX = 64 * 1024;
 
@@ -42,7 +43,8 @@ export class ScriptReply {
   private readonly respVersion: RespVersion;
   private items = 0;
   private bytes = 0;
-  /** The length of errors and statuses, which older editions leave out of `bytes`. */
+  /** The total length of the errors and statuses in the reply. Older editions don't count them in the
+   *  reply's size. */
   private lineBytes = 0;
 
   constructor(machine: Machine, edition: Edition, respVersion: RespVersion) {
@@ -51,7 +53,10 @@ export class ScriptReply {
     this.respVersion = respVersion;
   }
 
-  /** @throws LimitExceeded */
+  /**
+   * Converts the value that the script has returned.
+   * @throws LimitExceeded
+   */
   of(value: LuaValue): Reply {
     const item = this.item(value);
     if (item.kind !== 'list') return item;
@@ -83,10 +88,12 @@ export class ScriptReply {
     return typed ?? { kind: 'list', type: 'array', table: value };
   }
 
-  /** Converts a table whose field names a type of RESP3, such as `{double = 1.5}`. Null: it has none. */
+  /** Converts a table whose field names a type of RESP3, such as `{double = 1.5}`. Returns null if the
+   *  table has no such field. */
   private resp3Item(table: LuaTable): Reply | List | null {
     const number = table.get('double');
-    // The bits of NaN differ between processors, and sessions store replies.
+    // NaN is returned as text, because its bits differ between processors, and sessions store replies in
+    // the replicated state.
     if (typeof number === 'number') return Number.isNaN(number) ? bulk('nan') : double(number);
     const digits = table.get('big_number');
     if (typeof digits === 'string') return this.text('bulk', digits);
@@ -108,10 +115,13 @@ export class ScriptReply {
     return this.isTooLarge() ? TOO_LARGE : { kind, bytes };
   }
 
-  /** An error or a status. @throws LimitExceeded */
+  /**
+   * Creates an error reply or a status reply.
+   * @throws LimitExceeded
+   */
   line(kind: 'error' | 'simple', text: string): Reply {
-    // This limit also applies in older editions. Older builds lack it, but they couldn't deliver such a
-    // long reply either.
+    // The limit on the total length of errors and statuses applies in older editions too. Older builds
+    // don't check it, but they couldn't deliver such a long reply either.
     if (this.lineBytes > REPLY_BYTES_MAX) return TOO_LARGE;
     const { machine } = this;
     this.lineBytes += text.length;
@@ -123,10 +133,14 @@ export class ScriptReply {
     return { kind, text: convertedText(machine.memory, text, oneLine) };
   }
 
-  /** @returns false if the items are too many, or nested too deeply */
+  /**
+   * Writes a table as a packed list.
+   * @returns false if its items are too many, or nested too deeply
+   */
   private writeList(writer: ByteWriter, { type, table }: List, nesting: number): boolean {
     if (nesting >= REPLY_NESTING_MAX) return false;
-    // A forwarding follower takes a set of lists for something else (`RespWriter.keepsPairs`).
+    // A set of lists is written as an array, because a forwarding follower would take it for a list of
+    // pairs (`RespWriter.keepsPairs`).
     const isSetOfLists =
       type === 'set' && table.next(undefined, this.machine)?.[0] instanceof LuaTable;
     writeHead(writer, isSetOfLists ? 'array' : type, 0);
@@ -168,7 +182,8 @@ export class ScriptReply {
 
 const INTEGER_MIN = -(2n ** 63n);
 
-/** Numbers lose their fractions. Those out of range become the smallest integer, as on x86. */
+/** Converts a Lua number to an integer reply by dropping its fraction. A number out of range becomes the
+ *  smallest integer, as on x86. */
 function integerOf(value: number): number | bigint {
   if (!(Math.abs(value) < 2 ** 63)) return INTEGER_MIN;
   const whole = Math.trunc(value) + 0;

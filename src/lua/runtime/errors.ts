@@ -1,15 +1,15 @@
 import type { LuaValue } from './values.ts';
 
-/** Scripts are named like this in error messages, as in Redis. */
+/** The name that error messages give to every script, as in Redis. */
 export const CHUNK_NAME = 'user_script';
 
-/** The source is not valid. `message` has the line, in Lua's words. */
+/** A script's source is not valid Lua. The message has the line number and Lua's own wording. */
 export class LuaSyntaxError extends Error {
   override readonly name = 'LuaSyntaxError';
 }
 
-/** Thrown by `error` and by failed operations. `pcall` catches it. It has no stack trace, which would
- *  take longer than most scripts. */
+/** A Lua runtime error, thrown by `error` and by failed operations, and caught by `pcall`. It has no
+ *  stack trace, because capturing one would take longer than most scripts. */
 export class LuaError {
   readonly value: LuaValue;
   /** The line that was running. */
@@ -21,7 +21,7 @@ export class LuaError {
   }
 }
 
-/** The script exceeded a limit. It can't catch this. */
+/** Thrown when a script exceeds a limit. The script can't catch it. */
 export class LimitExceeded {
   readonly reason: string;
 

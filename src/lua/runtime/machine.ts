@@ -20,17 +20,19 @@ import { Memory } from './memory.ts';
 import { LuaTable } from './table.ts';
 import type { Box, LuaFunction, LuaValue, LuaValues } from './values.ts';
 
-/** The stack that a callback takes besides the function itself, in levels of nested source. */
+/** How much call depth a callback from a library function is charged in addition to its own, in levels of
+ *  nested source. */
 const CALLBACK_NESTING = 5;
 
 /** The global variables and libraries. All runs share them, so scripts must not change them. */
 export interface Environment {
   readonly globals: LuaTable;
-  /** Gives strings their methods. */
+  /** The metatable of all strings, which gives them their methods. */
   readonly stringMetatable: LuaTable;
 }
 
-/** `f()`, `a:f()`, or a call by a library function. Error messages depend on it. */
+/** How a function was called: as `f()`, as `a:f()`, or by a library function. Error messages depend on
+ *  it. */
 export type CallKind = 'function' | 'method' | 'callback';
 
 /** The state of one run of a script, except its variables: the steps and memory that it has used, the
@@ -38,7 +40,7 @@ export type CallKind = 'function' | 'method' | 'callback';
 export class Machine {
   /** The line of the latest call or failed operation. */
   line = 1;
-  /** How the latest call was written. */
+  /** Whether the latest call was a function call, a method call or a callback. */
   callKind: CallKind = 'function';
   readonly random = new Random();
   readonly memory: Memory;
@@ -53,10 +55,10 @@ export class Machine {
   private depth = 0;
   /** For each running function of the script, the line that called it. */
   private readonly callers: number[] = [];
-  /** Numbers for `tostring` of tables and functions, which have no address here. */
+  /** The numbers that `tostring` shows for tables and functions in place of a memory address. */
   private readonly identities = new LuaTable();
-  /** How many keys that are too long for V8 to hash (HASHED_KEY_BYTES_MAX) were added to tables, by their
-   *  length. */
+  /** For each key length, how many keys of that length were added to tables. Only keys that are too long
+   *  for V8 to hash (HASHED_KEY_BYTES_MAX) are counted. */
   private longKeys: Map<number, number> | undefined = undefined;
 
   constructor(environment: Environment, limits: ScriptLimits, whileBusy: () => void = () => {}) {
@@ -108,7 +110,8 @@ export class Machine {
     if (this.limits.countsSearches) this.step(Math.floor(length / bytesPerStep));
   }
 
-  /** Counts steps from the third edition on. Older editions must keep their counts. */
+  /** Charges steps for work that only the third and later editions count. Older editions must keep their
+   *  step counts. */
   work(steps: number): void {
     if (this.limits.countsAllWork) this.step(Math.floor(steps));
   }
@@ -126,15 +129,18 @@ export class Machine {
     this.memory.reserve(values.length * HEAP.listValue);
   }
 
-  /** Call this before looking for a key in a table. */
+  /** Charges the steps for looking up a very long key, which V8 compares with all keys of the same
+   *  length. Must be called before each lookup. */
   compareKeys(table: LuaTable, key: LuaValue): void {
     if (this.longKeys === undefined || typeof key !== 'string') return;
     const compared = Math.min(this.longKeys.get(key.length) ?? 0, table.entryCount);
     this.work((compared * key.length) / COMPARED_KEY_BYTES_PER_STEP);
   }
 
-  /** Creates a table of the script, and counts its memory. `allocate` has to precede it.
-   *  @param items the table owns the array from now on, which must have no spare room */
+  /**
+   * Creates a table for the script, and counts its memory. The caller must have called `allocate` for it.
+   * @param items the table owns the array from now on, which must have no spare room
+   */
   newTable(items?: LuaValue[]): LuaTable {
     const table = new LuaTable(items);
     this.memory.addObject(table.heapBytes);
@@ -156,7 +162,10 @@ export class Machine {
     return run;
   }
 
-  /** @returns undefined if the text isn't a number */
+  /**
+   * Converts a text to a number, and charges the steps for that.
+   * @returns undefined if the text isn't a number
+   */
   numberOf(text: string): number | undefined {
     const { length } = text;
     if (length > this.limits.numberBytesMax) return undefined;
@@ -164,13 +173,15 @@ export class Machine {
     return parseNumber(text);
   }
 
-  /** Call this before creating tables and functions, or making them larger. */
+  /** Charges an allocation against the script's limits. Must be called before tables and functions are
+   *  created or enlarged. */
   allocate(bytes: number): void {
     this.countAllocated(bytes);
     this.step(Math.floor(bytes / ALLOCATED_BYTES_PER_STEP));
   }
 
-  /** Call this before creating a string of this length. */
+  /** Charges a new string of this length against the script's limits. Must be called before the string is
+   *  created. */
   allocateString(length: number): void {
     this.countAllocated(STRING_BYTES + length);
     this.step(1 + Math.floor(length / STRING_BYTES_PER_STEP));
@@ -200,7 +211,7 @@ export class Machine {
     }
   }
 
-  /** `LuaTable.set` for a table of the script, without checks or steps. */
+  /** Sets a key in one of the script's tables, without checking the key or charging steps. */
   put(table: LuaTable, key: LuaValue, value: LuaValue): number {
     const before = table.heapBytes;
     const bytes = table.set(key, value);
@@ -208,7 +219,8 @@ export class Machine {
     return bytes;
   }
 
-  /** A function of the script starts. After an error, `protect` does what `leave` would have done. */
+  /** Records that a function of the script starts. If it ends with an error, `protect` restores the call
+   *  depth in place of `leave`. */
   enter(nesting: number): void {
     this.callers.push(this.line);
     this.deepen(nesting);
@@ -252,7 +264,7 @@ export class Machine {
       callers.length = calls;
       memory.release(mark);
       this.step(CAUGHT_ERROR_STEPS);
-      // The text of an error becomes a value of the script here.
+      // A caught error's text becomes a value of the script, so it is charged like a new string.
       if (typeof error.value === 'string') {
         this.work(error.value.length / STRING_BYTES_PER_STEP);
         memory.addString(error.value.length);
@@ -261,7 +273,8 @@ export class Machine {
     }
   }
 
-  /** An error with the current position, as `error` adds it. Level 2 is the caller's position. */
+  /** Creates an error whose text starts with the script's position, as Lua's `error` does. Level 1 is the
+   *  current position, and level 2 the caller's. */
   error(text: string, level = 1): LuaError {
     return new LuaError(this.position(level) + text, this.line);
   }

@@ -23,7 +23,7 @@ import type { Box, Closure, LuaValue, LuaValues } from './values.ts';
 /** The variables of a running function. */
 export interface Variables {
   readonly locals: LuaValues;
-  /** Only the slots of captured variables have a box. */
+  /** The variables that inner functions have captured, by slot. Other slots are empty. */
   readonly boxes: readonly (Box | undefined)[];
   readonly upvalues: readonly Box[];
 }
@@ -37,7 +37,8 @@ const EMPTY_PATTERN = /(?:)/;
 const stringBytes = (length: number): number => (length <= 1 ? 0 : HEAP.string + length);
 
 export class Memory {
-  /** False in the editions without a limit, which copy no strings. */
+  /** Whether this edition limits memory. If not, strings aren't copied to free the longer strings that
+   *  they are part of. */
   readonly isLimited: boolean;
   private readonly bytesMax: number;
   private readonly whileBusy: () => void;
@@ -57,19 +58,21 @@ export class Memory {
     this.bytesUntilCount = this.isLimited ? BYTES_BETWEEN_COUNTS : Number.POSITIVE_INFINITY;
   }
 
-  /** What the script uses, with the garbage since the last count. */
+  /** The memory that the script is charged for, including the garbage since reachable memory was last
+   *  counted. */
   get bytes(): number {
     return this.objectBytes + this.stringBytes + this.reservedBytes + this.hostBytes;
   }
 
-  /** A table or a function is created, or grows. */
+  /** Charges the memory for a table or a function that is created or grows. */
   addObject(bytes: number): void {
     this.objectBytes += bytes;
     this.bytesUntilCount -= bytes;
     this.check();
   }
 
-  /** A string is created. It must not keep longer ones alive. */
+  /** Charges the memory for a new string. The string must not be a slice that keeps a longer one
+   *  alive. */
   addString(length: number): void {
     const bytes = stringBytes(length);
     this.stringBytes += bytes;
@@ -77,13 +80,14 @@ export class Memory {
     this.check();
   }
 
-  /** A new string for the script, equal to `text`, which may be a part of a longer one. */
+  /** Returns a copy of `text` for the script, and charges its memory. The copy doesn't keep alive a
+   *  longer string that `text` may be a part of. */
   own(text: string): string {
     this.addString(text.length);
     return this.isLimited ? flatCopy(text) : text;
   }
 
-  /** A new string for the script. It is counted before it is created. */
+  /** Joins parts into a new string for the script. Its memory is charged before it is created. */
   join(parts: readonly string[], separator = ''): string {
     let length = separator.length * Math.max(parts.length - 1, 0);
     let longest = 0;
@@ -96,13 +100,14 @@ export class Memory {
     return this.isLimited && longest === length ? flatCopy(text) : text;
   }
 
-  /** Sets the memory that the state machine keeps for the script, for example to undo it. */
+  /** Sets how much memory the state machine holds on behalf of the script, for example to undo its
+   *  writes. */
   setHostBytes(bytes: number): void {
     this.hostBytes = bytes;
     this.check();
   }
 
-  /** The height of the stack, for `release`. */
+  /** The current height of the stack of held values. `release` returns to it. */
   get mark(): number {
     return this.held.length;
   }
@@ -115,12 +120,13 @@ export class Memory {
     return value;
   }
 
-  /** As `hold`, for the values that a list or a function's variables have when they are counted. */
+  /** Counts a list of values, or a function's variables, as reachable until the current statement ends.
+   *  Their contents are read only when memory is counted. */
   holdAll(values: LuaValues | Variables): void {
     this.held.push(values);
   }
 
-  /** Working memory that stays in use until the current statement ends. */
+  /** Charges working memory that stays in use until the current statement ends. */
   reserve(bytes: number): void {
     this.held.push(bytes);
     this.reservedBytes += bytes;
@@ -136,19 +142,21 @@ export class Memory {
     }
   }
 
-  /** Call this only where every value that the script can still use is held. */
+  /** Recounts the reachable memory if enough has been allocated since the last count. Call it only where
+   *  every value that the script can still use is held. */
   countIfDue(): void {
     if (this.bytesUntilCount <= 0) this.count();
   }
 
-  /** Counts the reachable memory now, under the same condition as `countIfDue`. */
+  /** Recounts the reachable memory now. Call it only where every value that the script can still use is
+   *  held. */
   count(): void {
     this.bytesUntilCount = BYTES_BETWEEN_COUNTS;
     const reached = new Reached(++this.counts);
     for (const held of this.held) reached.addHeld(held);
     reached.follow();
-    // Strings have no identity, so one that is in many places is counted many times. The sum of those
-    // that were created is then closer to the truth.
+    // A recount never raises the total. Strings have no identity, so one that is referenced from many
+    // places is counted many times, and the sum of the created strings is then more accurate.
     this.stringBytes = Math.min(this.stringBytes, reached.stringBytes);
     this.objectBytes = Math.min(this.objectBytes, reached.objectBytes);
     forgetLastMatch();
@@ -171,7 +179,7 @@ export function forgetLastMatch(): void {
 class Reached {
   objectBytes = 0;
   stringBytes = 0;
-  /** The number of this count. Tables and closures that were visited are marked with it in
+  /** The serial number of this count of memory. Visited tables and closures are marked with it in
    *  `lastCount`. */
   private readonly count: number;
   private readonly pending: (LuaTable | Closure)[] = [];

@@ -5,17 +5,18 @@ import type { CallKind, Machine } from './machine.ts';
 import { LuaTable } from './table.ts';
 import { isTrue, type LuaFunction, type LuaValue, typeOf } from './values.ts';
 
-/** Where the source has an operation, for error messages. */
+/** The position of an operation in the source, for error messages. */
 export interface Site {
   readonly line: number;
-  /** What the operands are called, such as "local 'x'". Without a name, the text is empty. */
+  /** The names of the operands in error messages, such as "local 'x'". The text is empty for an operand
+   *  without a name. */
   readonly names: readonly string[];
 }
 
 /** The site of an operation that a library function performs. It has no line. */
 export const NO_SITE: Site = { line: 0, names: [] };
 
-/** Lua converts strings to numbers where it needs numbers. */
+/** Converts a value to a number where Lua needs one. Numeric strings are converted too. */
 export function toNumber(machine: Machine, value: LuaValue): number | undefined {
   if (typeof value === 'number') return value;
   return typeof value === 'string' ? machine.numberOf(value) : undefined;
@@ -43,7 +44,7 @@ function typeError(
   return errorAt(machine, site, `attempt to ${action} ${what}`);
 }
 
-/** `object[key]`, with metamethods. */
+/** Reads `object[key]`, and follows metamethods. */
 export function index(machine: Machine, object: LuaValue, key: LuaValue, site: Site): LuaValue {
   if (typeof key === 'string') machine.read(key);
   let from = object;
@@ -68,7 +69,7 @@ export function index(machine: Machine, object: LuaValue, key: LuaValue, site: S
   throw machine.error('loop in gettable');
 }
 
-/** `object[key] = value`, with metamethods. */
+/** Performs `object[key] = value`, and follows metamethods. */
 export function setIndex(
   machine: Machine,
   object: LuaValue,
@@ -101,12 +102,13 @@ export function setIndex(
   throw machine.error('loop in settable');
 }
 
-/** The metamethod of an operator with two operands. The left one comes first. */
+/** Finds the metamethod of a binary operator. The left operand's metamethod is preferred. */
 function binaryHandler(machine: Machine, a: LuaValue, b: LuaValue, event: string): LuaValue {
   return metamethod(machine, a, event) ?? metamethod(machine, b, event);
 }
 
-/** An arithmetic operation whose operands aren't both numbers. */
+/** Performs an arithmetic operation whose operands aren't both numbers, by conversion or through a
+ *  metamethod. */
 export function arithmetic(
   machine: Machine,
   event: string,
@@ -130,7 +132,8 @@ export function concatenate(machine: Machine, a: LuaValue, b: LuaValue, site: Si
   if (left !== undefined && right !== undefined) {
     machine.allocateString(left.length + right.length);
     const { memory } = machine;
-    // JavaScript's `+` copies nothing, but keeps both operands alive, so a limited script uses `join`.
+    // JavaScript's `+` copies nothing, but keeps both operands alive. So a script with a memory limit
+    // uses `join` instead.
     return memory.isLimited ? memory.hold(memory.join([left, right])) : left + right;
   }
   const handler = binaryHandler(machine, a, b, '__concat');
@@ -139,7 +142,7 @@ export function concatenate(machine: Machine, a: LuaValue, b: LuaValue, site: Si
   throw typeError(machine, 'concatenate', wrong === 0 ? a : b, site, wrong);
 }
 
-/** Lua converts numbers to strings where it needs strings. */
+/** Converts a value to a string where Lua needs one. Numbers are converted too. */
 export function toText(machine: Machine, value: LuaValue): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') return undefined;
@@ -218,7 +221,8 @@ function callHandler(
   return machine.memory.hold(machine.call(callee, [a, b], callKindAt(site))[0]);
 }
 
-/** Errors of operations in libraries have no position. */
+/** Creates the error of an operation, with its position in the source. Operations inside libraries have
+ *  no position. */
 function errorAt(machine: Machine, site: Site, text: string): LuaError {
   goTo(machine, site);
   return machine.error(text, site === NO_SITE ? 0 : 1);

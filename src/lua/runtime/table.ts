@@ -2,8 +2,8 @@ import { HEAP, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
 import type { Machine } from './machine.ts';
 import type { LuaValue } from './values.ts';
 
-/** A key outside of the array part. Removed keys stay in the list, so that a loop over all keys can
- *  remove them. */
+/** A key outside of the array part of a table, with its value. A removed key keeps its entry, so that a
+ *  script can remove keys while it loops over the table. */
 class Entry {
   readonly key: LuaValue;
   value: LuaValue;
@@ -18,8 +18,8 @@ class Entry {
 /** A table drops its removed keys when they are more than this many, and more than half of its
  *  entries. */
 const REMOVED_MIN = 8;
-/** Most tables are small. Up to these sizes they have no index of their entries and no room for more
- *  items, each of which would double their memory. */
+/** Most tables are small. Up to these sizes, a table has no index of its entries and no spare capacity
+ *  for items, because each would double its memory. */
 const UNINDEXED_ENTRIES_MAX = 8;
 const EXACT_ITEMS_MAX = 4;
 
@@ -29,20 +29,22 @@ const EXACT_ITEMS_MAX = 4;
  */
 export class LuaTable {
   metatable: LuaTable | undefined = undefined;
-  /** Scripts can't change the global variables or the libraries, which outlive them. */
+  /** Whether scripts are forbidden to change the table. That protects the global variables and the
+   *  libraries, which outlive a script. */
   isReadonly = false;
-  /** The number of the last count of memory that has reached this table (memory.ts). */
+  /** The serial number of the last count of reachable memory that has visited this table (memory.ts). */
   lastCount = 0;
-  /** The keys outside of the array part, including removed ones. Only the table writes it. */
+  /** The number of keys outside of the array part, including removed ones. Only the table itself changes
+   *  it. */
   entryCount = 0;
-  /** The values of the keys from 1. Some may be nil. */
+  /** The array part: the values of the keys 1, 2, 3 and so on. Some may be nil. */
   private items: LuaValue[];
   private index: Map<LuaValue, Entry> | undefined = undefined;
   private first: Entry | undefined = undefined;
   private last: Entry | undefined = undefined;
   private removed = 0;
 
-  /** @param items the values of the keys from 1. The table owns the array from now on. */
+  /** @param items the values of the keys 1, 2, 3 and so on. The table owns the array from now on. */
   constructor(items: LuaValue[] = []) {
     this.items = items;
   }
@@ -61,6 +63,7 @@ export class LuaTable {
   }
 
   /**
+   * Sets or removes a key, without metamethods.
    * @param key neither nil nor NaN
    * @returns the bytes that the table has grown by
    */
@@ -123,7 +126,8 @@ export class LuaTable {
     return null;
   }
 
-  /** Visits all keys in the order of `next`, without steps. `visit` must not change the table. */
+  /** Visits all keys in the order of `next`, without charging steps. `visit` must not change the
+   *  table. */
   forEach(visit: (key: LuaValue, value: LuaValue) => void): void {
     for (const [i, item] of this.items.entries()) if (item !== undefined) visit(i + 1, item);
     for (let entry = this.first; entry !== undefined; entry = entry.next) {
@@ -131,7 +135,7 @@ export class LuaTable {
     }
   }
 
-  /** What the table itself counts for the limit on memory. */
+  /** The memory that the table is charged for, without the values that it refers to. */
   get heapBytes(): number {
     const { entryCount, index, items } = this;
     const spare = items.length > EXACT_ITEMS_MAX ? HEAP.spareItems : 0;

@@ -1,7 +1,8 @@
 import type { Machine } from './machine.ts';
 import { LuaTable } from './table.ts';
 
-/** A value of Lua. Nil is undefined, and a string has one character per byte (base/native.ts). */
+/** A Lua value. Nil is represented as undefined, and a string has one character per byte
+ *  (base/native.ts). */
 export type LuaValue =
   | undefined
   | boolean
@@ -17,7 +18,7 @@ export type LuaValues = readonly LuaValue[];
 /** Functions of scripts and of libraries look the same to a caller. */
 export interface LuaFunction {
   (machine: Machine, args: LuaValues): LuaValues;
-  /** Absent: the function existed before the script ran. */
+  /** What the function keeps in memory; absent for functions that existed before the script ran. */
   closure?: Closure;
 }
 

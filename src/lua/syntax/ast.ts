@@ -1,13 +1,14 @@
-/** A local variable or parameter. Each function numbers its own. */
+/** A local variable or parameter. Each function numbers its own variables. */
 export interface Variable {
   readonly name: string;
-  /** Its place in the frame of its function. */
+  /** The variable's index in the frame of its function. */
   readonly slot: number;
-  /** Whether an inner function uses it. The parser knows that only at the end of the scope. */
+  /** Whether an inner function uses the variable. The parser knows that only at the end of the scope. */
   isCaptured: boolean;
 }
 
-/** Where a function finds a variable of an outer one when it is created. */
+/** A variable of an outer function that a function uses. It says where to find the variable when the
+ *  closure is created. */
 export interface Upvalue {
   readonly name: string;
   /** A local variable of the function around it, or the index of an upvalue there. */
@@ -17,8 +18,8 @@ export interface Upvalue {
 export interface FunctionBody {
   readonly parameters: readonly Variable[];
   readonly hasVarargs: boolean;
-  /** The old form of `...`, as the variable after the parameters: a table, or nil if the function uses
-   *  `...` itself. Null: there is no such variable. */
+  /** The implicit variable `arg` of a vararg function, which is Lua's old form of `...`; null if there is
+   *  none. It holds a table of the extra arguments, or nil if the function uses `...` itself. */
   readonly arg: { readonly variable: Variable; readonly isTable: boolean } | null;
   readonly upvalues: readonly Upvalue[];
   readonly body: Block;
@@ -70,7 +71,7 @@ export type Assignable =
 
 export interface Call {
   readonly kind: 'call';
-  /** The function, or in a method call the object. */
+  /** The function that is called, or the object in a method call. */
   readonly callee: Expression;
   readonly method: string | undefined;
   readonly args: readonly Expression[];

@@ -63,7 +63,8 @@ export abstract class ExpressionParser {
         const { line } = this.tokens.advance();
         const right = this.expression(rightLimit);
         left = { kind: 'binary', operator, left, right, line };
-        // Each operator of "a + b + c" adds a level to the tree.
+        // Each operator in a chain such as "a + b + c" nests the tree one level deeper, which counts
+        // against the nesting limit.
         this.deepen();
       }
     });
@@ -75,7 +76,7 @@ export abstract class ExpressionParser {
     return list;
   }
 
-  /** A variable, a field, a call or an expression in parentheses. */
+  /** Parses a variable, a field, a call or an expression in parentheses. */
   protected suffixed(): Expression {
     const { tokens } = this;
     let expression = this.primary();
@@ -100,7 +101,7 @@ export abstract class ExpressionParser {
     }
   }
 
-  /** The parameters and the body of a function, after its name. */
+  /** Parses the parameters and the body of a function, after its name. */
   protected functionBody(opening = this.tokens.current, isMethod = false): FunctionBody {
     const { tokens } = this;
     const names: string[] = isMethod ? ['self'] : [];
@@ -118,7 +119,10 @@ export abstract class ExpressionParser {
     return this.function(names, hasVarargs, end, opening.line);
   }
 
-  /** @param line where it starts; undefined for the script itself */
+  /**
+   * Parses a function in a scope of its own.
+   * @param line where it starts; undefined for the script itself
+   */
   protected function(
     names: readonly string[],
     hasVarargs: boolean,
@@ -206,7 +210,7 @@ export abstract class ExpressionParser {
     return { kind: 'parentheses', inner };
   }
 
-  /** `.name` or `[expression]`. */
+  /** Parses the key of a field access: `.name` or `[expression]`. */
   private key(): Expression {
     const { tokens } = this;
     if (tokens.accept('.')) return { kind: 'constant', value: tokens.name() };

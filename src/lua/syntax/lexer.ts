@@ -31,7 +31,10 @@ export class Lexer {
     if (source.startsWith('#!')) this.skipLine();
   }
 
-  /** @throws LuaSyntaxError */
+  /**
+   * Reads the next token.
+   * @throws LuaSyntaxError
+   */
   next(): Token {
     this.skipBlanks();
     const { source, at } = this;
@@ -50,7 +53,10 @@ export class Lexer {
     return this.token(symbol, symbol);
   }
 
-  /** @param near the text of a token */
+  /**
+   * Creates a syntax error.
+   * @param near the text of the token at which it was found
+   */
   error(message: string, near: string, line = this.line): LuaSyntaxError {
     return new LuaSyntaxError(`${CHUNK_NAME}:${line}: ${message} near '${near}'`);
   }
@@ -116,7 +122,7 @@ export class Lexer {
   private quoted(quote: string): Token {
     const { source } = this;
     this.at++;
-    // Errors show what has been read so far.
+    // Error messages show the part of the string that has been read so far.
     let value = '';
     for (;;) {
       const char = source[this.at];
@@ -148,7 +154,8 @@ export class Lexer {
     return String.fromCharCode(Number(digits));
   }
 
-  /** The number of equals signs in an opening long bracket; -1 if it is none. */
+  /** The number of equals signs in an opening long bracket, such as `[==[`; -1 if there is no such
+   *  bracket here. */
   private bracketLevel(): number {
     const { source } = this;
     let end = this.at + 1;
@@ -166,7 +173,8 @@ export class Lexer {
     return this.token('<string>', this.source.slice(from, this.at), value);
   }
 
-  /** Reads up to the closing bracket. Every end of a line becomes LF, and the first one is dropped. */
+  /** Reads a long string or comment up to its closing bracket. Every line end becomes LF, and one right
+   *  after the opening bracket is dropped. */
   private longText(level: number, what: 'string' | 'comment'): string {
     const { source } = this;
     const close = `]${'='.repeat(level)}]`;

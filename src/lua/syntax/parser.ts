@@ -15,7 +15,8 @@ export function parse(source: string, limits: ScriptLimits, edition: Edition): F
   return new Parser(source, limits, edition).script();
 }
 
-/** A block takes more of the JavaScript stack than an expression. */
+/** A block counts as this many nesting levels, because it takes more of the JavaScript stack than an
+ *  expression. */
 const BLOCK_LEVELS = 2;
 /** Tokens after which a block can't go on. */
 const BLOCK_ENDS: ReadonlySet<string> = new Set(['else', 'elseif', 'end', 'until', '<eof>']);
@@ -106,7 +107,8 @@ class Parser extends ExpressionParser {
 
   private repeat(): Statement {
     const opening = this.tokens.advance();
-    // The condition can use the variables of the body.
+    // The condition of `repeat … until` is parsed inside the body's scope, because it can use the body's
+    // variables.
     return this.scope.block(() => {
       const body = this.loop(() => this.nested(() => this.statements(), BLOCK_LEVELS));
       this.tokens.expectClosing('until', opening);

@@ -13,11 +13,11 @@ export class FunctionScope {
   /** The line where the function starts; undefined for the script itself. */
   private readonly line: number | undefined;
   readonly upvalues: Upvalue[] = [];
-  /** Visible variables, the innermost last. Their slots are their places here. */
+  /** The visible variables, the innermost last. Each variable's slot is its index in this list. */
   private readonly visible: Variable[] = [];
   /** The number of loops around the current statement. */
   loops = 0;
-  /** The deepest level of syntax within the function. */
+  /** The deepest nesting of syntax within the function. */
   deepest = 0;
 
   constructor(tokens: TokenReader, outer?: FunctionScope, hasVarargs = true, line?: number) {
@@ -42,7 +42,7 @@ export class FunctionScope {
     return result;
   }
 
-  /** What a name in the source means here. */
+  /** Resolves a name to a local variable, an upvalue or a global variable. */
   resolve(name: string, line: number): Assignable {
     const variable = this.find(name);
     if (variable !== undefined) return { kind: 'local', variable };

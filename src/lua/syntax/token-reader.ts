@@ -7,7 +7,7 @@ import type { Token } from './tokens.ts';
 export class TokenReader {
   private readonly lexer: Lexer;
   current: Token;
-  /** The line of the token before. */
+  /** The line of the previous token. */
   previousLine = 1;
   private ahead: Token | undefined = undefined;
 

@@ -30,7 +30,7 @@ export interface Token {
   readonly kind: TokenKind;
   /** The source text, for error messages. */
   readonly text: string;
-  /** The line where it ends. */
+  /** The line where the token ends. */
   readonly line: number;
   /** The name, or the value of a string or number literal. */
   readonly value: string | number;

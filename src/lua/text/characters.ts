@@ -1,4 +1,4 @@
-/** Classes of characters in the C locale. Each takes a char code; NaN is in none. */
+/** Tests for character classes of the C locale. Each takes a character code, and is false for NaN. */
 
 export const isDigit = (code: number): boolean => code >= 0x30 && code <= 0x39;
 
@@ -20,5 +20,5 @@ export const isPunctuation = (code: number): boolean =>
 export const isHexDigit = (code: number): boolean =>
   isDigit(code) || (code >= 0x41 && code <= 0x46) || (code >= 0x61 && code <= 0x66);
 
-/** A character of a name, after the first. */
+/** Whether a character can be part of a name, after its first character. */
 export const isNamePart = (code: number): boolean => isAlphanumeric(code) || code === 0x5f;

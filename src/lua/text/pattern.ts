@@ -66,13 +66,13 @@ export class Pattern {
     return undefined;
   }
 
-  /** The captures of the last match, or all of it if the pattern has none. */
+  /** The captures of the last match, or the whole match if the pattern has no captures. */
   values(start: number, end: number): LuaValue[] {
     if (this.captures.length === 0) return [this.first(start, end)];
     return this.captures.map((_, index) => this.owned(this.capture(index)));
   }
 
-  /** The first capture of the last match, or all of it if the pattern has none. */
+  /** The first capture of the last match, or the whole match if the pattern has no captures. */
   first(start: number, end: number): LuaValue {
     return this.owned(this.captures.length === 0 ? this.part(start, end) : this.capture(0));
   }
@@ -94,13 +94,14 @@ export class Pattern {
     return this.part(capture.start, capture.start + capture.length);
   }
 
-  /** A part of the subject, which keeps all of it in memory. */
+  /** A slice of the subject string. It keeps the whole subject in memory. */
   part(start: number, end: number): string {
     this.machine.allocateString(end - start);
     return this.subject.slice(start, end);
   }
 
-  /** Matches the pattern from `p` on. A single character without a repetition takes no recursion. */
+  /** Matches the rest of the pattern against the rest of the subject. A single character without a
+   *  repetition takes no recursion. */
   private match(from: number, fromPattern: number): number {
     const { pattern, machine } = this;
     let [s, p] = [from, fromPattern];
@@ -188,7 +189,7 @@ export class Pattern {
     }
   }
 
-  /** `%bxy`: from an x to the y that closes it. */
+  /** Matches `%bxy`: the text from an x to the y that closes it. */
   private balanced(s: number, p: number): number {
     const { pattern, subject, machine } = this;
     if (p + 2 > pattern.length) throw machine.error('unbalanced pattern');
@@ -204,7 +205,8 @@ export class Pattern {
     return NO_MATCH;
   }
 
-  /** `%f[set]`: between a character outside of the set and one in it. Returns the end of the set. */
+  /** Matches `%f[set]`: a position between a character outside of the set and one in it. Returns the end
+   *  of the set in the pattern. */
   private frontier(s: number, p: number): number {
     if (this.pattern[p] !== '[') throw this.machine.error("missing '[' after '%f' in pattern");
     const end = this.itemEnd(p);
@@ -221,7 +223,7 @@ export class Pattern {
     return this.subject.startsWith(text, s) ? s + text.length : NO_MATCH;
   }
 
-  /** The end of a character, a class or a set. */
+  /** The position in the pattern after the character, class or set that begins at `p`. */
   private itemEnd(p: number): number {
     const { pattern, machine } = this;
     if (pattern[p] === '%') {
@@ -230,7 +232,7 @@ export class Pattern {
     }
     if (pattern[p] !== '[') return p + 1;
     let at = pattern[p + 1] === '^' ? p + 2 : p + 1;
-    // A bracket that comes first is part of the set.
+    // A `]` right at the start of a set is part of the set, and doesn't close it.
     do {
       if (at >= pattern.length) throw machine.error("malformed pattern (missing ']')");
       at += pattern[at] === '%' ? 2 : 1;
@@ -265,7 +267,7 @@ export class Pattern {
   }
 }
 
-/** `%a` and so on. The capital letter means all other characters. */
+/** Whether a character is in a class such as `%a`. A capital letter names the complement of the class. */
 function isInClass(code: number, letter: string): boolean {
   const isMember = CLASSES[letter.toLowerCase()];
   if (isMember === undefined) return letter.charCodeAt(0) === code;

@@ -5,8 +5,8 @@ import { flatCopy } from './flat-copy.ts';
 const PARTS_PER_CHUNK = 1024;
 const SLICE_LENGTH = 16 * 1024;
 
-/** Makes a string of many short parts. With `+=` or one list of all parts, each of them would take many
- *  times its length. */
+/** Builds a string from many short parts with little memory. With `+=` or one list of all parts, each
+ *  part would take many times its length. */
 export class TextBuilder {
   /** The length of all parts so far. */
   length = 0;
@@ -33,15 +33,15 @@ export class TextBuilder {
     this.parts = [];
   }
 
-  /** Adds what `convert` makes of each slice of a text. The result of `String.replace` keeps memory for
-   *  each match until it is copied. */
+  /** Converts a text slice by slice, and appends the results. Slices limit the memory, because the result
+   *  of `String.replace` holds memory for each match until it is copied. */
   addConverted(text: string, convert: (slice: string) => string): void {
     for (let at = 0; at < text.length; at += SLICE_LENGTH) {
       this.add(flatCopy(convert(text.slice(at, at + SLICE_LENGTH))));
     }
   }
 
-  /** @returns a new string for the script */
+  /** Joins all parts into a new string for the script. */
   finish(): string {
     const { chunks, memory, parts } = this;
     const text = memory.join(chunks.length === 0 ? parts : [...chunks, ...parts]);
@@ -50,7 +50,8 @@ export class TextBuilder {
   }
 }
 
-/** A new string for the script: `text`, with each character converted independently of the others. */
+/** Returns a new string for the script: `text`, with each character converted independently of the
+ *  others. */
 export function convertedText(
   memory: Memory,
   text: string,

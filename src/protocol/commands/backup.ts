@@ -8,7 +8,7 @@ const backup = {
   inOrder: true,
 } as const;
 
-/** `dkvs backup` reads a node's snapshot with these (docs/internals/snapshots.md). */
+/** The commands with which `dkvs backup` reads a node's snapshot (docs/internals/snapshots.md). */
 export const backupCommands = defineConnectionCommands([
   {
     ...backup,

@@ -1,6 +1,6 @@
 import { defineConnectionCommands } from './connection-definition.ts';
 
-/** Any node answers CHANGES from the history in its state (replica/changes/). */
+/** Any node answers CHANGES from the history in its own state (service/changes/). */
 export const changesCommands = defineConnectionCommands([
   {
     name: 'changes',

@@ -37,7 +37,10 @@ export function resolveCommand(args: readonly Uint8Array[]): CommandSpec | Error
   return arityFits(spec, args.length) ? spec : wrongArity(spec.name);
 }
 
-/** @returns null if there is no such command, or if it needs a subcommand. */
+/**
+ * Finds a command by its name.
+ * @returns null if there is no such command, or if it needs a subcommand.
+ */
 export function findCommand(name: Uint8Array): CommandSpec | null {
   return lookup(index, name)?.spec ?? null;
 }
@@ -54,7 +57,7 @@ export function commandSlot(spec: CommandSpec, args: readonly Uint8Array[]): num
   return key === undefined ? 0 : keySlot(key);
 }
 
-/** Longer than the name of any command or subcommand. */
+/** A length that exceeds the name of every command and subcommand. */
 const NAME_BYTES_MAX = 32;
 
 const nameIn = (word: Uint8Array): string => byteString(word.subarray(0, NAME_BYTES_MAX));

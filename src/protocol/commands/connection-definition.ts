@@ -41,6 +41,7 @@ export const helpAbout = <const C extends string>(container: C) => ({
   syntax: `${container.toUpperCase()} HELP`,
 });
 
-/** The most arguments of commands that do work for each argument. Redis has no such limit. */
+/** The most arguments of a connection command that does work for each argument. Redis has no such
+ *  limit. */
 export const WORDS_MAX = 128;
 export const LIST_MAX = 8192;

@@ -35,7 +35,7 @@ const definitions = [
   ...changesCommands,
 ] as const;
 
-/** The keys of `connectionHandlers`. */
+/** The names of all commands that aren't replicated. They are the keys of `connectionHandlers`. */
 export type ConnectionCommandName = (typeof definitions)[number]['name'];
 export type ConnectionCommand = ConnectionDefinition<ConnectionCommandName>;
 

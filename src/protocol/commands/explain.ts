@@ -1,7 +1,7 @@
 import { defineConnectionCommands } from './connection-definition.ts';
 
-/** Runs another command. The node unpacks it (service/timing/explain.ts), and the command in it goes
- *  through the log. */
+/** EXPLAIN runs another command and times it. The node unwraps it (service/timing/explain.ts), and the
+ *  inner command goes through the log. */
 export const explainCommands = defineConnectionCommands([
   {
     name: 'explain',

@@ -3,7 +3,7 @@ import { defineConnectionCommands } from './connection-definition.ts';
 const forwarding = { flags: ['admin', 'noscript'], group: 'cluster' } as const;
 const remark = 'Not in Redis. Sent by followers that forward the commands of users.';
 
-/** How a follower forwards the commands of users (protocol/forwarding.ts). */
+/** The commands with which a follower forwards the commands of its users (protocol/forwarding.ts). */
 export const forwardingCommands = defineConnectionCommands([
   {
     ...forwarding,

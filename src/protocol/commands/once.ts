@@ -1,15 +1,16 @@
 import { defineConnectionCommands } from './connection-definition.ts';
 import { isWord } from './word-hash.ts';
 
-/** ONCE session sequence [ACK sequence] EXEC: it ends a transaction as EXEC does. */
+/** Whether a request is `ONCE session sequence [ACK sequence] EXEC`, which ends a transaction as EXEC
+ *  does. */
 export function isExecOnce(args: readonly Uint8Array[]): boolean {
   if (!isWord(args[0]!, 'once')) return false;
   const at = args.length > 4 && isWord(args[3]!, 'ack') ? 5 : 3;
   return args.length === at + 1 && isWord(args[at]!, 'exec');
 }
 
-/** Makes another command take effect once. The node unpacks it (service/transactions/once.ts), and the
- *  command in it goes through the log. */
+/** ONCE makes another command take effect only once. The node unwraps it (service/transactions/once.ts),
+ *  and the inner command goes through the log. */
 export const onceCommands = defineConnectionCommands([
   {
     name: 'once',

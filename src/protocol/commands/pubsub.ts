@@ -1,6 +1,7 @@
 import { defineConnectionCommands, helpAbout } from './connection-definition.ts';
 
-/** Subscriptions are state of the connection, so these commands wait for its earlier commands. */
+/** What the commands that subscribe and unsubscribe have in common. They change the connection's state,
+ *  so they wait for its earlier commands. */
 const subscribing = {
   group: 'pubsub',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],

@@ -12,7 +12,8 @@ export interface Argument {
   readonly token: string;
   readonly optional: boolean;
   readonly multiple: boolean;
-  /** The nested arguments: a `block` takes all of them in this order, and a `oneof` takes one. */
+  /** The nested arguments. A `block` consists of all of them in this order, and a `oneof` of any one of
+   *  them. */
   readonly parts: readonly Argument[];
 }
 

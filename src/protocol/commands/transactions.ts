@@ -8,7 +8,7 @@ const transactions = {
   isRead: false,
 } as const;
 
-/** The commands that put a transaction together. What EXEC sends to the log is TRANSACTION. */
+/** The commands that build a transaction. EXEC sends it to the log as one TRANSACTION command. */
 export const transactionCommands = defineConnectionCommands([
   {
     ...transactions,

@@ -21,7 +21,7 @@ import { RespReader, type RespValue } from './reply-reader.ts';
 
 /** A command that is queued or in flight to a node. */
 export interface PipelinedCommand {
-  /** A RESP array. Absent if the connection overrides `encode` and `sizeOf`. */
+  /** The command, encoded as a RESP array. Absent if the connection overrides `encode` and `sizeOf`. */
   readonly command?: Uint8Array;
   /** Set by the connection once the bytes were handed to the network, so the node may get them. */
   isSent: boolean;
@@ -62,7 +62,7 @@ export type ConnectionTrouble =
   | 'login-refused'
   | TlsTrouble;
 
-/** Replies after which the node closes the connection. */
+/** The replies after which a node closes the connection, and the trouble that each one means. */
 const REJECTIONS: ReadonlyMap<string, ConnectionTrouble> = new Map([
   [TOO_MANY_CLIENTS, 'crowded'],
   [TLS_NEEDED, 'tls-needed'],
@@ -90,22 +90,21 @@ export abstract class CommandConnection<
   private greetingsLeft = 0;
   private readonly replies: ReplySource<Value>;
   private state: 'connecting' | 'greeting' | 'open' | 'closed' = 'connecting';
-  /**
-   * While the socket buffers this many bytes, commands wait here. By default, the sender limits
-   * them.
-   */
+  /** While the socket buffers this many bytes, further commands wait in this connection's queue. By
+   *  default there is no such limit, and the caller must limit what it sends. */
   protected readonly bufferedBytesMax: number = Number.POSITIVE_INFINITY;
-  /** While this many commands are unanswered, further ones wait here. */
+  /** While this many commands are unanswered, further ones wait in this connection's queue. */
   protected inflightMax: number = Number.POSITIVE_INFINITY;
   /** Whether `inflightMax` was reached, so that sending resumes only when replies arrive. */
   private isFull = false;
   /** The commands that wait to be sent, oldest first. */
   private unsent: Command[] = [];
-  /** Sent but unanswered, oldest first. */
+  /** The commands that are sent but not yet answered, oldest first. */
   private readonly inflight = new Queue<Command>();
   /** When the node last sent something, or last got a command while it owed no reply. */
   private heardAtMs = 0;
-  /** Whether the next byte answers what was sent at `heardAtMs`. */
+  /** Whether the arrival of the next byte measures a round trip, because it answers what was sent at
+   *  `heardAtMs`. */
   private isTimed = false;
   /** The fastest reply time so far, as an estimate of the round trip; null before the first reply. */
   private fastestMs: number | null = null;
@@ -323,7 +322,7 @@ export abstract class CommandConnection<
     this.stream.write(this.encode(commands));
   }
 
-  /** What to send for these commands, of which there is at least one. */
+  /** Encodes these commands for sending. There is at least one. */
   protected encode(commands: readonly Command[]): Uint8Array {
     const [first] = commands;
     return commands.length === 1 ? first!.command! : concatBytes(commands.map((c) => c.command!));

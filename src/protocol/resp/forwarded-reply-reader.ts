@@ -36,12 +36,13 @@ const FORMAT_BYTES = 4;
 
 /** A list whose elements are still arriving. */
 interface Frame {
-  /** `pairs`: each element is an array of two. `by-key`: the only element is a map. */
+  /** The shape of the list. In `pairs`, each element is an array of two. In `by-key`, the only element is
+   *  a map. */
   readonly kind: 'plain' | 'pairs' | 'by-key';
   left: number;
 }
 
-/** What became of one element: it is read, its bytes are incomplete, or no node would send it. */
+/** The result of reading one element: it was read, more bytes are needed, or it is malformed. */
 type Step = 'read' | 'more' | 'malformed';
 
 /**
@@ -59,7 +60,7 @@ export class ForwardedReplyReader {
   /** Whether `RESULT_MARK` (protocol/verdict.ts) came before this reply. */
   private isResult = false;
 
-  /** The chunk must not change until `keep` is called. */
+  /** Takes the next chunk of input. The caller must not change the chunk until it has called `keep`. */
   feed(chunk: Uint8Array): void {
     this.input.feed(chunk);
   }
@@ -190,7 +191,7 @@ function longReply(bytes: Uint8Array): Reply {
   return head.itemCount > OBJECT_ITEMS_MAX ? packed : unpack(packed);
 }
 
-/** Null if the text doesn't fit its type. */
+/** Parses a reply that consists of one line; null if the text isn't valid for its type. */
 function lineReply(type: number, text: string): Reply | null {
   if (type === Type.Simple) return simple(text);
   if (type === Type.Error) return error(text);

@@ -10,7 +10,8 @@ const LENGTH_DIGITS_MAX = 10;
 /** Results of `readLength` that aren't lengths. */
 export const LENGTH_MORE = -1;
 export const LENGTH_INVALID = -2;
-/** A minus sign and digits: null in RESP2, or a request that Redis ignores. */
+/** The result of `readLength` for a negative length, which means null in RESP2, or a request that Redis
+ *  ignores. */
 export const LENGTH_NEGATIVE = -3;
 
 /**
@@ -22,15 +23,17 @@ export const LENGTH_NEGATIVE = -3;
  */
 export class InputBuffer {
   bytes: Uint8Array = EMPTY_BYTES;
-  /** The first unread byte. The reader writes it, and only ever increases it. */
+  /** The position of the first unread byte. The parser that uses this buffer advances it, and never moves
+   *  it back. */
   at = 0;
   /** The position after the last byte that has arrived. */
   end = 0;
   /** The position after the line that `readLength` read last. */
   lineEnd = 0;
-  /** Whether `bytes` belongs to this object, so that it may have room after `end`. */
+  /** Whether `bytes` is this buffer's own copy and not a borrowed chunk. Only then may it have room after
+   *  `end`. */
   private gathered = false;
-  /** bytes[at, scanned) contains no line feed. */
+  /** How far the search for a line feed has got: bytes[at, scanned) contains none. */
   private scanned = 0;
 
   get unread(): number {

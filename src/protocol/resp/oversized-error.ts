@@ -7,7 +7,7 @@ import { type ErrorReply, tooLong, tooLongLine, tooManyArguments, tooManyKeys } 
 import { requestLimits } from './request-parser.ts';
 import type { OversizedRequest } from './request-skipper.ts';
 
-/** Says which limit the request exceeds. */
+/** The error for a request that is too large. It says which limit the request exceeds. */
 export function oversizedError({ name, excess }: OversizedRequest, limits: Limits): ErrorReply {
   const spec = findCommand(name);
   const { inlineBytesMax, argumentsMax, bulkBytesMax } = requestLimits(limits);

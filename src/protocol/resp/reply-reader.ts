@@ -13,7 +13,7 @@ export type RespValue =
   | { readonly kind: 'simple'; readonly text: string }
   | ({ readonly kind: 'error'; readonly text: string } & ErrorAttributes)
   | { readonly kind: 'integer'; readonly value: Int64 }
-  /** The bytes are a copy, so they don't keep the input buffer in memory. */
+  /** A bulk string. Its bytes are a copy, so they don't keep the input buffer in memory. */
   | { readonly kind: 'bulk'; readonly bytes: Uint8Array }
   | { readonly kind: 'null' }
   | { readonly kind: 'array' | 'set' | 'push'; readonly items: readonly RespValue[] }
@@ -27,7 +27,8 @@ export type RespValue =
 interface ErrorAttributes {
   /** The facts in the error's text, in a form for programs. */
   readonly details?: object;
-  /** It is the command's own error (protocol/verdict.ts). */
+  /** Set if the error is the command's own result, and not a verdict of the cluster
+   *  (protocol/verdict.ts). */
   readonly isResult?: true;
 }
 
@@ -53,7 +54,7 @@ export const defaultReplyLimits: ReplyLimits = {
   lineBytesMax: 512 * 1024 * 1024,
 };
 
-/** The first byte of each type. */
+/** The byte with which each RESP type begins. */
 export const Type = {
   Simple: 0x2b, // +
   Error: 0x2d, // -
@@ -73,7 +74,7 @@ export const Type = {
 } as const;
 
 const NULL: RespValue = { kind: 'null' };
-/** The reply to most writes. */
+/** A shared value for "+OK", which is the reply to most writes. */
 const OK: RespValue = { kind: 'simple', text: 'OK' };
 const DOUBLE = /^-?(\d+(\.\d*)?|\.\d+)([eE][-+]?\d+)?$/;
 const BIG_NUMBER = /^-?\d+$/;
@@ -82,18 +83,19 @@ const BIG_NUMBER = /^-?\d+$/;
 interface Frame {
   readonly type: number;
   readonly items: RespValue[];
-  /** Elements still missing. */
+  /** The number of elements that are still missing. */
   left: number;
 }
 
-/** Parses the replies of a server. Its chunks can be cut anywhere. */
+/** Parses the replies of a server, from chunks that may be split anywhere. */
 export class RespReader {
   private readonly limits: ReplyLimits;
-  /** `at` is the start of the current element. Earlier elements are in `frames`. */
+  /** The unread input, which starts at the current element. Earlier elements of the reply are in
+   *  `frames`. */
   private readonly input = new InputBuffer();
   /** The aggregates that are still incomplete, outermost first. */
   private readonly frames: Frame[] = [];
-  /** The attributes of the next element, which count if it is an error. */
+  /** The attributes that came before the next element. They are used only if that element is an error. */
   private attributes: ErrorAttributes | null = null;
   private failed: ProtocolError | null = null;
 
@@ -101,15 +103,13 @@ export class RespReader {
     this.limits = limits;
   }
 
-  /** The chunk must not change afterwards. */
+  /** Takes the next chunk of input. The caller must not change the chunk afterwards. */
   feed(chunk: Uint8Array): void {
     if (this.failed === null) this.input.feed(chunk);
   }
 
-  /**
-   * Call this before the chunk that was fed last is reused. Earlier replies contain slices of that
-   * chunk.
-   */
+  /** Copies the unread input. Must be called before the chunk that was fed last is reused. Earlier
+   *  replies contain slices of that chunk. */
   keep(): void {
     this.input.keep();
   }
@@ -125,10 +125,8 @@ export class RespReader {
     return this.failed;
   }
 
-  /**
-   * Returns null after the start of an aggregate, after an attribute, and when the stream has
-   * failed.
-   */
+  /** Reads one element. Returns null if that yields no value: at the start of an aggregate, after an
+   *  attribute, and when the stream has failed. */
   private readElement(): RespValue | 'more' | null {
     const { input } = this;
     if (input.unread === 0) {
@@ -236,7 +234,7 @@ export class RespReader {
   }
 }
 
-/** Null if the attribute is not about an error. */
+/** Reads what a RESP3 attribute says about an error; null if the attribute is about something else. */
 function attributesIn([key, value]: readonly RespValue[]): ErrorAttributes | null {
   const name = key?.kind === 'bulk' ? byteString(key.bytes) : '';
   if (name === 'result')
@@ -249,7 +247,8 @@ function attributesIn([key, value]: readonly RespValue[]): ErrorAttributes | nul
   }
 }
 
-/** Returns null for an attribute, which only describes the next element. */
+/** Turns a complete aggregate into its value. Returns null for an attribute, which only describes the
+ *  next element. */
 function closeFrame(frame: Frame): RespValue | null {
   const { items } = frame;
   switch (frame.type) {
@@ -269,7 +268,7 @@ function closeFrame(frame: Frame): RespValue | null {
   }
 }
 
-/** Returns null if the line doesn't fit its type. */
+/** Parses a value that consists of one line; null if the line isn't valid for its type. */
 function lineValue(type: number, line: Uint8Array): RespValue | null {
   switch (type) {
     case Type.Simple:

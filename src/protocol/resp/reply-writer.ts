@@ -27,13 +27,11 @@ const BAR = 0x7c;
 /** The version of RESP that a client asked for with HELLO. */
 export type ProtocolVersion = 2 | 3;
 
-/** Initial block size. A connection that writes much gets larger blocks. */
+/** The initial size of an output block. A connection that writes much gets larger blocks. */
 const BLOCK_MIN = 1024;
 const BLOCK_MAX = 16 * 1024;
-/**
- * If a block has less room than this, it isn't used again. Neither is one that a long reply made
- * large.
- */
+/** An output block with less room than this isn't used for further replies. Neither is a block that was
+ *  enlarged for a long reply. */
 const REST_MIN = 64;
 /** A packed reply is sent in parts of this length, instead of being copied to ever larger blocks. */
 const PART_BYTES = 256 * 1024;
@@ -46,7 +44,7 @@ const NUMBER_LINE_MAX = 24;
  * of the block, and a full block is left to the socket.
  */
 export class RespWriter {
-  /** The version for the replies that follow. */
+  /** The RESP version in which the next replies are written. */
   protocol: ProtocolVersion = 2;
   /** The client wants the details of errors. */
   hasDetails = false;
@@ -141,7 +139,8 @@ export class RespWriter {
         return;
       }
       case 'packed':
-        // RESP is a little longer than the packed form, and growing the block would copy it.
+        // Reserve room in advance, because growing the block would copy it. RESP is a little longer than
+        // the packed form.
         this.reserve(Math.min(PART_BYTES, reply.bytes.length + (reply.bytes.length >> 2)));
         this.writeNext(ReplyCursor.of(reply));
         return;
@@ -244,7 +243,7 @@ export class RespWriter {
     this.end += bytes.length;
   }
 
-  /** Passes the bytes on without copying them. */
+  /** Adds bytes to the output without copying them. */
   private pass(bytes: Uint8Array): void {
     for (const part of [this.takeBlock(), bytes]) {
       if (part.length > 0) this.parts.push(part);
@@ -252,7 +251,8 @@ export class RespWriter {
     }
   }
 
-  /** Writes line ends within the text as spaces, because they would forge another reply. */
+  /** Writes a reply that consists of one line. Line ends within the text become spaces, because they
+   *  would forge another reply. */
   private writeLine(type: number, text: string): void {
     this.reserve(text.length + 3);
     const { block } = this;
@@ -266,7 +266,10 @@ export class RespWriter {
     this.writeLineEnd();
   }
 
-  /** @param value a safe integer */
+  /**
+   * Writes a line with a type byte and a number.
+   * @param value a safe integer
+   */
   private writeNumber(type: number, value: number): void {
     this.reserve(NUMBER_LINE_MAX);
     const { block } = this;
@@ -292,10 +295,14 @@ export class RespWriter {
   }
 }
 
-/** @param value a safe integer that isn't negative @returns where the digits end */
+/**
+ * Writes a number in decimal digits.
+ * @param value a safe integer that isn't negative
+ * @returns where the digits end
+ */
 function writeDigits(block: Uint8Array, from: number, value: number): number {
   if (value >= 100) return writeManyDigits(block, from, value);
-  // Most lengths are this short, and need no loop.
+  // Most lengths have one or two digits, which need no loop.
   const tens = (value / 10) | 0;
   let at = from;
   if (tens > 0) block[at++] = ZERO + tens;
@@ -315,7 +322,10 @@ function writeManyDigits(block: Uint8Array, from: number, value: number): number
   return from + digits;
 }
 
-/** @returns where the next line starts */
+/**
+ * Writes CR LF.
+ * @returns where the next line starts
+ */
 function endLine(block: Uint8Array, at: number): number {
   block[at] = CR;
   block[at + 1] = LF;

@@ -24,7 +24,7 @@ const ESCAPES = new Map<number, number>([
  */
 export function splitInline(line: Uint8Array): Uint8Array[] | null {
   const args: Uint8Array[] = [];
-  // Unescaping never makes a text longer.
+  // The line's length is enough for the output, because unescaping never makes a text longer.
   const out = new Uint8Array(line.length);
   let length = 0;
   for (let at = 0; ; ) {
@@ -49,7 +49,8 @@ export function splitInline(line: Uint8Array): Uint8Array[] | null {
   }
 }
 
-/** Position after the closing quote, and number of unescaped bytes. */
+/** The result of reading a quoted text: the position after the closing quote, and the number of unescaped
+ *  bytes. */
 interface Unquoted {
   readonly at: number;
   readonly written: number;
@@ -113,7 +114,7 @@ export function isSpace(char: number): boolean {
   return char === 0x20 || (char >= 0x09 && char <= 0x0d);
 }
 
-/** Returns -1 if the character isn't a hexadecimal digit. */
+/** The value of a hexadecimal digit; -1 if the character isn't one. */
 function hexDigit(char: number | undefined): number {
   if (char === undefined) return -1;
   if (char >= 0x30 && char <= 0x39) return char - 0x30;

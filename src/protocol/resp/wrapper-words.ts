@@ -5,8 +5,8 @@ import { guardsMaxOf } from '../../kv/commands/transaction.ts';
 const START_BYTES = '$11\r\nTRANSACTION\r\n'.length;
 
 /**
- * The words that may wrap a command, from the outside: `AS user`, `ONCE session sequence ACK
- * sequence`, `TRANSACTION`. Each first word maps to the most wrapper words from there on.
+ * The commands that may wrap another one, outermost first: `AS user`, `ONCE session sequence ACK
+ * sequence`, `TRANSACTION`. Each name maps to the most words that it and the wrappers inside it can add.
  */
 const AROUND: ReadonlyMap<string, number> = new Map([
   ['$2\r\nAS\r\n', 8],
@@ -14,7 +14,7 @@ const AROUND: ReadonlyMap<string, number> = new Map([
   ['$11\r\nTRANSACTION\r\n', 1],
 ]);
 
-/** A watched key in a transaction: IFREV key revision. */
+/** The number of words that one watched key adds to a transaction: IFREV key revision. */
 const GUARD_WORDS = 3;
 
 /** The most words that watched keys add to a command. */

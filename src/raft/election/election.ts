@@ -27,9 +27,9 @@ export function electionTimeout(state: RaftState, nowMs: number): void {
 }
 
 /**
- * A node whose data isn't loaded could not serve clients, so the others get one more election
- * timeout. After that it campaigns like them: perhaps only its log has everything that is committed
- * (§5.4.1).
+ * Postpones the campaign of a node that is still loading its data and could not serve clients: the other
+ * nodes get one more election timeout to win. After that the node campaigns too, because perhaps only its
+ * log has all committed entries (§5.4.1).
  */
 function letsOthersGoFirst(state: RaftState, nowMs: number): boolean {
   const { electionTimeoutMaxMs, electionTimeoutMinMs } = state.timing;
@@ -53,9 +53,9 @@ export function loseLeader(state: RaftState, nowMs: number): void {
 }
 
 /**
- * All followers notice this at about the same moment. They campaign one after the other, the
- * highest id first as in `goesFirst`, so most of them hear of a campaign before they start their
- * own.
+ * How long this follower waits before it campaigns after the leader's process has ended. All followers
+ * notice that at about the same moment, so they take turns, the highest id first as in `goesFirst`. Most
+ * of them then hear of a campaign before they start their own.
  */
 function campaignDelayMs(state: RaftState, lost: NodeId): number {
   let before = 0;
@@ -63,8 +63,8 @@ function campaignDelayMs(state: RaftState, lost: NodeId): number {
   return Math.floor((before * state.timing.processGoneDelayMaxMs) / (VOTERS_MAX - 2));
 }
 
-/** A node that noticed the loss earlier has asked for a pre-vote, and was refused because this node
- *  still followed the leader. Granting it now saves that node a heartbeat interval. */
+/** Answers again a pre-vote that this node refused because it had not yet noticed that the leader was
+ *  gone. Granting it now saves the sender from waiting a heartbeat interval to retry. */
 function answerEarlyPreVote(state: RaftState, nowMs: number): void {
   const early = state.earlyPreVote;
   state.earlyPreVote = null;
@@ -77,7 +77,7 @@ function answerEarlyPreVote(state: RaftState, nowMs: number): void {
 function startPreVote(state: RaftState, nowMs: number, reason: string): void {
   becomePreCandidate(state, nowMs, reason);
   if (state.leaderProcessGone) {
-    // Peers that haven't noticed the loss yet will refuse, so retry soon.
+    // Peers that haven't noticed yet that the leader is gone will refuse the pre-vote, so retry soon.
     const { heartbeatMs, processGoneDelayMaxMs } = state.timing;
     state.electionDeadlineMs = nowMs + heartbeatMs + state.random.below(processGoneDelayMaxMs + 1);
   }
@@ -96,7 +96,8 @@ export function startElection(state: RaftState, nowMs: number, leadershipTransfe
   for (const progress of state.peers) promiseRequestVote(state, progress.peer, leadershipTransfer);
 }
 
-/** The connection to a peer is open again. The request may have been lost with the old one. */
+/** Resends this node's request for a vote or pre-vote when a connection reopens, because the request may
+ *  have been lost with the old connection. */
 export function repeatCampaign(state: RaftState, peer: NodeId): void {
   if (state.role === 'precandidate' && !state.preVotes.has(peer)) sendPreVote(state, peer);
   if (state.role === 'candidate' && !state.votes.has(peer)) promiseRequestVote(state, peer, false);
@@ -108,12 +109,13 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
     return;
   }
   if (state.patience.awaitsElection(nowMs)) {
-    // The refusal names the durable term, so it needn't wait for the slow disk. Without an answer, the
-    // sender would tell its clients that this node can't be reached.
+    // This node is waiting for a slow election, so it refuses the pre-vote. The refusal names the term
+    // that is already on disk, so it can be sent at once. Without an answer, the sender would tell its
+    // clients that this node can't be reached.
     state.outbox.send(preVoteResponse(state, request, state.durability.durable.currentTerm, false));
     return;
   }
-  // §9.6: grant only if there was no heartbeat "for at least a baseline election timeout".
+  // §9.6: grant the pre-vote only if there was no heartbeat "for at least a baseline election timeout".
   const isLoyal = state.isLoyal(nowMs);
   if (isLoyal && state.role !== 'leader') state.earlyPreVote = { request, atMs: nowMs };
   const granted =
@@ -126,8 +128,8 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
     !goesFirst(state, nowMs, request);
 
   if (granted) {
-    // Let the other node be elected first, or the vote would be split. The delay is short, so a
-    // node that never wins can't hold up the others.
+    // After granting a pre-vote, this node delays its own campaign, which would split the vote. The delay
+    // is short, so a node that never wins can't hold up the others.
     const untilMs = nowMs + state.timing.processGoneDelayMaxMs;
     if (state.electionDeadlineMs < untilMs) state.electionDeadlineMs = untilMs;
   }
@@ -151,8 +153,8 @@ function preVoteResponse(
 /**
  * Whether this node campaigns before its rival. Two nodes that grant each other pre-votes would split the
  * vote. So the one with the better log goes first, or the one with the higher id if the logs are equal.
- * This applies only briefly, because that node may be unable to win. With a distant rival, it applies
- * until the rival's answer arrives.
+ * That priority lasts only briefly, because the preferred node may be unable to win. With a distant
+ * rival, it lasts until the rival's answer arrives.
  */
 function goesFirst(state: RaftState, nowMs: number, rival: PreVote): boolean {
   // The caller has checked that the rival's log is at least as up-to-date as ours.
@@ -175,14 +177,15 @@ export function handlePreVoteResponse(
   state.preVoteAnswers.add(response.from);
   // If the refusal named a later term, step.ts has adopted it.
   if (!response.voteGranted) return;
-  // A late answer: the node is no longer a pre-candidate, or asked in another term.
+  // Ignore a late answer: the node is no longer a pre-candidate, or it asked in another term.
   if (state.role !== 'precandidate' || response.term !== state.currentTerm + 1) return;
 
   state.preVotes.add(response.from);
   if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
 }
 
-/** Figure 2, RequestVote RPC. step.ts has checked the term and called `ignoresCampaign`. */
+/** Handles the RequestVote RPC (Figure 2). step.ts has checked the term, and that the campaign isn't one
+ *  to ignore. */
 export function handleRequestVote(state: RaftState, nowMs: number, request: RequestVote): void {
   if (state.isSuspect) {
     answerAsSuspect(state, request.from);
@@ -221,8 +224,11 @@ export function handleRequestVoteResponse(
   becomeLeaderIfWon(state, nowMs);
 }
 
-/** Whether this node can still win its term. After its timeout, a candidate asks for pre-votes, which
- *  change neither its term nor its log. So a vote that arrives then counts like an earlier one. */
+/**
+ * Whether this node can still win the election of its current term. A candidate that has timed out asks
+ * for pre-votes again, which changes neither its term nor its log. So a vote that arrives late still
+ * counts.
+ */
 function isStanding({ id, role, votes }: RaftState): boolean {
   return role === 'candidate' || (role === 'precandidate' && votes.has(id));
 }
@@ -255,7 +261,7 @@ function answerRequestVote(state: RaftState, to: NodeId, voteGranted: boolean): 
     voteGranted,
     clockMs: 0,
   };
-  // §5.2, D1: a grant promises the vote, and every answer promises the term. Both must be durable.
+  // §5.2, D1: a granted vote must be on disk before it is sent, and so must the term in any answer.
   const durable = voteGranted
     ? state.durability.isVoteDurable(state.hardState)
     : state.durability.isTermDurable(state.currentTerm);

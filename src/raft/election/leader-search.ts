@@ -6,7 +6,8 @@ import type { RaftState } from '../state.ts';
  *  same moment. */
 const START_MS = 10_000;
 
-/** Only an answer proves that messages arrive in both directions. */
+/** Which kinds of message answer a request. Only an answer proves that messages arrive in both
+ *  directions. */
 const IS_ANSWER: Record<Message['kind'], boolean> = {
   PreVote: false,
   PreVoteResponse: true,
@@ -57,7 +58,7 @@ export class LeaderSearch {
     return this.stoppedLeadingMs;
   }
 
-  /** When the last search ended, because a leader became known. */
+  /** When a leader last became known after there had been none. */
   get leaderFoundAtMs(): number {
     return this.foundMs;
   }
@@ -124,7 +125,8 @@ export class LeaderSearch {
 
   private ask(nowMs: number): void {
     this.answered.clear();
-    // If an earlier request is still unanswered, the wait is counted from that one.
+    // If an earlier request for votes is still unanswered, the time without an answer counts from that
+    // earlier request.
     if (this.unansweredSinceMs !== Number.POSITIVE_INFINITY) return;
     this.unansweredSinceMs = Math.max(nowMs, this.patientUntilMs);
   }

@@ -82,14 +82,15 @@ export function continueTransfer(state: RaftState): void {
 
 /** §3.10: the leader asks this node to start an election. step.ts has checked the term. */
 export function handleTimeoutNow(state: RaftState, nowMs: number, request: TimeoutNow): void {
-  // The leader asked before this node restarted as a suspect.
+  // A suspect must not campaign. The leader sent this request before this node restarted with a corrupt
+  // log.
   if (state.isSuspect) return;
   // The node already campaigns, or its disk is broken and it can't lead (L10).
   if (state.role !== 'follower' || state.isStorageStalled(nowMs)) return;
   // A leader with an older build doesn't know that this node is still loading its data. This node ignores
   // the request, so that leader stays in office.
   if (state.followLoading(nowMs)) return;
-  // Another node leads this term, so this message is invalid.
+  // Ignore the message if a node other than its sender leads this term.
   if (state.leaderOfTerm !== NOBODY && state.leaderOfTerm !== request.from) return;
   startElection(state, nowMs, true);
 }

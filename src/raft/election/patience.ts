@@ -42,8 +42,9 @@ export class Patience {
   }
 
   /**
-   * Whether this node should campaign instead of a rival with an older build, which gives up every slow
-   * election. This applies only for a limited time, because this node may be unable to win.
+   * Whether this node should campaign instead of a rival with an older build, because such a build gives
+   * up every slow election. This node has priority only for a limited time, because it may be unable to
+   * win.
    */
   goesBefore(nowMs: number, rival: NodeId): boolean {
     const { featureLevel, leaderOfTerm } = this.state;
@@ -71,7 +72,8 @@ export class Patience {
     this.savingSinceMs = Number.POSITIVE_INFINITY;
     this.savedMs = nowMs;
     if (!wasSlow) return;
-    // Limit the wait: a voter that needs longer than this for its two syncs counts as stalled.
+    // Limit the wait for the other voters: one that needs longer than two stall timeouts for its two
+    // syncs counts as stalled.
     const waitMs = Math.min(tookMs, 2 * state.timing.storageStallMs);
     this.untilMs = nowMs + waitMs;
     this.ownTurnUntilMs = this.untilMs + waitMs + state.timing.electionTimeoutMaxMs;
@@ -81,8 +83,8 @@ export class Patience {
   won(nowMs: number): void {
     const { electionTimeoutMaxMs, electionTimeoutMinMs } = this.state.timing;
     this.votesTookMs = nowMs - this.savedMs;
-    // Limit the wait: the votes may have been slow because of disks, which don't delay answers to
-    // heartbeats.
+    // Limit the wait for the first answers to heartbeats: the votes may have been slow because of disks,
+    // which don't delay those answers.
     const limitMs = electionTimeoutMinMs + electionTimeoutMaxMs;
     this.firstAnswersDueMs = nowMs + Math.min(2 * this.votesTookMs, limitMs);
   }

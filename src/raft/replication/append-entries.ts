@@ -33,8 +33,8 @@ export function handleAppendEntries(state: RaftState, nowMs: number, request: Ap
   assertContiguous(state, request, lastNewIndex);
   appendNewEntries(state, request);
 
-  // Step 5: the minimum of leaderCommit and the index of the last new entry, not of the last entry
-  // in this log.
+  // Step 5: commit up to the minimum of leaderCommit and the index of the request's last entry. The last
+  // entry of this log must not be used, because it may differ from the leader's.
   const commitIndex = Math.min(request.leaderCommit, lastNewIndex) as Index;
   if (commitIndex > state.commitIndex) commitTo(state, commitIndex);
   acknowledge(state, request.from, lastNewIndex, request.entries.length === 0);
@@ -116,10 +116,12 @@ export function stillFollowing(state: RaftState): readonly Message[] {
   return [appendEntriesResponse(state, leaderId, true, INDEX_ZERO, INDEX_ZERO, TERM_ZERO)];
 }
 
-/** The log has no matching entry (§5.3), or the request is of an earlier term (§5.1). */
+/** Refuses an AppendEntries, because the log has no matching entry (§5.3) or the request is of an earlier
+ *  term (§5.1). */
 export function refuse(state: RaftState, to: NodeId, prevLogIndex: Index, prevLogTerm: Term): void {
   const { log } = state;
-  // Entries up to the base are committed, so the logs agree there.
+  // The hint for the leader is never before the log's base: entries up to there are committed, so the
+  // logs agree.
   const mayAgreeAt = log.findConflictByTerm(prevLogIndex, prevLogTerm);
   const hintIndex = Math.max(mayAgreeAt, log.base.index) as Index;
   const response = appendEntriesResponse(
@@ -135,7 +137,8 @@ export function refuse(state: RaftState, to: NodeId, prevLogIndex: Index, prevLo
   else state.outbox.promise(response);
 }
 
-/** The entries follow prevLogIndex without a gap. The log checks their terms (S18). */
+/** Asserts that the request's entries follow prevLogIndex without a gap. The log checks their terms
+ *  (S18). */
 function assertContiguous(state: RaftState, request: AppendEntries, lastNewIndex: Index): void {
   const { entries } = request;
   if (entries.length === 0) return;

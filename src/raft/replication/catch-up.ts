@@ -9,9 +9,11 @@ import type { RaftState } from '../state.ts';
 
 /** The fixed cost of decoding, storing and applying an entry, expressed in bytes. */
 const ENTRY_COST = 256;
-/** A follower may receive this many times as much as the log grows, so it always gets closer. */
+/** A follower that is catching up may receive this multiple of the log's growth, so its lag always
+ *  shrinks. */
 const GROWTH_FACTOR = 2;
-/** After this many heartbeats without a commit, the majority seems to lack a member. */
+/** After this many heartbeats without a commit, the leader assumes that it needs a lagging follower for
+ *  its majority. */
 const STALL_HEARTBEATS = 2;
 
 /** The cost of sending this entry to a follower, in bytes. */
@@ -19,23 +21,21 @@ export function feedCost({ record }: Entry): number {
   return record.length + ENTRY_COST;
 }
 
-/**
- * Unused rate accumulates for at most this many ms. A follower that lacks no more than such a burst never
- * waits.
- */
+/** The rate limit allows bursts of this many ms worth of bytes. A follower that lacks no more than one
+ *  burst never waits. */
 const BURST_MS = 10;
 
 /** Limits the rate at which one follower receives entries. Only leaders use it. */
 export class Pace {
-  /**
-   * How many bytes may still be sent. Sending is allowed while this isn't negative, and may make it so.
-   */
+  /** How many bytes may still be sent. Sending is allowed unless the credit is negative, and one message
+   *  may overdraw it. */
   private credit = 0;
   private atMs = 0;
   private grownCost = 0;
   private hasBegun = false;
 
-  /** Resets the limit. Time that passes and bytes that are sent before the next `waitMs` don't count. */
+  /** Restarts the rate limit. Time that passes and bytes that are sent before the next `waitMs` don't
+   *  count. */
   begin(): void {
     this.hasBegun = false;
   }
@@ -55,7 +55,8 @@ export class Pace {
     } else if (this.credit < burst) {
       this.credit = Math.min(burst, this.credit + (nowMs - this.atMs) * perMs);
     }
-    // The credit may exceed a burst, because one turn may add more than that to the log.
+    // The log's growth adds credit too. That credit may exceed one burst, because a single turn may
+    // append more than a burst.
     const given = GROWTH_FACTOR * (grownCost - this.grownCost);
     this.credit = Math.min(this.credit + given, Math.max(burst, limits.inflightBytesMax));
     this.atMs = nowMs;
@@ -64,14 +65,14 @@ export class Pace {
   }
 }
 
-/** Whether a follower that is catching up may receive more now. If not, the leader's next tick
- *  comes when it may. */
+/** Whether the rate limit lets a follower that is catching up receive more now. If not, schedules the
+ *  leader's next tick for when it does. */
 export function mayFeed(state: RaftState, nowMs: number, progress: Progress): boolean {
   const waitMs = progress.pace.waitMs(nowMs, state);
   if (waitMs === 0) return true;
   if (isNeeded(state, nowMs, progress)) {
-    // Don't count what the follower receives while it is needed. Otherwise it would get nothing for a
-    // long time afterwards.
+    // The cluster needs this follower, so what it receives isn't charged to its rate limit. Otherwise it
+    // would get nothing for a long time afterwards.
     progress.pace.begin();
     return true;
   }
@@ -79,8 +80,11 @@ export function mayFeed(state: RaftState, nowMs: number, progress: Progress): bo
   return false;
 }
 
-/** Whether the cluster needs this follower soon. Then its rate isn't limited. A learner has no vote, so
- *  commits never wait for it. On a busy machine, it would only delay them more. */
+/**
+ * Whether the cluster needs this follower soon, so that its catch-up rate must not be limited. A learner
+ * is never needed: commits don't wait for it, and on a busy machine a faster transfer would only delay
+ * them.
+ */
 function isNeeded(state: RaftState, nowMs: number, { peer }: Progress): boolean {
   if (!isVoter(state.membership, peer)) return false;
   if (state.transfer?.to === peer || isCommitStalled(state, nowMs)) return true;
@@ -93,8 +97,8 @@ function isNeeded(state: RaftState, nowMs: number, { peer }: Progress): boolean 
   return state.quorum.sets.some((set) => set.voters.includes(peer) && !set.isMajority(ready));
 }
 
-/** Whether nothing is committed although enough followers seem up to date. One of their disks may
- *  hang. */
+/** Whether commits have stopped although enough followers seem up to date, for example because one of
+ *  their disks hangs. */
 function isCommitStalled(state: RaftState, nowMs: number): boolean {
   const { commitIndex, log, timing } = state;
   if (commitIndex !== state.seenCommitIndex || commitIndex === log.lastIndex) {

@@ -53,7 +53,7 @@ export function replicate(state: RaftState, nowMs: number): void {
 export function mayReplicate(state: RaftState): boolean {
   if (state.heartbeatDue) return true;
   for (const progress of state.peers) {
-    // The `snapshot` state is rare and short, so leave the exact check to `replicate`.
+    // A snapshot transfer is rare and short, so simply assume that it has something to send.
     if (progress.state === 'snapshot') return true;
     const isWaiting =
       progress.state === 'probe'
@@ -88,9 +88,9 @@ function sendPipelined(
   progress: Progress,
   batches: Batches,
 ): void {
-  // The heartbeat is a separate message before any entries. It is answered without an fsync, so a
-  // follower with a slow disk doesn't seem lost. It follows everything sent so far: if some of that
-  // was lost, the follower refuses it.
+  // The heartbeat is sent as a separate message before any new entries. It is answered without an fsync,
+  // so a follower with a slow disk doesn't seem lost. It refers to the last entry sent so far, so the
+  // follower refuses it if earlier messages were lost.
   if (state.heartbeatDue) sendHeartbeat(state, progress);
   while (
     progress.nextIndex <= state.log.lastIndex &&
@@ -196,8 +196,8 @@ function appendEntries(
   };
 }
 
-/** A heartbeat for each follower that could win an election. One that needs a snapshot lacks committed
- *  entries. */
+/** Builds a heartbeat for each follower that could win an election. A follower that needs a snapshot
+ *  lacks committed entries, so it can't win and gets none. */
 export function heartbeats(state: RaftState): readonly AppendEntries[] {
   return state.peers
     .filter(({ nextIndex }) => nextIndex > state.log.base.index)

@@ -30,7 +30,7 @@ export function handleInstallSnapshot(
 export function chunkTaken(state: RaftState, chunk: ReceivedChunk, offset: number): void {
   const { snapshot, from } = chunk;
   assert(offset <= snapshot.bytes, () => `${offset} bytes of a snapshot of ${snapshot.bytes}`);
-  // The sender no longer leads; ignore.
+  // Don't answer if the sender of the piece no longer leads.
   if (state.leaderId !== from || state.role !== 'follower') return;
   if (isHeld(state, snapshot)) {
     commitHeld(state, snapshot);
@@ -54,9 +54,9 @@ export function chunkTaken(state: RaftState, chunk: ReceivedChunk, offset: numbe
 }
 
 /**
- * A snapshot is complete, verified and durable. All that it contains is committed, whatever the
- * term and the sender of its last piece were.
- * @returns whether it replaces the log. If not, the host can remove it.
+ * Called when a received snapshot is complete, verified and durable. All that it contains is committed,
+ * whatever the term and the sender of its last piece were.
+ * @returns whether the snapshot replaces the log. If not, the host can remove it.
  */
 export function snapshotReceived(
   state: RaftState,
@@ -83,7 +83,8 @@ export function snapshotReceived(
 
 /** Whether this node's log has everything that the snapshot contains. */
 function isHeld(state: RaftState, { index, term }: SnapshotInfo): boolean {
-  // An older snapshot would undo entries that were committed and applied since.
+  // A snapshot of entries that are already committed here adds nothing. Installing it would undo later
+  // entries.
   if (index <= state.commitIndex) return true;
   // §7: "If existing log entry has same index and term as snapshot's last included entry, retain
   // log entries following it". This node may have acknowledged them.
@@ -94,7 +95,8 @@ function commitHeld(state: RaftState, { index }: SnapshotInfo): void {
   if (index > state.commitIndex) commitTo(state, index);
 }
 
-/** §7: "discard the entire log". It is too short, or conflicts with committed entries. */
+/** Replaces the log with a snapshot (§7: "discard the entire log"), because the log is too short or
+ *  conflicts with committed entries. */
 function resetTo(state: RaftState, snapshot: SnapshotInfo, configuration: Uint8Array): void {
   const { index, term } = snapshot;
   state.durability.wasReset(snapshot, state.commitIndex);
@@ -114,7 +116,7 @@ function resetTo(state: RaftState, snapshot: SnapshotInfo, configuration: Uint8A
 
 /** The host has taken a snapshot of its own state, and it is durable. */
 export function snapshotTaken(state: RaftState, snapshot: SnapshotInfo): void {
-  // A later snapshot was installed while this one was being written.
+  // Ignore this snapshot if a later one was installed while it was being written.
   if (state.snapshot !== null && snapshot.index < state.snapshot.index) return;
   const { log, durability, appliedIndex } = state;
   assert(
@@ -128,10 +130,10 @@ export function snapshotTaken(state: RaftState, snapshot: SnapshotInfo): void {
   state.snapshot = snapshot;
 }
 
-/** The host's log starts after `base` now, durably. */
+/** Called when the host has durably removed the log up to `base`. */
 export function compacted(state: RaftState, base: LogPoint): void {
   const { log, snapshot } = state;
-  // A received snapshot has replaced the log while the host was compacting it.
+  // Ignore the compaction if a received snapshot has replaced the log in the meantime.
   if (base.index <= log.base.index) return;
   assert(
     snapshot !== null && base.index <= snapshot.index && log.termAt(base.index) === base.term,

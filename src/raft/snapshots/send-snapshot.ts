@@ -12,8 +12,8 @@ import type { RaftState } from '../state.ts';
 // asks how much of the snapshot the follower has, and then sends one piece after the other. The
 // transfer ends when the follower acknowledges the snapshot's index.
 
-/** Called once in each turn for each follower in state `snapshot`. `readSnapshots` requests the
- *  pieces. */
+/** Continues the snapshot transfer to one follower. Called once in each turn while the follower is in the
+ *  state `snapshot`. The pieces are requested from disk by `readSnapshots`. */
 export function sendSnapshot(state: RaftState, progress: Progress): void {
   const sending = sendingTo(state, progress);
   if (state.heartbeatDue) {
@@ -42,7 +42,8 @@ function sendingTo(state: RaftState, progress: Progress): SnapshotSending {
   return progress.sending;
 }
 
-/** Index 0 matches in every log, so the follower answers at once and commits nothing. */
+/** Sends a heartbeat during a snapshot transfer. It refers to index 0, which matches in every log, so the
+ *  follower answers at once and commits nothing. */
 function sendHeartbeat(state: RaftState, progress: Progress): void {
   state.outbox.send({
     kind: 'AppendEntries',
@@ -78,7 +79,8 @@ function sendPiece(
   });
 }
 
-/** The host reads one piece at a time, for each follower in turn. */
+/** Asks the host for the next piece of a snapshot. The host reads one piece at a time, so the followers
+ *  take turns. */
 export function readSnapshots(state: RaftState, nowMs: number): void {
   if (state.snapshotReading !== null) return;
   const { peers, limits, lastSnapshotReader } = state;
@@ -122,7 +124,8 @@ export function snapshotRead(
   const { sending } = progress;
   if (sending === null || !isSameSnapshot(sending.snapshot, request.snapshot)) return;
   if (bytes === null || bytes.length === 0) {
-    // The file is gone or corrupt. The next heartbeat starts with the newest snapshot.
+    // The snapshot file is gone or corrupt. At the next heartbeat, the transfer starts over with the
+    // newest snapshot.
     progress.sending = null;
     progress.readFailed = true;
     return;
@@ -140,7 +143,7 @@ export function snapshotAnswered(progress: Progress, response: InstallSnapshotRe
   const { sending } = progress;
   if (progress.state !== 'snapshot' || sending === null) return;
   const { snapshot } = sending;
-  // The answer is about another file, or about an earlier piece.
+  // Ignore an answer that is about another snapshot, or about an earlier piece.
   if (response.snapshotIndex !== snapshot.index || response.snapshotId !== snapshot.id) return;
   if (response.sentOffset !== sending.sentOffset || response.offset > snapshot.bytes) return;
   if (response.offset >= sending.sentOffset) sending.isPaused = false;
@@ -153,7 +156,8 @@ export function snapshotAnswered(progress: Progress, response: InstallSnapshotRe
 export function followSnapshot(state: RaftState, progress: Progress): void {
   if (progress.state !== 'snapshot') return;
   if (progress.matchIndex >= state.log.base.index) progress.becomeReplicate();
-  // The log now starts after this snapshot, so the follower needs a newer one.
+  // The follower has installed the snapshot, but the leader's log has since been compacted beyond it. So
+  // the follower needs a newer snapshot.
   else if (progress.sending !== null && progress.matchIndex >= progress.sending.snapshot.index) {
     progress.sending = null;
   }

@@ -20,7 +20,7 @@ export function handleSuspectResponse(
     hearSuspect(state, response);
     return;
   }
-  // A late message: the node has been reinstated since.
+  // Ignore a late message from a follower that has been reinstated since.
   if (progress.standing === 'sound') return;
 
   if (progress.standing === 'unheard') {

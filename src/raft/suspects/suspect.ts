@@ -7,7 +7,8 @@ import type { RaftState } from '../state.ts';
 // it doesn't vote, lead or count towards a majority until a leader has repaired the log.
 // docs/internals/suspect-mode.md explains why this is safe.
 
-/** The answer to AppendEntries. A suspect uses a message of its own kind, which doesn't count. */
+/** Builds the answer to AppendEntries. A suspect answers with a SuspectResponse, which doesn't count
+ *  towards a commit. */
 export function appendEntriesResponse(
   state: RaftState,
   to: NodeId,
@@ -50,7 +51,7 @@ export function appendEntriesResponse(
   };
 }
 
-/** The answer to a campaign: a suspect has no vote. */
+/** Answers a request for a vote or pre-vote by saying that this node is a suspect, and so has no vote. */
 export function answerAsSuspect(state: RaftState, to: NodeId): void {
   const response = appendEntriesResponse(state, to, false, INDEX_ZERO, INDEX_ZERO, TERM_ZERO);
   // The response promises nothing but its term, so only the term must be durable before it is sent.
@@ -60,17 +61,17 @@ export function answerAsSuspect(state: RaftState, to: NodeId): void {
 
 /** A leader has repaired this node's log. step.ts has checked the term. */
 export function handleReinstate(state: RaftState, request: Reinstate): void {
-  // The message is a repetition, or was sent to an earlier process of this node, whose log may have
-  // had more.
+  // Ignore the message if it is a duplicate, or was meant for an earlier process of this node. That
+  // process may have had more entries than this one.
   if (!state.hardState.suspect || request.incarnation !== state.incarnation) return;
-  // A snapshot is about to replace the log. The leader will repeat this after the snapshot is
-  // acknowledged.
+  // A snapshot is about to replace the log, so ignore the message. The leader sends it again once the
+  // snapshot is acknowledged.
   if (state.durability.isResetting) return;
   assert(
     state.durability.stableIndex >= request.wholeIndex,
     () => `D3: whole at ${request.wholeIndex}, but ${state.durability.stableIndex} is durable`,
   );
-  // The node remains a suspect until this is durable.
+  // The node remains a suspect until the changed hard state is on disk.
   state.hardState = { ...state.hardState, suspect: false };
 }
 

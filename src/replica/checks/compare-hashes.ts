@@ -2,7 +2,7 @@ import { majorityOf } from '../../base/majority.ts';
 
 /** How the states of the nodes compare after one entry. */
 export interface Verdict {
-  /** The hash on which a majority of the voters agrees; null: there is none. */
+  /** The state hash on which a majority of the voters agrees; null if no majority agrees. */
   readonly majority: number | null;
   /**
    * The nodes with another hash than the majority. Without a majority, all nodes are listed, because
@@ -12,6 +12,7 @@ export interface Verdict {
 }
 
 /**
+ * Compares the nodes' state hashes.
  * @param hashes by the name of the node
  * @param voters the names of all voters; during a change of the members, those before and after it
  */

@@ -6,7 +6,8 @@ import type { SnapshotSchedule } from '../snapshots/snapshot-schedule.ts';
 
 /** The pause between two reads while the node is idle. */
 const IDLE_PAUSE_MS = 100;
-/** The pause while the node is busy: it applies more than IDLE_ENTRIES_PER_SECOND. */
+/** The pause between two reads while the node is busy, that is, applies more than
+ *  IDLE_ENTRIES_PER_SECOND. */
 const BUSY_PAUSE_MS = 1000;
 const IDLE_ENTRIES_PER_SECOND = 100;
 /** The first pass begins after this fraction of the interval between two passes. */
@@ -53,7 +54,7 @@ export class DiskCheck {
 
   close(): void {
     this.closed = true;
-    // The file is closed when the read has ended.
+    // A read in flight closes its file by itself when it ends.
     this.readNext = null;
   }
 

@@ -4,9 +4,10 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { CpuThrottle } from '../snapshots/cpu-throttle.ts';
 
-/** The walk normally uses at most 1 % of a CPU. */
+/** The memory check pauses this many times as long as it works, so it normally uses at most 1 % of a
+ *  CPU. */
 const PAUSE_FACTOR = 99;
-/** The walk uses up to 5 % of a CPU if it would otherwise take longer than the next constant allows. */
+/** A memory check that would take too long overall pauses less, and uses up to 5 % of a CPU. */
 const LATE_PAUSE_FACTOR = 19;
 const WALK_MS = 50_000;
 
@@ -22,24 +23,28 @@ export class MemoryWalk {
   private readonly pauses: CpuThrottle;
   private walk: Reread | null = null;
   private begunAtMs = 0;
-  /** The bytes that the current walk has read. */
+  /** The bytes that the current walk through all values has read. */
   private readBytes = 0;
   private findings = new RereadFindings();
-  /** The difference between the hashes that the last complete walk found; 0: none. */
+  /** The difference between the stored and the recomputed hashes that the last complete walk found; 0 if
+   *  they were equal. */
   private lastDifference = 0;
   private begunAt: Index = INDEX_ZERO;
-  /** The values were intact after this entry: a complete walk has begun there and found nothing. */
+  /** The last entry after which the values in memory are known to have been intact: a complete walk began
+   *  there and found no difference. */
   intactAt: Index;
 
   constructor(machine: StateMachine, clock: Clock) {
     this.machine = machine;
     this.clock = clock;
     this.pauses = new CpuThrottle(clock, PAUSE_FACTOR);
-    // The state was just made from a verified snapshot and the log.
+    // The values count as intact at first, because the state was just built from a verified snapshot and
+    // the log.
     this.intactAt = machine.lastApplied;
   }
 
-  /** By how much the hash of the state differs from that of its values in memory; 0: not at all. */
+  /** The difference between the state's stored hash and the hash recomputed from the values in memory; 0
+   *  if memory is intact. */
   get difference(): number {
     return this.findings.difference || this.lastDifference;
   }
@@ -48,7 +53,7 @@ export class MemoryWalk {
     return this.walk === null ? Number.POSITIVE_INFINITY : this.pauses.untilMs;
   }
 
-  /** Starts a walk, unless one is in progress. */
+  /** Starts a walk through all values, unless one is in progress. */
   begin(): void {
     if (this.walk !== null) return;
     this.findings = new RereadFindings();

@@ -33,12 +33,10 @@ export class StateChecks implements CheckFigures {
   private readonly reports = new Map<NodeId, number>();
   /** When this node appends the next check, if it leads. */
   private dueMs: number;
-  /**
-   * False while this node's state may be a copy of a wrong one, received as a snapshot. Its hash must
-   * not count as independent confirmation then.
-   */
+  /** Whether this node's hash counts as independent confirmation. It doesn't while the node's state may
+   *  be a copy of a wrong state, received as a snapshot. */
   private isWitness = true;
-  /** Whether the nodes have agreed since this node got its state. */
+  /** Whether a state check has confirmed this node's state since the node loaded or received it. */
   private isConfirmed = false;
   private receivedAt: Index = INDEX_ZERO;
 
@@ -50,7 +48,8 @@ export class StateChecks implements CheckFigures {
     this.dueMs = clock.now() + limits.stateCheckMs;
   }
 
-  /** After this entry, the state was right: a majority agreed, and the memory was intact. */
+  /** The last entry after which this node's state is proven right: a majority had the same hash, and the
+   *  memory was intact. */
   get provenIndex(): Index {
     return Math.min(this.agreedIndex, this.walk.intactAt) as Index;
   }
@@ -66,7 +65,7 @@ export class StateChecks implements CheckFigures {
     return appends ? this.dueMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Does one turn's part of the work. */
+  /** Does this turn's share of the memory check, and appends a state check if one is due. */
   run(nowMs: number): void {
     this.walk.run(nowMs);
     if (this.appendsAtMs <= nowMs) this.append(nowMs);
@@ -79,7 +78,7 @@ export class StateChecks implements CheckFigures {
     message.checkHash = this.ownHash;
   }
 
-  /** An acknowledgement has arrived. */
+  /** Records the state hash that a follower reports in its acknowledgement. */
   heard({ from, checkIndex, checkHash }: AppendEntriesResponse, nowMs: number): void {
     if (checkIndex === 0 || checkIndex !== this.index) return;
     this.reports.set(from, checkHash);
@@ -139,7 +138,8 @@ export class StateChecks implements CheckFigures {
       this.isConfirmed = true;
       this.isWitness = true;
     } else if (differing.length > 0 && !this.isConfirmed && !hashes.has(name)) {
-      // An earlier process of this node may have received this state as a snapshot from a wrong node.
+      // This node's state is unconfirmed while the nodes differ, so its hash must not count: an earlier
+      // process of this node may have received the state as a snapshot from a node with wrong data.
       this.isWitness = false;
     }
     const isDamaged = this.walk.difference !== 0 && !differing.includes(name);

@@ -11,11 +11,12 @@ export type KnownDirectory = 'none' | 'same' | 'other';
 type AdmissionStep =
   /** The node asks the other members whether they know its name. */
   | 'asking'
-  /** The others don't know the name. That is being written to disk. */
+  /** The other members don't know this node's name, and the node is recording that on disk. */
   | 'admitting'
   /** The others may bind the name to this directory. The node doesn't vote yet. */
   | 'admitted'
-  /** Enough others have bound the name. That is being written to disk. */
+  /** Enough other members have bound the name to this directory, and the node is recording that on
+   *  disk. */
   | 'establishing'
   | 'established';
 
@@ -78,15 +79,18 @@ export class Admission {
     return this.others.filter((m) => !heard.has(m.id)).map((m) => m.name);
   }
 
-  /** @returns false if the answer rules out that this directory ever joins. */
+  /**
+   * Records which directory a member knows for this node's name.
+   * @returns false if the answer rules out that this directory ever joins.
+   */
   heard(from: NodeId, known: KnownDirectory): boolean {
     if (known === 'other') return false;
     if (known === 'none') {
       this.neverBound.add(from);
       return true;
     }
-    // Only an admitted directory is bound. This one doesn't know that it was admitted, so it has
-    // lost data.
+    // Members only bind a directory that was admitted. If this directory has no record of its admission,
+    // it has lost data.
     if (this.current === 'asking') return false;
     this.bound.add(from);
     return true;
@@ -98,8 +102,10 @@ export class Admission {
   }
 }
 
-/** How many others must not know the name, and then bind it: a majority, and all but one in a larger
- *  cluster, or all others if there are fewer. */
+/**
+ * How many other members must confirm that they don't know a new node's name, and then bind it. That is a
+ * majority of the cluster or all other members but one, whichever is more, but at most all other members.
+ */
 export function othersNeeded(members: number): number {
   return Math.min(members - 1, Math.max(Math.floor(members / 2) + 1, members - 2));
 }

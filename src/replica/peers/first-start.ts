@@ -4,7 +4,7 @@ import type { Admission, KnownDirectory } from './admission.ts';
 
 /** What the replica does at each step of a first start. */
 export interface JoiningEvents {
-  /** The node waits for these members. */
+  /** Reports the members whose answers the node is waiting for. */
   waiting(names: readonly string[]): void;
   /** The node's identity has changed, so it must introduce itself to its peers again. */
   identityChanged(): void;

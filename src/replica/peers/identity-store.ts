@@ -14,8 +14,8 @@ import type { NodeView } from '../node-view.ts';
 import { startConfiguration } from '../start/start-configuration.ts';
 import { type IdentityStore, isKnown, type SelfIdentity } from './identity.ts';
 
-/** The first members as bytes. A new data directory stores them, and nodes compare them while the
- *  cluster has no id. */
+/** Encodes the cluster's initial member list. A new data directory stores the result, and nodes compare
+ *  it while the cluster has no id. */
 export function membersImage(members: readonly Member[]): Uint8Array {
   return encodeConfiguration({ clusterId: new Uint8Array(CLUSTER_ID_BYTES), members });
 }
@@ -32,7 +32,8 @@ export function restoredMembersImage(
   return encodeConfiguration({ clusterId, members });
 }
 
-/** Whether a directory with this image began a cluster alone, and not from a backup. */
+/** Whether a directory with this initial member list started a new single-node cluster, and not one
+ *  restored from a backup. */
 function isOfOneNewNode(image: Uint8Array): boolean {
   const first = decodeConfiguration(image);
   return first?.members.length === 1 && !isKnown(first.clusterId);
@@ -153,8 +154,10 @@ export class DurableIdentityStore implements IdentityStore {
     this.storage.saveIdentity({ bindings: [...this.wanted.values()] }, done);
   }
 
-  /** The ids of removed members are never used again. Their removal must be committed: otherwise they may
-   *  still be members, and an emptied directory would not be noticed. */
+  /**
+   * Forgets the directories of removed members, whose ids are never used again. The removal must be
+   * committed: otherwise the node may still be a member, and an emptied directory would not be noticed.
+   */
   private forgetRemoved(): void {
     const { lastMemberId, members } = this.view;
     if (lastMemberId === NOBODY) return;

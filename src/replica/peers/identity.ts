@@ -13,7 +13,7 @@ export interface SelfIdentity {
   readonly name: string;
   /** The random id of the data directory, 16 bytes. */
   readonly directoryId: Uint8Array;
-  /** 16 bytes; zeros while the cluster has no id. */
+  /** The cluster's id, 16 bytes; zeros while the cluster has no id. */
   readonly clusterId: Uint8Array;
   readonly incarnation: Incarnation;
   /** The ids of the directory's last starts, the current one first (base/start-history.ts). */
@@ -23,12 +23,11 @@ export interface SelfIdentity {
    * it.
    */
   readonly admitted: boolean;
-  /**
-   * Whether enough members have bound the directory, by its hard state. Until then the node sends no
-   * votes and no acknowledgements. Not sent to peers.
-   */
+  /** Whether this node's hard state records that enough members have bound its directory. Until then the
+   *  node sends no votes and no acknowledgements. Not sent to peers. */
   readonly established: boolean;
-  /** CRC-32 of the first members, and of the cluster's id if it was restored. */
+  /** The CRC-32 of the initial member list. For a cluster that was restored from a backup, it also covers
+   *  the cluster's id. */
   readonly membersCrc: number;
   /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
@@ -56,7 +55,7 @@ export interface SelfIdentity {
 /** Stores identities. The replica implements it with its storage. */
 export interface IdentityStore {
   self(): SelfIdentity;
-  /** The peer's binding, if it is durable. */
+  /** The data directory and start that are durably bound to the peer's name; null if there are none. */
   binding(peer: NodeId): Binding | null;
   /** Replaces the peer's binding, and calls `done` when that is durable. */
   bind(binding: Binding, done: () => void): void;
@@ -80,7 +79,8 @@ export interface Refusal {
 }
 
 /**
- * Checks an introduction. The rules are the same on both sides of a connection.
+ * Checks the identity with which a peer introduces itself. The rules are the same on both sides of a
+ * connection.
  * @param peer the member with that id; null if there is none.
  * @param binding what is known about the peer's name.
  * @returns null if the introduction is accepted.
@@ -99,7 +99,7 @@ export function judge(
   );
 }
 
-/** A build below the cluster's feature level can't apply the log. */
+/** Refuses a peer whose build is below the cluster's feature level, because it couldn't apply the log. */
 export function judgeFeatureLevel(self: SelfIdentity, said: Introduction): Refusal | null {
   if (said.featureLevel >= self.clusterLevel) return null;
   return refusal(
@@ -126,7 +126,7 @@ function judgeCluster(self: SelfIdentity, said: Introduction): Refusal | null {
         '--join, --replace and a new directory',
     );
   }
-  // While the cluster has no id, its first members identify it.
+  // While the cluster has no id, its initial member list identifies it.
   if (self.membersCrc === said.membersCrc) return null;
   return refusal(
     'OTHER_MEMBERS',
@@ -174,9 +174,9 @@ export function newcomer(self: SelfIdentity, said: Introduction): Member | null 
 }
 
 /**
- * A member's data directory carries the promises that the member has made, so another directory is
- * refused. So is an old copy: its history of starts lacks the latest start that is known here,
- * however often the copy has been started since.
+ * Checks a peer's data directory. It holds the member's votes and acknowledgements, so another directory
+ * is refused. So is an old copy: its history of starts lacks the latest start that is known here, however
+ * often the copy has been started since.
  *
  * The history contains only the last STARTS_MAX starts. If this node has missed more starts than
  * that, it accepts the peer, because two sound nodes must not refuse each other for ever. An old

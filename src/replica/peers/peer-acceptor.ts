@@ -26,17 +26,20 @@ import type { Peers } from './peers.ts';
 type AcceptorState =
   /** The dialer has not introduced itself. */
   | 'greeting'
-  /** Both sides are admitted; the dialer's identity is being written to disk. */
+  /** Both nodes are admitted to the cluster, and the dialer's identity is being written to disk. */
   | 'binding'
   /** One of the two nodes is not admitted to the cluster yet. */
   | 'acquainted'
   /** Raft messages are accepted. */
   | 'open'
-  /** Refused, or closed. */
+  /** The dialer was refused, or the connection is closed. */
   | 'closing';
 
-/** The dialer sends something at least every other tick, so silence means that it is down or cut off.
- *  This side waits longer, so that the dialing side notices first. */
+/**
+ * An accepted connection is closed after this many silent ticks. The dialer sends something at least
+ * every other tick, so silence means that it is down or cut off. This side waits longer than the dialer,
+ * so that the dialer notices first.
+ */
 const ACCEPTED_SILENT_TICKS_MAX = 2 * SILENT_TICKS_MAX;
 
 /**
@@ -50,14 +53,14 @@ export class PeerAcceptor implements StreamHandlers {
   private readonly peers: Peers;
   private readonly stream: Stream;
   private readonly reader: FrameReader;
-  /** Null: peers are not authenticated. */
+  /** Authenticates the dialer by the shared secret; null if peers are not authenticated. */
   private readonly proof: PeerProof | null;
   private state: AcceptorState = 'greeting';
   private peer: Member | null = null;
   private said: Introduction | null = null;
   private silentTicks = 0;
   private hasHeard = false;
-  /** Bytes have arrived since the last Pong. */
+  /** Whether bytes have arrived since this side last sent a Pong. */
   private unanswered = false;
 
   constructor(context: PeerContext, peers: Peers, stream: Stream, from: string) {
@@ -125,15 +128,16 @@ export class PeerAcceptor implements StreamHandlers {
     }
   }
 
-  /** Sends a Pong unasked, because this process is too busy to read a Ping. */
+  /** Sends a Pong without waiting for a Ping, to keep the connection alive while this process is too busy
+   *  to read. */
   showLife(): void {
     if (this.said === null || this.isClosing) return;
     this.write(PONG);
     this.stream.flush();
   }
 
-  /** This node's identity has changed: continues a handshake that was waiting for that. The cluster's
-   *  feature level may be above the dialer's now. */
+  /** Called when this node's identity has changed. Continues a handshake that waited for this node's
+   *  admission, or refuses a dialer whose build is now below the cluster's feature level. */
   identityChanged(): void {
     const { said } = this;
     if (said === null || this.isClosing) return;
@@ -241,7 +245,8 @@ export class PeerAcceptor implements StreamHandlers {
     this.stream.end();
   }
 
-  /** Welcomes the dialer. If both sides are admitted, its directory is bound to its name before that. */
+  /** Accepts the dialer with a Welcome. If both nodes are admitted to the cluster, the dialer's directory
+   *  is first bound to its name. */
   private settle(): void {
     const { said } = this;
     if (said === null) return;
@@ -276,7 +281,8 @@ export class PeerAcceptor implements StreamHandlers {
     }
   }
 
-  /** This side's answers are few and small. If they pile up, the dialer isn't reading them. */
+  /** Sends bytes to the dialer. The accepting side's answers are few and small, so if they pile up, the
+   *  dialer isn't reading them. */
   private write(bytes: Uint8Array): void {
     if (this.stream.bufferedBytes > HANDSHAKE_FRAME_BYTES_MAX) this.giveUp();
     else this.stream.write(bytes);
@@ -292,8 +298,11 @@ export class PeerAcceptor implements StreamHandlers {
   }
 }
 
-/** Whether a connection begins with a command, such as `*1\r\n$4\r\nPING`. The first frame of a
- *  member is short, so that its seventh and eighth byte, the end of its length, are zero. */
+/**
+ * Whether a connection begins with a client's command, such as `*1\r\n$4\r\nPING`, and not with a peer's
+ * frame. A peer's first frame is short, so its seventh and eighth bytes, the high bytes of its length,
+ * are zero.
+ */
 const isCommand = (chunk: Uint8Array): boolean =>
   chunk.length >= 8 &&
   chunk.subarray(0, 8).every((byte) => (byte >= 0x20 && byte < 0x7f) || (byte >= 9 && byte <= 13));

@@ -22,8 +22,8 @@ export interface PeerEvents {
   /** After the dialed connection was lost, the peer's host refused the next one: its process has ended,
    *  while the host is up. */
   onProcessGone(peer: NodeId, incarnation: Incarnation): void;
-  /** While this node is not established: which directory the peer has bound to this node's name. Repeated
-   *  with every handshake. */
+  /** Reports which data directory the peer has bound to this node's name. Called at every handshake until
+   *  this node is established. */
   onAdmission(peer: NodeId, knowsMe: 'none' | 'same' | 'other'): void;
   /** The peer can't be reached at this address. Reported once while the reason stays the same. */
   onUnreached(peer: NodeId, at: Address, trouble: DialTrouble): void;
@@ -36,7 +36,7 @@ export interface PeerEvents {
    * @param place the address of that node; null: unknown
    */
   onKnownElsewhere(name: string, place: Place | null): void;
-  /** The cluster has removed this node. May repeat. */
+  /** The peer says that the cluster has removed this node. May be called more than once. */
   onRemoved(peer: NodeId): void;
   /** The peer refused this node, or this node refused the peer. The code is a RefusalCode, or a code of
    *  a newer version. Reported once while the code stays the same. */
@@ -51,14 +51,14 @@ export interface PeersOptions {
   readonly clock: Clock;
   readonly random: Prng;
   readonly limits: Limits;
-  /** The timeout of `Network.connect`. */
+  /** How long connecting to a peer may take, in ms. */
   readonly connectMs: number;
   readonly identity: IdentityStore;
   /** The secret that all members share; null: peers are not authenticated. */
   readonly auth: PeerAuth | null;
   /** All members but this node. */
   readonly members: readonly Member[];
-  /** The members on the command line, perhaps at other addresses. */
+  /** The members as the command line lists them. Their addresses may differ from those in the log. */
   readonly given: readonly Member[];
   readonly events: PeerEvents;
 }
@@ -76,5 +76,5 @@ export interface PeerContext extends Omit<PeersOptions, 'members'> {
  * next one.
  */
 export const TICK_MS = 250;
-/** A connection that is silent for more ticks than this is closed: 1 s. */
+/** A connection is closed if it is silent for more than this many ticks (1 s). */
 export const SILENT_TICKS_MAX = 4;

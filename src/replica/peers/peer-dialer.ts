@@ -24,16 +24,16 @@ import { secretTrouble } from './peer-secret.ts';
 /** The time between two dials: it doubles from the first value to the second, with jitter. */
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 500;
-/** Every running member that can reach a node dials it within this time after its start. */
+/** After a node's start, every running member that can reach it dials it within this time. */
 export const DIALED_WITHIN_MS = BACKOFF_MAX_MS + 200;
-/** A link that is lost within this time counts as flapping. Each flap in a row doubles the time to the
- *  next dial. */
+/** A link that is lost within this time after it opened counts as flapping. Each flap in a row doubles
+ *  the time to the next dial. */
 const SOLID_MS = 100;
 
 const peerAddress = ({ host, peerPort }: Member): Address => ({ host, port: peerPort });
 
 export type LinkState =
-  /** Not started, or closed for good. */
+  /** The link has not been started, or is closed permanently. */
   | 'idle'
   | 'connecting'
   /** Connected; the handshake is under way, or one side is not admitted to the cluster yet. */
@@ -60,7 +60,8 @@ export class PeerLink {
   private proof: PeerProof | null = null;
   /** Whether this node authenticates with the old secret, because the peer accepted that one last. */
   private provesOldSecret = false;
-  /** The peer has just refused the other of the two secrets. */
+  /** Whether this node has just switched between the old and the new secret, because the peer refused one
+   *  of them. */
   private hasChangedSecret = false;
   private silentTicks = 0;
 
@@ -80,7 +81,8 @@ export class PeerLink {
    * ended.
    */
   private lost: Incarnation = NO_INCARNATION;
-  /** The first dial after the loss didn't show whether the peer's process has ended, and was retried. */
+  /** Whether this node has already redialed once because the first dial after a lost connection didn't
+   *  show if the peer's process had ended. */
   private hasInsisted = false;
   private lastRefusal = '';
   /** Why the last dial failed; null if it didn't fail. */
@@ -120,7 +122,8 @@ export class PeerLink {
     if (this.current === 'idle') this.dial();
   }
 
-  /** The frame must not change afterwards. Dropped unless the link is open. */
+  /** Sends a frame, or drops it unless the link is open. The caller must not change the frame
+   *  afterwards. */
   send(frame: Uint8Array): void {
     if (this.current === 'open') this.stream?.write(frame);
   }
@@ -129,8 +132,8 @@ export class PeerLink {
     if (this.current === 'open') this.stream?.flush();
   }
 
-  /** This node's identity has changed: introduces it again. The cluster's feature level may be above the
-   *  peer's now. */
+  /** Introduces this node to the peer again, because this node's identity has changed. The cluster's
+   *  feature level may now be above what the peer supports. */
   identityChanged(): void {
     const { said } = this;
     const refusal = said === null ? null : judgeFeatureLevel(this.context.identity.self(), said);
@@ -146,12 +149,13 @@ export class PeerLink {
     this.stream.write(encodeHandshake({ kind: 'Hello', introduction }, this.proof));
   }
 
-  /** The peer has announced this address. */
+  /** Records the address that the peer has announced. */
   isAt({ host, peerPort }: Place): void {
     this.places.heard({ host, port: peerPort });
   }
 
-  /** The peer has just dialed this node, so it is up: dials it without waiting. */
+  /** Dials the peer without waiting for the backoff, because it has just dialed this node and so must be
+   *  up. */
   hurry(): void {
     if (this.current !== 'waiting') return;
     this.redial?.cancel();
@@ -249,7 +253,7 @@ export class PeerLink {
         this.distrusted(frame.code, this.selfName, this.peer.name);
         return;
       case 'Deny':
-        // This frame is not authenticated. That is safe: it only causes a log line and a redial.
+        // The peer's denial is not authenticated. That is safe: it only causes a log line and a redial.
         this.distrusted(frame.code, this.peer.name, this.selfName);
         return;
       case 'Defect':
@@ -274,10 +278,11 @@ export class PeerLink {
   }
 
   /**
-   * A refusal because of the data directory stops this node. So it counts only if it comes from where
-   * the member may be, and introduces itself as that member, by cluster, name and directory: a
-   * misconfigured node of another cluster can't stop this one. If peers share a secret, it is also
-   * authenticated. Without a secret, an attacker could forge it, as they could forge terms and entries.
+   * Handles a peer's refusal. A refusal because of the data directory stops this node. So it counts only
+   * if it comes from one of the member's addresses, and the sender introduces itself as that member, by
+   * cluster, name and directory. A misconfigured node of another cluster therefore can't stop this one.
+   * If peers share a secret, the refusal is also authenticated. Without a secret, an attacker could forge
+   * it, as they could forge terms and entries.
    */
   private onRefuse({ introduction, code, text }: Refuse): void {
     const { identity, bindings, events } = this.context;
@@ -303,7 +308,8 @@ export class PeerLink {
       return;
     }
     if (!self.established) {
-      // This node may not send messages yet. When it may, it introduces itself again.
+      // This node isn't established in the cluster yet, so it may not send Raft messages. It introduces
+      // itself again once it is.
       events.onAdmission(this.peer.id, knowsDialer ? 'same' : 'none');
       return;
     }
@@ -402,8 +408,11 @@ export class PeerLink {
     this.context.events.onRefused(this.peer.id, code, text);
   }
 
-  /** Dials again, at once if the link was open for a while: a refusal tells that the peer's process has
-   *  ended, so that an election can start without waiting for the timeout. */
+  /**
+   * Dials again after the connection was lost, at once if the link had been open for a while. If the
+   * peer's host refuses the dial, its process has ended, and an election can start without waiting for
+   * the timeout.
+   */
   private disconnected(): void {
     const { clock, events } = this.context;
     this.lost = this.incarnation;

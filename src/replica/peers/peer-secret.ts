@@ -13,6 +13,7 @@ const sentences: Record<DenyCode, (checking: string, checked: string) => string>
 };
 
 /**
+ * Explains a failed authentication between two nodes.
  * @param checking the name of the node that asked for a proof.
  * @param checked the name of the other node.
  */

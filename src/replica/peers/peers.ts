@@ -23,7 +23,7 @@ export class Peers {
   private readonly links = new Map<NodeId, PeerLink>();
   /** Members that the log doesn't name yet. */
   private readonly newcomers = new Map<NodeId, Member>();
-  /** Where each peer was when it last introduced itself. */
+  /** The address that each peer announced when it last introduced itself. */
   private readonly places = new Map<NodeId, Place>();
   private readonly encoder = new FrameEncoder();
   private readonly accepted = new Set<PeerAcceptor>();
@@ -53,7 +53,8 @@ export class Peers {
     return known ?? this.newcomers.get(id) ?? null;
   }
 
-  /** A peer that is connected with this node, with the address that it has given; null: there is none. */
+  /** A connected peer as a member, with the address that it has announced; null if no peer with this id
+   *  is connected. */
   located(id: NodeId): Member | null {
     const member = this.greeted.has(id) ? this.memberOf(id) : null;
     return member === null ? null : { ...member, ...this.places.get(id) };
@@ -175,7 +176,7 @@ export class Peers {
   private evictStranger(): void {
     const byHost = new Map<string, PeerAcceptor[]>();
     let most: PeerAcceptor[] = [];
-    // The set is in the order of arrival, so the first match is the oldest connection.
+    // The set of connections is in order of arrival, so the first match is the oldest connection.
     for (const acceptor of this.accepted) {
       if (!acceptor.isStranger) continue;
       const its = byHost.get(acceptor.from) ?? [];

@@ -3,7 +3,8 @@ import { slowMsOf } from '../../raft/timing.ts';
 import type { DiskSpeed } from './node-figures.ts';
 import type { SyncWatch } from './sync-watch.ts';
 
-/** What the log and STATUS say about the syncs of this node. */
+/** The condition and speed of this node's disk, judged by its syncs, for the operator's log and
+ *  STATUS. */
 export function diskSpeedOf(syncs: SyncWatch, status: RaftStatus, nowMs: number): DiskSpeed {
   const { timing } = status;
   // A snapshot's long sync doesn't count as hanging while writes to the log still complete.

@@ -13,8 +13,8 @@ export interface LatencyFigures {
   readonly p99Ms: number;
 }
 
-/** How long the commands of the last second took, from their arrival until their replies were written.
- *  The second consists of slices, each with a histogram. */
+/** Measures the latency of the commands of the last second, from their arrival until their replies were
+ *  written. The second is divided into time slices, each with its own histogram. */
 export class Latencies {
   /** Commands answered since the start. */
   count = 0;
@@ -37,7 +37,7 @@ export class Latencies {
     if (this.waitingCount === WAITING_MAX) this.endTurn();
   }
 
-  /** The replies of this turn are about to be sent. */
+  /** Records the latencies of the commands answered in this turn, just before their replies are sent. */
   endTurn(): void {
     if (this.waitingCount === 0) return;
     const nowMs = this.clock.now();
@@ -59,7 +59,7 @@ export class Latencies {
     this.waitingCount = 0;
   }
 
-  /** Null if there were no commands. */
+  /** The latencies of the commands in the last second; null if there were none. */
   get lastSecond(): LatencyFigures | null {
     const since = Math.floor(this.clock.now() / SLICE_MS) - SLICES;
     const recent = this.slices.filter(({ number }) => number > since);

@@ -4,11 +4,13 @@ import type { Log, LogLine, News } from '../../platform/log.ts';
 /** The pause before a line is repeated. It doubles with each repetition, up to the maximum. */
 const PAUSE_MIN_MS = 10_000;
 const PAUSE_MAX_MS = 3_600_000;
-/** The longest delay of a change: the log is never outdated for longer. */
+/** The longest time for which a line about a changed state is held back, so the log is never outdated for
+ *  longer. */
 const CHANGE_PAUSE_MAX_MS = 60_000;
-/** A line counts as new again after it was absent for this many pauses. */
+/** A line is treated as new again if it hasn't occurred for this multiple of its current pause. */
 const FORGOTTEN_AFTER_PAUSES = 10;
-/** The most changes of one subject that are printed in a minute, and the most states remembered. */
+/** The most state changes about one subject that are printed in a minute. It also limits how many states
+ *  are remembered. */
 const CHANGES_MAX = 8;
 const CHANGES_WINDOW_MS = 60_000;
 

@@ -13,9 +13,10 @@ import type { Latencies } from './latencies.ts';
 import { RecentEvents } from './recent-events.ts';
 
 export interface DiskSpeed {
-  /** `slow`: elections take longer than usual. `stalled`: this node can't vote or lead (L10). */
+  /** The condition of the disk. `slow`: elections take longer than usual. `stalled`: this node can't vote
+   *  or lead (L10). */
   readonly condition: 'ok' | 'slow' | 'stalled';
-  /** The shortest of the latest syncs, or the age of one that hangs. */
+  /** The duration of the fastest recent sync, or how long a hanging sync has been running. */
   readonly syncMs: number;
 }
 
@@ -38,11 +39,11 @@ interface ViewParts {
 }
 
 /**
- * The statistics of one node, for INFO and STATUS, and through STATUS for the metrics. Each is read from
- * its owner on request. To add one, write a getter here, and a field in status-json.ts.
+ * The statistics of one node, for INFO and STATUS, and through STATUS for the metrics. Each is read on
+ * request from the component that has it. To add one, write a getter here, and a field in status-json.ts.
  */
 export class NodeFigures {
-  /** Figures about the process; null where there is none. */
+  /** Statistics about the process; null if the node has no process of its own. */
   readonly host: HostFigures | null;
   readonly events: RecentEvents;
   private readonly view: ViewParts;
@@ -111,7 +112,7 @@ export class NodeFigures {
     return this.machine.dataBytes;
   }
 
-  /** The limit of the cluster; 0: none. */
+  /** The cluster's limit on the size of the data, in bytes; 0 if there is no limit. */
   get dataBytesMax(): number {
     return this.machine.dataBytesMax;
   }

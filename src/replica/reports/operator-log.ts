@@ -26,13 +26,14 @@ const STRANGERS_MAX = 32;
 /** Writes the log for operators: sentences for people, each with a stable event name for
  *  programs. */
 export class OperatorLog {
-  /** Counted here, because every transition of the core passes through `following`. */
+  /** Counts elections. They are counted here because the operator's log sees every transition of the
+   *  core. */
   readonly elections: ElectionCounts = { campaigns: 0, won: 0, leaders: 0 };
   private readonly log: Log;
   private readonly members: () => readonly Member[];
   /** Whether the connection to a peer is open; absent: it has never been open. */
   private readonly connections = new Map<NodeId, boolean>();
-  /** Where and why a peer couldn't be reached last. */
+  /** For each peer, the address and the reason of the last failure to reach it. */
   private readonly troubles = new Map<NodeId, string>();
   private readonly strangers = new Set<string>();
   /** The term of the last known leader; 0: none since the start. */
@@ -49,7 +50,10 @@ export class OperatorLog {
     this.members = members;
   }
 
-  /** @param voters during a membership change, the voters after it */
+  /**
+   * Logs a new list of members.
+   * @param voters during a membership change, the voters after it
+   */
   membersChanged(members: readonly Member[], voters: readonly NodeId[]): void {
     const namesOf = (isVoter: boolean) =>
       members
@@ -59,7 +63,8 @@ export class OperatorLog {
     const [fields, others] = [{ voters: namesOf(true) }, namesOf(false)];
     const more = others === '' ? '' : `, and without a vote ${others}`;
     const message = `The members are ${fields.voters}${more}`;
-    // A node that was down receives all the changes that it has missed in quick succession.
+    // The line is delayed so that only the last of several quick changes is logged. A node that was down
+    // receives all the changes that it has missed in quick succession.
     const news = { about: 'members', state: message, afterMs: SETTLED_MS };
     this.log({ level: 'info', event: 'members', message, fields: { ...fields, others }, news });
   }
@@ -193,7 +198,10 @@ export class OperatorLog {
     this.log({ level: 'warn', event: 'slow-votes', message, fields: { tookMs }, news });
   }
 
-  /** @param segmentBytes what the next file of the log needs */
+  /**
+   * Reports a change in how much disk space is left.
+   * @param segmentBytes the space that the next file of the log needs
+   */
   space(
     space: DiskSpace,
     { freeBytes, growthBytes }: Pick<DiskRoom, 'freeBytes' | 'growthBytes'>,
@@ -300,7 +308,8 @@ export class OperatorLog {
     this.log({ level: 'warn', event, message, fields: { peer: name, code }, news });
   }
 
-  /** Any host can connect and cause a notice, so only a limited number is logged separately. */
+  /** Chooses how a notice about an unknown host is throttled. Any host can connect and cause one, so only
+   *  a limited number is logged separately. */
   private newsOfStranger(message: string): News {
     if (this.strangers.size < STRANGERS_MAX) this.strangers.add(message);
     return { about: this.strangers.has(message) ? message : 'strangers', state: 'refused' };
@@ -373,14 +382,17 @@ export class OperatorLog {
       return;
     }
     if (role === 'candidate') this.elections.campaigns++;
-    // Without a majority, a node asks for votes again and again.
+    // Repeated campaigns are throttled, because a node without a majority asks for votes again and again.
     const news = { about: 'role', state: `${role} after term ${this.ledTerm}` };
     const message = `${roleTexts[role]} (term ${term}): ${reason}`;
     this.log({ ...line, level: 'info', message, news });
     if (role === 'precandidate') this.leaderless(node);
   }
 
-  /** @param line the event that told this node of the leader */
+  /**
+   * Logs that a leader has become known.
+   * @param line the event that told this node of the leader
+   */
   private leads(
     self: NodeId,
     term: Term,
@@ -429,7 +441,7 @@ export class OperatorLog {
 const megabytes = (bytes: number, round: (value: number) => number): string =>
   `${round(bytes / 2 ** 20)} MB`;
 
-/** A first start waits for these members. */
+/** The log line that names the members for which a first start is waiting. */
 export function joining(waitingFor: readonly string[]): LogLine {
   const names = waitingFor.join(',');
   return {

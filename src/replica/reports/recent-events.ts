@@ -13,11 +13,13 @@ export interface RecentEvent {
   readonly term: number | null;
 }
 
-/** Elections have their own limit, so that an unstable connection can't push them out. */
+/** The most elections that are remembered. They have their own limit, so that the events of an unstable
+ *  connection can't push them out. */
 const ELECTIONS_MAX = 6;
 const OTHERS_MAX = 8;
 const OTHERS: ReadonlySet<string> = new Set(['recovered', 'peer-lost', 'disk-full', 'rot']);
-/** These events are kept only if they end a kept one. */
+/** Maps each recovery event to the failure event that it ends. A recovery is remembered only if its
+ *  failure was. */
 const ENDINGS: ReadonlyMap<string, string> = new Map([
   ['peer-connected', 'peer-lost'],
   ['disk-ok', 'disk-full'],
@@ -35,12 +37,15 @@ export class RecentEvents {
     this.clock = clock;
   }
 
-  /** Oldest first. */
+  /** The remembered events, oldest first. */
   get all(): readonly RecentEvent[] {
     return [...this.others, ...this.elections].sort((a, b) => a.atMs - b.atMs);
   }
 
-  /** Takes every line of the log. @param self the name of this node */
+  /**
+   * Gets every line of the operator's log, and remembers those about elections and failures.
+   * @param self the name of this node
+   */
   note({ event, fields }: LogLine, self: string): void {
     const { leader = self, peer = null, role, term } = fields;
     const atMs = Math.round(this.clock.wallMs());

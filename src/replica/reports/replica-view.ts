@@ -26,14 +26,13 @@ import type { CurrentState } from '../time/current-state.ts';
 import { Latencies } from './latencies.ts';
 import { type LogFigures, NodeFigures } from './node-figures.ts';
 
-/**
- * Implements `NodeView` by reading each value from its owner on request. Unlike the interface, it also
- * exposes the log, for the few parts that append to it.
- */
+/** Implements `NodeView` by reading each value on request from the component that has it. Unlike the
+ *  interface, it also exposes the log, for the few parts that append to it. */
 export class ReplicaView implements NodeView {
-  /** Null until this node may vote. */
+  /** The replica's log; null until this node may vote. */
   log: (ReplicaLog & LogFigures & { readonly currentState: CurrentState }) | null = null;
-  /** The parts of the replica that need this view themselves. */
+  /** The parts of the replica that are created after this view, because they need it. Null until they
+   *  exist. */
   parts: { readonly peers: Peers; readonly service: Service } | null = null;
   readonly latencies: Latencies;
   phase: Phase = 'joining';
@@ -42,7 +41,7 @@ export class ReplicaView implements NodeView {
   readonly figures: NodeFigures;
   /** The cluster's feature level that this start found on the disk. */
   private readonly recoveredLevel: LevelHistory;
-  /** This node and the members, as used while the log has no configuration. */
+  /** This node and the initial members, which apply until the log has a configuration. */
   private readonly firstSelf: Member;
   private readonly firstMembers: readonly Member[];
   private readonly givenPlace: Place | null;
@@ -172,7 +171,8 @@ export class ReplicaView implements NodeView {
     return hex(this.storage.state.clusterId);
   }
 
-  /** Equal on all replicas that have applied the same entries. */
+  /** A hash of the state machine's data. It is equal on all replicas that have applied the same
+   *  entries. */
   get stateHash(): number {
     return this.machine.hash();
   }

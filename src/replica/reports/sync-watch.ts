@@ -1,13 +1,14 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Disk, DiskDone, DiskFile } from '../../platform/disk.ts';
 
-/** One slow sync says nothing about the disk. This many in a row do. */
+/** The disk counts as slow only if this many syncs in a row are slow, because a single slow sync says
+ *  nothing about it. */
 const SYNCS_COMPARED = 3;
 
 /**
- * A disk that times its syncs, to tell a slow disk from one that hangs. One write of the log can take
- * many syncs: two for a vote, one for the entries, four for a new segment. So the time of the whole
- * write doesn't tell.
+ * A disk that times its syncs, to tell a slow disk from one that hangs. Timing a whole write of the log
+ * wouldn't show that, because one write can take many syncs: two for a vote, one for the entries, four
+ * for a new segment.
  */
 export class SyncWatch implements Disk {
   /** Called after each sync, before its own callback.
@@ -25,7 +26,7 @@ export class SyncWatch implements Disk {
     this.clock = clock;
   }
 
-  /** The shortest of the latest syncs. */
+  /** The duration of the fastest of the latest syncs, in ms. */
   get usualMs(): number {
     let shortest = Number.POSITIVE_INFINITY;
     for (const tookMs of this.durations) shortest = Math.min(shortest, tookMs);

@@ -1,10 +1,12 @@
 import type { Clock } from '../../platform/clock.ts';
 
-/** The longest stretch of work without a pause. Other processes on the same CPU don't notice it. */
+/** The longest time that background work runs without a pause. It is too short for other processes on the
+ *  same CPU to notice. */
 const STRETCH_MS = 1;
 /** By default, a pause is longer than the work before it by this factor. */
 const PAUSE_FACTOR = 3;
-/** The least time that a slice counts for, because the clock may be coarse. */
+/** A slice of work counts as taking at least this long, because the clock may be too coarse to measure
+ *  it. */
 const SLICE_MS_MIN = 0.25;
 
 /**
@@ -15,7 +17,7 @@ export class CpuThrottle {
   private readonly clock: Clock;
   pauseFactor: number;
   private workedMs = 0;
-  /** When the next slice may begin. */
+  /** When the next slice of work may begin. */
   untilMs = 0;
 
   constructor(clock: Clock, pauseFactor = PAUSE_FACTOR) {

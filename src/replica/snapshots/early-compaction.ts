@@ -5,26 +5,30 @@ import type { DiskError } from '../../platform/disk.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 
 export interface CompactionHost {
-  /** Whether removing everything that the newest snapshot covers would free anything. */
+  /** Whether removing the log and the older snapshots that the newest snapshot makes unnecessary would
+   *  free any space. */
   wouldFree(newest: SnapshotInfo): boolean;
   /** Removes the older snapshots, and the part of the log that the newest snapshot covers. */
   keepOnly(newest: SnapshotInfo): void;
-  /** Cancels requests for a snapshot, because a new one would have wrong data too. */
+  /** Cancels all requests for a snapshot. Called when the state in memory is wrong, so a new snapshot
+   *  would have wrong data too. */
   wantNone(): void;
 }
 
 /**
- * Frees space while the disk is tight, or removes a corrupt part of the log. Normally a node keeps two
- * snapshots and the log since the older one, in case the newer one turns out to be corrupt. Here, the
- * newest is read and verified first. Then the other one and the log before the newest can go.
+ * Frees space while the disk is nearly full, or removes a corrupt part of the log. Normally a node keeps
+ * two snapshots and the log since the older one, in case the newer one turns out to be corrupt. This
+ * class reads and verifies the newest snapshot, and then removes the older one and the log before the
+ * newest.
  */
 export class EarlyCompaction {
   private readonly context: ReplicaContext;
   private readonly host: CompactionHost;
-  /** The log is corrupt before this entry, and must be replaced up to there; 0: it isn't. */
+  /** The log is corrupt before this entry, so a snapshot must replace it up to there; 0 if no corruption
+   *  is known. */
   needlessUpTo: Index = INDEX_ZERO;
   private verifying: SnapshotInfo | null = null;
-  /** Reads the next part; null while a read is in flight. */
+  /** Continues reading the snapshot that is being verified; null while a read is in flight. */
   private readNext: (() => void) | null = null;
 
   constructor(context: ReplicaContext, host: CompactionHost) {
@@ -36,7 +40,7 @@ export class EarlyCompaction {
     return this.verifying !== null;
   }
 
-  /** Does one turn's part of the work. */
+  /** Does this turn's share of verifying the newest snapshot and removing what it covers. */
   run(): void {
     const { room, storage } = this.context;
     if (this.verifying !== null) {
@@ -59,7 +63,8 @@ export class EarlyCompaction {
     const { readNext } = this;
     this.verifying = null;
     this.readNext = null;
-    // The read continues, because the file is only closed once it has been read to its end.
+    // Let the read of the snapshot continue, because its file is only closed once it has been read to its
+    // end.
     readNext?.();
   }
 
@@ -86,7 +91,8 @@ export class EarlyCompaction {
         // If the snapshot is corrupt, the storage has noted that, and the older one now counts as the
         // newest.
         if (error === null && contents.defect !== null) {
-          // The memory of this node is wrong, and the checks of its state will find that.
+          // The snapshot has right checksums but wrong contents, so this node's memory is wrong. The
+          // state checks will find that.
           storage.snapshots.distrust(newest);
           this.needlessUpTo = INDEX_ZERO;
           this.host.wantNone();

@@ -7,8 +7,8 @@ import type { SnapshotSink } from '../../storage/recovery/found-snapshots.ts';
 import type { OnBlock } from '../../storage/snapshot/snapshot-verifier.ts';
 import { type Failure, malformedSnapshot } from '../failure.ts';
 
-/** Restores the snapshot that the log continues, at a start, while the storage verifies it. The
- *  applier applies the entries after it, and the keys are put in order later. */
+/** Restores the newest snapshot at a start, while the storage verifies it. The applier then applies the
+ *  entries after the snapshot, and the keys are sorted later. */
 export class StartingState implements SnapshotSink {
   private readonly hashKey: HashKey;
   private restorer: StateRestorer;
@@ -29,7 +29,8 @@ export class StartingState implements SnapshotSink {
     return (payload) => this.attempt(() => restorer.add(payload));
   }
 
-  /** Finishes the state, so that an older snapshot is used if this one doesn't load. */
+  /** Finishes restoring the state, and returns what is wrong with the snapshot, or null. After a defect,
+   *  the storage uses an older snapshot. */
   defect(): string | null {
     this.attempt(() => {
       while (this.state === null) this.state = this.restorer.finish(Number.POSITIVE_INFINITY);
@@ -38,7 +39,10 @@ export class StartingState implements SnapshotSink {
     return malformed === null || malformed instanceof UnknownState ? null : malformed.message;
   }
 
-  /** @param snapshot the snapshot that was read last, if it is intact; null: there is none */
+  /**
+   * Gives the restored state to the state machine.
+   * @param snapshot the snapshot that was read last, if it is intact; null: there is none
+   */
   restore(snapshot: SnapshotInfo | null, machine: StateMachine): Failure | null {
     if (snapshot === null) return null;
     const { malformed, state } = this;

@@ -10,7 +10,7 @@ import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { CpuThrottle } from './cpu-throttle.ts';
 
-/** Work in one slice of `StateRestorer.finish`: about a millisecond. */
+/** How much work one call of `StateRestorer.finish` may do. It takes about a millisecond. */
 const WORK_PER_SLICE = 10_000;
 
 /**
@@ -41,13 +41,13 @@ export class SnapshotInstaller {
     this.pauses = new CpuThrottle(context.options.clock);
   }
 
-  /** While true, nothing can be applied. */
+  /** Whether a snapshot is being installed. No entries can be applied during that time. */
   get isInstalling(): boolean {
     return this.wanted !== null;
   }
 
-  /** The log was reset to this snapshot, which replaces an earlier one that is still being
-   *  installed. */
+  /** Begins to install the snapshot that has replaced the log. An earlier installation that is still in
+   *  progress is abandoned. */
   install(info: SnapshotInfo): void {
     this.close();
     this.wanted = info;
@@ -59,12 +59,13 @@ export class SnapshotInstaller {
     return isResting ? this.pauses.untilMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Does one turn's part of the work. */
+  /** Does this turn's share of installing the snapshot. */
   run(nowMs: number): void {
     const { wanted, readNext } = this;
     if (wanted === null) return;
     if (this.restorer === null) {
-      // The file has its final name only once it is durable, together with the reset of the log.
+      // Reading starts once the snapshot is the newest stored one. That is so when the file and the reset
+      // of the log are both durable.
       if (this.storage.snapshots.newest?.id === wanted.id) this.startReading(wanted);
       return;
     }
@@ -81,7 +82,8 @@ export class SnapshotInstaller {
     this.restorer = null;
     this.readNext = null;
     this.read = false;
-    // The read continues, because the file is only closed once it has been read to its end.
+    // Let the read of the snapshot continue, because its file is only closed once it has been read to its
+    // end.
     readNext?.();
   }
 

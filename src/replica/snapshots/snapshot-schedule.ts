@@ -53,8 +53,8 @@ export class SnapshotSchedule implements CompactionHost {
   }
 
   get nextDeadlineMs(): number {
-    // No snapshot is taken during an installation, so its deadline is ignored: it would cause a busy
-    // loop.
+    // No snapshot is taken during an installation, so the deadline for taking one is ignored then. It
+    // would cause a busy loop.
     const { installer, earlyCompaction, taker } = this;
     if (installer.isInstalling) return installer.nextDeadlineMs;
     return earlyCompaction.isAtWork ? Number.POSITIVE_INFINITY : taker.nextDeadlineMs;
@@ -93,7 +93,7 @@ export class SnapshotSchedule implements CompactionHost {
     this.driver.installing(install);
   }
 
-  /** Does one turn's part of the work. */
+  /** Does this turn's share of installing, verifying and taking snapshots. */
   run(nowMs: number): void {
     this.installer.run(nowMs);
     if (this.installer.isInstalling) return;
@@ -146,7 +146,8 @@ export class SnapshotSchedule implements CompactionHost {
     });
   }
 
-  /** The log up to here isn't needed any more, once this snapshot counts as intact. */
+  /** The last entry that can be removed from the log, given this intact snapshot. The log after a
+   *  snapshot that is being sent must stay. */
   private needlessUpTo({ index }: SnapshotInfo): Index {
     return Math.min(index, ...this.pinned.map((sent) => sent.index)) as Index;
   }
@@ -167,8 +168,8 @@ export class SnapshotSchedule implements CompactionHost {
 
   /**
    * Pins the snapshots that are being sent, before a new snapshot gets its final name and older ones are
-   * removed. When disk space is tight, nothing is pinned: the log would wait for that space, and all
-   * commands with it.
+   * removed. When disk space is tight, nothing is pinned, because the log and all commands would have to
+   * wait for that space.
    */
   pinWhatIsSent(): void {
     const { options, room, storage } = this.context;

@@ -11,12 +11,10 @@ import type { Storage } from '../../storage/storage.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import type { SnapshotSchedule } from './snapshot-schedule.ts';
 
-/** While more bytes than this are being written, the walk through the state waits. */
+/** Encoding the state pauses while more than this many bytes wait to be written. */
 const PENDING_BYTES_MAX = 1024 * 1024;
-/**
- * All nodes apply the same log, so they would take snapshots at the same time. Each one lets its
- * log grow by up to this fraction more.
- */
+/** All nodes apply the same log, so they would take snapshots at the same time. To avoid that, each node
+ *  raises its threshold by a random fraction of up to this much. */
 const SPREAD = 0.25;
 /**
  * A snapshot is due when replaying the log would cost five times as much as writing it. This is that
@@ -39,7 +37,7 @@ interface Taking {
   readonly writer: SnapshotWriter;
   readonly verifier: StateVerifier;
   readonly begunMs: number;
-  /** `StateMachine.work` at this point. */
+  /** The value of `StateMachine.work` when the snapshot began. */
   readonly work: number;
   phase: 'walking' | 'waiting' | 'finishing';
 }
@@ -108,7 +106,7 @@ export class SnapshotTaker {
     this.wantedIndex = 0;
   }
 
-  /** Does one turn's part of the work. */
+  /** Does this turn's share of writing a snapshot, or begins one if it is due. */
   run(nowMs: number): void {
     const mayBegin = this.taking === null && nowMs >= this.notBeforeMs;
     if (mayBegin && this.isDue && !this.isEarly) this.begin(nowMs);
@@ -140,8 +138,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * Whether the log and a snapshot would wait for each other: the log for free space, the snapshot for
-   * its entries to be stored. The leader has to send a snapshot instead.
+   * Whether the log and a snapshot would deadlock: the log waits for the space that the snapshot would
+   * free, and the snapshot waits for its entries to be stored. The leader has to send a snapshot instead.
    */
   private get isStuck(): boolean {
     return this.machine.lastApplied > this.raft.status.stableIndex && this.storage.isBlocked;
@@ -226,7 +224,8 @@ export class SnapshotTaker {
     this.abandon();
     this.context.room.snapshotFailed = true;
     this.notBeforeMs = untilMs;
-    // The log may have waited for what this snapshot would have freed.
+    // Retry allocating the next log segment, which may have been waiting for the space that this snapshot
+    // would have freed.
     this.storage.retryAllocation();
   }
 

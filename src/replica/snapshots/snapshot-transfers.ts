@@ -12,9 +12,9 @@ import type { Turns } from '../turns.ts';
 import type { SnapshotSchedule } from './snapshot-schedule.ts';
 
 /**
- * The transfer of snapshots from a leader to a follower (InstallSnapshot, §7): reads the chunks
- * that a leader sends, and writes those that a follower receives. Both sides verify every chunk.
- * The core decides whether a complete snapshot is installed.
+ * The transfer of snapshots from a leader to a follower (InstallSnapshot, §7): a leader reads the chunks
+ * from its disk, and a follower writes them to its own. Both sides verify every chunk. The core decides
+ * whether a complete snapshot is installed.
  */
 export class SnapshotTransfers {
   private readonly context: ReplicaContext;
@@ -46,7 +46,8 @@ export class SnapshotTransfers {
       this.readChunk(request);
       return;
     }
-    // The follower had the whole snapshot, but asks for it again: it may have found the data to be wrong.
+    // The follower had the whole snapshot but asks for it again, perhaps because it found the data to be
+    // wrong. So the snapshot is verified before it is sent again.
     this.sent.delete(follower);
     const verifier = new StateVerifier(this.context.hashKey);
     const onBlock = (payload: Uint8Array) => verifier.add(payload);
@@ -74,8 +75,8 @@ export class SnapshotTransfers {
   take(chunk: ReceivedChunk): void {
     const receiver = this.receiverOf(chunk.snapshot);
     if (chunk.bytes.length === 0 || chunk.offset !== receiver.offset) {
-      // The leader asks where to continue, repeats a chunk, or doesn't know that this node has
-      // restarted.
+      // The chunk isn't the next one, so tell the leader where to continue. It may be asking for that,
+      // repeating a chunk, or unaware that this node has restarted.
       this.answer(chunk, receiver.offset);
       return;
     }
@@ -89,7 +90,8 @@ export class SnapshotTransfers {
       if (receiver.complete === null) this.answer(chunk, receiver.offset);
       else if (this.contents.defect === null) this.received(receiver.complete);
       else {
-        // The leader has wrong data. It verifies the snapshot when this node asks for it again.
+        // The leader's snapshot has wrong data, so it is dropped. The leader verifies it when this node
+        // asks for it again.
         this.context.operatorLog.snapshotRefused(chunk.snapshot.index, this.contents.defect);
         this.drop();
         this.answer(chunk, 0);
@@ -110,8 +112,8 @@ export class SnapshotTransfers {
     this.turns.soon();
   }
 
-  /** Chunks of different snapshots are never mixed: what was received of another one is
-   *  discarded. */
+  /** The receiver for this snapshot. Chunks of different snapshots are never mixed, so a partly received
+   *  other snapshot is discarded. */
   private receiverOf(snapshot: SnapshotInfo): SnapshotReceiver {
     if (this.receiver !== null && isSameSnapshot(this.receiver.info, snapshot)) {
       return this.receiver;

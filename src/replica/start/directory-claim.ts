@@ -5,9 +5,9 @@ import type { Failure } from '../failure.ts';
  * suspended or disconnected for a while, a process on another machine takes over.
  */
 export interface DirectoryClaim {
-  /** Null while the node may write and reply, else the reason. Cheap enough for every turn: it
-   *  reads the directory only if the last check is too old. */
+  /** Returns null while the node may write and reply, and otherwise the reason why not. It is cheap
+   *  enough for every turn, because it reads the directory only if the last check is too old. */
   check(): Failure | null;
-  /** As `check`, but always reads the directory. */
+  /** Like `check`, but always reads the directory to see whether this process still holds it. */
   verify(): Failure | null;
 }

@@ -39,14 +39,15 @@ export function recoveredRaft(
     snapshot: recovered.snapshot,
     commitIndex: recovered.commitIndex,
     firstConfiguration: encodeConfiguration({
-      // A member that has lost its whole log still knows the id of its cluster.
+      // Keep the cluster's id if the hard state has one, as it does on a member that has lost its whole
+      // log.
       clusterId: isKnown(state.clusterId) ? state.clusterId : options.freshClusterId,
       members: first.members,
     }),
     timing: options.raftTiming,
-    // The directory may be an old copy, from before the cluster grew. The delay lets the other members,
-    // whom this node doesn't know, dial it and stop it. At the first start, the admission has already
-    // waited for them.
+    // A node that is the only voter waits before it leads, because its directory may be an old copy from
+    // before the cluster grew. The other members, unknown to this node, can then dial it and stop it. At
+    // the first start, the admission has already waited for them.
     onlyVoterDelayMs: state.incarnation === 1 ? 0 : DIALED_WITHIN_MS,
     limits: options.limits,
     random: options.random.fork(),

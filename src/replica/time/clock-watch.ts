@@ -45,7 +45,7 @@ export class ClockWatch {
   }
 }
 
-/** A duration in round words, such as `3 years` or `1 hour`. */
+/** A rounded duration in words, such as `3 years` or `1 hour`. */
 function approximately(ms: number): string {
   const [unit, unitMs] = UNITS.find(([, size]) => ms >= 0.95 * size) ?? UNITS.at(-1)!;
   const count = Math.round(ms / unitMs);

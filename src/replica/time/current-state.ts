@@ -4,10 +4,8 @@ import type { Raft } from '../../raft/raft.ts';
 /** The longest that a message between members is assumed to take. */
 const MESSAGE_MS = 100;
 
-/**
- * Tells whether this node has applied what was committed at some time. Logins depend on it: a user may
- * be new, or have a new password.
- */
+/** Tells whether this node has applied everything that was committed by a given time. Logins depend on
+ *  that, because a user may be new, or have a new password. */
 export class CurrentState {
   /** Whether committed entries wait until this node has stored them. Its state gets stale while they
    *  do. */
@@ -17,14 +15,14 @@ export class CurrentState {
   private term: Term = TERM_ZERO;
   private commitIndex: Index = INDEX_ZERO;
   private heardMs = 0;
-  /** The last time at which everything was applied that was committed; null: unknown. */
+  /** The last time at which this node had applied all committed entries; null if that is unknown. */
   private freshMs: number | null = null;
 
   constructor(raft: Raft) {
     this.raft = raft;
   }
 
-  /** An AppendEntries has arrived. */
+  /** Records the term and commit index of an AppendEntries that has arrived. */
   heard(term: Term, commitIndex: Index, nowMs: number): void {
     if (term < this.term) return;
     this.followFreshness();
@@ -33,8 +31,8 @@ export class CurrentState {
     this.heardMs = nowMs;
   }
 
-  /** §8: a new leader doesn't know what its predecessors have committed until it has committed an entry
-   *  of its own term. */
+  /** False while this node is a new leader that has not yet applied an entry of its own term. Until then
+   *  it may lack what its predecessors have committed (§8). */
   get isSettled(): boolean {
     const { appliedIndex, role, termStart } = this.raft.status;
     return role !== 'leader' || appliedIndex >= termStart;
@@ -50,29 +48,27 @@ export class CurrentState {
     return this.freshMs === null ? null : Math.max(0, nowMs - this.freshMs);
   }
 
-  /**
-   * Updates `freshMs` from the leader's contact with a majority. Must also be called when it steps
-   * down.
-   */
+  /** Updates when the state was last known to be current, from this leader's contact with a majority.
+   *  Must also be called when the leader steps down. */
   leadFreshness(nowMs: number): void {
     const { appliedIndex, quorum, termStart } = this.raft.status;
     if (appliedIndex < termStart || this.awaitsDisk) return;
     this.freshMs = quorum.reached(nowMs, (peer) => peer.lastHeardMs);
   }
 
-  /**
-   * Updates `freshMs` from the leader's last message. Must be called before the next one replaces it.
-   */
+  /** Updates when the state was last known to be current, from the leader's last message. Must be called
+   *  before the next message replaces that one. */
   private followFreshness(): void {
     const { commitIndex, heardMs, raft, term } = this;
     if (raft.status.role === 'leader') return;
     const { appliedIndex, log } = raft.status;
     if (heardMs === 0 || appliedIndex < commitIndex || commitIndex < log.base.index) return;
-    // The term is checked because this node may have led since it heard that message.
+    // The commit index counts only if its entry has the term of the leader's message, because this node
+    // may have led since it heard that message.
     if (log.termAt(commitIndex) === term) this.freshMs = Math.max(heardMs, this.freshMs ?? heardMs);
   }
 
-  /** Whether everything is applied that was committed at this time. */
+  /** Whether this node has applied everything that was committed by this time. */
   includes(timeMs: number): boolean {
     const sinceMs = timeMs + MESSAGE_MS;
     const { appliedIndex, currentTerm, log, quorum, role } = this.raft.status;

@@ -4,7 +4,8 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { LogTime } from './log-time.ts';
 
-/** The shortest time between two ticks. Keys that expire between them are removed together. */
+/** The shortest time between two ticks, the empty entries that make keys expire. Keys that expire in
+ *  between are removed together. */
 const PAUSE_MS = 40;
 
 /**

@@ -16,7 +16,7 @@ export class LogTime {
   private readonly context: ReplicaContext;
   private readonly raft: Raft;
   private readonly clock: LeaderClock;
-  /** The last term in which this node led and needed the time. */
+  /** The last term in which this node read the time as the leader. */
   private ledTerm: Term = TERM_ZERO;
   private followedMs = 0;
   private readonly watch: ClockWatch;
@@ -32,7 +32,7 @@ export class LogTime {
     this.clock.setVoters(this.raft.status.membership.voters);
   }
 
-  /** A message of another member has arrived, perhaps with its clock. */
+  /** Records the sender's clock, if a message of another member reports it. */
   heard(message: Message, nowMs: number): void {
     const { kind } = message;
     if (kind !== 'AppendEntriesResponse' && kind !== 'RequestVoteResponse') return;
@@ -66,7 +66,8 @@ export class LogTime {
     }
   }
 
-  /** Keeps up with the times of the entries. Must be called after entries were applied. */
+  /** Moves a follower's clock to the time of the last applied entry. Must be called after entries were
+   *  applied. */
   follow(nowMs: number): void {
     const { clockMs } = this.context.machine;
     if (clockMs === this.followedMs || this.raft.status.role === 'leader') return;

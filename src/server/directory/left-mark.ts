@@ -4,9 +4,9 @@ import { NodeDisk } from '../../host/disk.ts';
 import type { Disk } from '../../platform/disk.ts';
 
 /**
- * An empty file that says: this node has left its cluster by its own wish, and the removal is committed.
- * Its next start joins the cluster as a new member. A node that an operator has removed
- * lacks the mark, so that a restart can't undo the removal.
+ * An empty file that marks a node which has left its cluster voluntarily, and whose removal is committed.
+ * Its next start joins the cluster as a new member. A node that an operator has removed lacks the mark,
+ * so that a restart can't undo the removal.
  *
  * The directory isn't emptied when the node leaves, because an empty one could begin a second cluster.
  */
@@ -14,7 +14,10 @@ const MARK = 'left';
 
 export const hasLeft = (directory: string): boolean => existsSync(join(directory, MARK));
 
-/** @throws DiskError */
+/**
+ * Marks the directory of a node that has left its cluster.
+ * @throws DiskError
+ */
 export function markAsLeft(directory: string): void {
   const disk = new NodeDisk(directory);
   try {

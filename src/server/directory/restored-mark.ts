@@ -9,7 +9,10 @@ import type { Disk } from '../../platform/disk.ts';
  */
 const MARK = 'restored';
 
-/** @throws DiskError */
+/**
+ * Marks a directory as restored from a backup.
+ * @throws DiskError
+ */
 export function markAsRestored(disk: Disk): void {
   const file = disk.create(MARK);
   file.syncSync();

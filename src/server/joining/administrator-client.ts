@@ -8,7 +8,8 @@ const hasCode = (error: unknown, code: string): boolean =>
 
 /**
  * The client with which a node changes its cluster. It logs in if the transport has a user. An older
- * cluster may not have this user, and be open to everybody. So after a refused login, it tries without.
+ * cluster may not have this user, and be open to everybody. So after a refused login, it tries again
+ * without one.
  */
 export class AdministratorClient {
   private readonly transport: Transport;
@@ -23,7 +24,7 @@ export class AdministratorClient {
     this.hasLogin = Boolean(transport.login);
   }
 
-  /** Throws as `Client.command` does. */
+  /** Sends a command to the cluster. Throws as `Client.command` does. */
   command(args: readonly Argument[]): Promise<RespValue> {
     return this.ask((client) => client.command(args));
   }

@@ -39,7 +39,7 @@ export async function awaitLeader(
   }
 }
 
-/** Why this node can't reach a leader that it has heard; null: it has heard none. */
+/** Why this node can't reach a leader that it has heard from; null if it has heard from none. */
 function ownReason(contact: LeaderContact | null, { name }: MemberAddress): string | null {
   if (contact === null) return null;
   const { leader, trouble } = contact;

@@ -6,7 +6,8 @@ import { AdministratorClient } from './administrator-client.ts';
 
 const ATTEMPT_MS = 1000;
 const PAUSE_MS = 1000;
-/** The line of the node that answers `CLUSTER NODES`. Its name ends with its id. */
+/** Matches the line in which a node describes itself in `CLUSTER NODES`. The node's name there ends with
+ *  its member id. */
 const MYSELF = /^[\da-f]{32}([\da-f]{8}) (\S+):(\d+)@(\d+) (?:\S*,)?myself\b/m;
 
 /**
@@ -40,7 +41,7 @@ async function findMember(
     const place = { host, port: Number(port), peerPort: Number(peerPort) };
     server.locate(nodeId(Number.parseInt(id, 16)), place);
   } catch {
-    // The node at this address is down, or has moved.
+    // Ignore the error: the node at this address is down, or has moved.
   } finally {
     client.close();
   }

@@ -14,13 +14,13 @@ import { listMembers } from './member-list.ts';
 
 /** How a node with a new data directory becomes a member of a running cluster. */
 export interface JoinSettings {
-  /** Some members, as `host:port`. */
+  /** The addresses of some members of the cluster, as `host:port`. */
   readonly nodes: readonly string[];
   /** The new member, at an address that the others can reach. */
   readonly self: MemberAddress;
-  /** The name of the member whose place it takes; null: none. */
+  /** The name of the member that the new node replaces; null if it replaces none. */
   readonly replaces: string | null;
-  /** Whether it has a certificate for TLS. Default: false. */
+  /** Whether the new node has a certificate for TLS. Default: false. */
   readonly hasCertificate?: boolean;
 }
 
@@ -51,7 +51,8 @@ export async function joinCluster(
   for (const node of nodes) void reportTls(client, node, settings, log);
   try {
     const address = `${formatAddress(self)}@${self.peerPort}`;
-    // Two members can't have the same name, so the lost member is removed first.
+    // If the node replaces a lost member of the same name, that member is removed first, because two
+    // members can't have the same name.
     const isSameName = replaces === self.name;
     if (isSameName && (await isMember(client, settings, log))) {
       await ask('MEMBER', 'REMOVE', self.name).catch((error) => {
@@ -144,7 +145,10 @@ export function isPassing(error: unknown): boolean {
   return error instanceof UnavailableError || error instanceof UnknownOutcomeError;
 }
 
-/** @param user the user as whom the node has logged in; null: without a login */
+/**
+ * Turns the cluster's refusal to add this node into an error for the operator.
+ * @param user the user as whom the node has logged in; null: without a login
+ */
 function refusalOf(error: unknown, name: string, user: string | null): unknown {
   if (!(error instanceof ReplyError)) return error;
   if (['NOAUTH', 'WRONGPASS'].includes(error.replyCode)) {

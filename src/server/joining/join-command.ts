@@ -5,19 +5,18 @@ import { formatEndpoint, isLoopback, type MemberAddress } from '../settings/memb
 /** A node that is to become a member of a running cluster. */
 export interface NewNode {
   readonly self: MemberAddress;
-  /** Some other members, as `host:port`. */
+  /** The addresses of some other members, as `host:port`. */
   readonly join: readonly string[];
-  /** The member whose place it takes; null: none. */
+  /** The member that the new node replaces; null if it replaces none. */
   readonly replaces: string | null;
   readonly dataDirectory: string;
-  /** Its other flags, such as `unknownFlags`; or the settings with which it was started before. */
+  /** The node's other flags, such as those from `unknownFlags`, or the settings with which it was started
+   *  before. */
   readonly others: readonly string[] | Settings;
 }
 
-/**
- * The flags that `joinCommand` writes itself, and `supervised`, which only applied to the process
- * that ends now.
- */
+/** The flags that `joinCommand` doesn't copy from the old settings: those that it writes itself, and
+ *  `supervised`, which only applied to the process that is ending. */
 const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised'];
 
 /** The command that starts the node, for a POSIX shell. */
@@ -32,7 +31,7 @@ export function joinCommand({ self, join, replaces, dataDirectory, others }: New
   return words.map(shellWord).join(' ');
 }
 
-/** What a client knows of the cluster. */
+/** What a client knows about the cluster's security: whether it uses TLS, and whether it has users. */
 export interface KnownSecurity {
   readonly hasTls: boolean;
   readonly hasUsers: boolean;

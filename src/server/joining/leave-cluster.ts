@@ -41,10 +41,14 @@ export async function leaveCluster(
   throw new Error(`${name} has not left the cluster in ${timeoutMs} ms, but still may: ${reason}`);
 }
 
-/** @returns whether the removal is committed */
+/**
+ * Makes one attempt to remove this node from the cluster.
+ * @returns whether the removal is committed
+ */
 async function removalStep(client: AdministratorClient, name: string): Promise<boolean> {
   const isListed = async () => (await listMembers(client)).some((member) => member.name === name);
-  // The leader checks a change only when no other one is in progress.
+  // MEMBER CHECK shows whether a membership change is still in progress, because the leader checks a
+  // change only when none is.
   const refusal = await client.command(['MEMBER', 'CHECK', 'REMOVE', name]).then(
     () => null,
     (error: unknown) => error,

@@ -31,8 +31,8 @@ const PAUSE_MS = 500;
 type Owner = NodeOwner<StartedServer>;
 
 /**
- * Like `runNode`, for a node with an editable list of members. The owner may see two servers, one after
- * the other.
+ * Runs a node whose list of members is edited as the cluster grows. Unlike with `runNode`, the owner may
+ * see two servers, one after the other.
  * @param replaces the lost member whose place a new directory takes; null: none
  */
 export async function runListedNode(
@@ -63,7 +63,11 @@ export async function runListedNode(
   return await runNode({ ...serve, join }, startServer, owner);
 }
 
-/** @returns as `runNode`; or, after the node has stopped, members of the cluster that it must join */
+/**
+ * Runs a node's first start.
+ * @returns the same as `runNode`; or, if the node has stopped to join an existing cluster, members of
+ *   that cluster
+ */
 async function runFirstStart(
   serve: ServeSettings,
   owner: Owner,
@@ -89,7 +93,8 @@ async function runFirstStart(
     });
     return await Promise.race([owner.stops.first.then(() => isClean), found]);
   } catch (error) {
-    // The cluster was begun with this very list, and has since removed a member of this name.
+    // The cluster may have been founded with this very list, and have removed a member of this name
+    // since. The node then joins it as a new member.
     const isRemoved = error instanceof StartError && error.failure.code === 'removed';
     if (!isRemoved || !isUnused(serve.dataDirectory)) throw error;
     await (await started.promise).stop();
@@ -146,7 +151,7 @@ async function startMember(serve: ServeSettings): Promise<StartedServer> {
   });
 }
 
-/** Null if the node has no cluster yet, or doesn't answer. */
+/** Asks a node for the id of its cluster; null if it has no cluster yet, or doesn't answer. */
 async function clusterIdOf(
   node: MemberAddress,
   { transport }: StartedServer,

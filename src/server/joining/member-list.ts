@@ -9,14 +9,14 @@ export interface ListedMember {
   /** The member's id. It is never reused, even if the name is. */
   readonly id: number;
   readonly name: string;
-  /** `host:port@peerport` */
+  /** The member's address, as `host:port@peerport`. */
   readonly address: string;
-  /** `leaving`: it votes until the change that removes it is complete. */
+  /** The member's role. A `leaving` member votes until the change that removes it is complete. */
   readonly role: 'voter' | 'learner' | 'leaving';
 }
 
-/** The members, as the leader knows them now. Older builds don't know the word CURRENT. Throws as
- *  `Client.command` does. */
+/** The members, as the leader knows them now. Older builds don't know MEMBER LIST's option CURRENT.
+ *  Throws as `Client.command` does. */
 export async function listMembers(
   client: Pick<Client, 'command'>,
 ): Promise<readonly ListedMember[]> {
@@ -28,7 +28,8 @@ export async function listMembers(
   return membersIn(reply);
 }
 
-/** The members, as some node knows them. It may have been away while they changed. */
+/** The members, as any one node knows them. The list may be outdated if that node was down while they
+ *  changed. */
 export async function listKnownMembers(client: Client): Promise<readonly ListedMember[]> {
   return membersIn(await client.command(['MEMBER', 'LIST']));
 }

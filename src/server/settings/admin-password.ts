@@ -19,8 +19,8 @@ export const adminUserOption: OptionSpec = option(
   ADMINISTRATOR,
 );
 
-/** The variable with the password itself, for containers. There is no such flag, because flags are
- *  visible in the process list. */
+/** The environment variable that holds the administrator's password, for containers. There is no such
+ *  flag, because flags are visible in the process list. */
 const VARIABLE = 'DKVS_ADMIN_PASSWORD';
 
 export type Administrator = SecretLogin<Uint8Array>;

@@ -19,13 +19,13 @@ const MEMBERS_MAX = 7;
 /** The default peer port is this much higher than the client port, as in Redis Cluster. */
 export const PEER_PORT_OFFSET = 10_000;
 
-/** The inverse of `parseEndpoint`. */
+/** Formats an address as `host:port` or `host:port@peerport`, as `parseEndpoint` reads it. */
 export function formatEndpoint(endpoint: Endpoint): string {
   const { peerPort, port } = endpoint;
   return formatAddress(endpoint) + (peerPort === port + PEER_PORT_OFFSET ? '' : `@${peerPort}`);
 }
 
-/** Where clients reach the other members. */
+/** The client addresses of all members except the named one. */
 export const othersThan = (name: string, members: readonly MemberAddress[]): readonly string[] =>
   members.filter((member) => member.name !== name).map(formatAddress);
 
@@ -37,7 +37,7 @@ export function parseEndpoint(text: string): Endpoint {
   const at = text.lastIndexOf('@');
   const place = at < 0 ? text : text.slice(0, at);
   const address = parseAddress(place);
-  // Without brackets, the end of an IPv6 address could be taken for a port.
+  // An IPv6 address must be in brackets, or its end could be taken for a port.
   if (address?.host.includes(':') && !place.startsWith('[')) {
     throw usageError(
       `${JSON.stringify(text)} is not host:port`,

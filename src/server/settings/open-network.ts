@@ -36,11 +36,12 @@ export interface NewCluster {
   readonly isRestored: boolean;
 }
 
-/** A new cluster lacks some protection. Its hint has the commands for `dkvs serve`. */
+/** The error for a new cluster that lacks some protection. Its hint has the commands that start `dkvs
+ *  serve` securely. */
 export class OpenClusterError extends CliError {
   /** The steps that create the missing files and bring them to every machine. */
   readonly steps: readonly string[];
-  /** Those files, by the names of their settings. */
+  /** The files that the steps create, by the names of their settings. */
   readonly files: Readonly<Record<string, string>>;
 
   constructor(
@@ -57,8 +58,10 @@ export class OpenClusterError extends CliError {
 /** Where the printed commands keep the secrets of a new cluster. */
 const DIRECTORY = 'dkvs-secrets';
 
-/** A new cluster also needs TLS and an administrator.
- *  @throws CliError with the commands that set them up */
+/**
+ * Refuses to start a new cluster that other machines can reach, unless it has TLS and an administrator.
+ * @throws CliError with the commands that set them up
+ */
 export function refuseOpenCluster(cluster: NewCluster): void {
   const { endpoint, members, has, isRestored, settings } = cluster;
   const { authority, node } = certificateFiles(DIRECTORY);

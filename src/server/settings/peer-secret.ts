@@ -7,7 +7,8 @@ import type { Settings } from '../../host/settings/settings.ts';
 import { createSecret } from '../../host/tls/local-certificates.ts';
 import type { Log } from '../../platform/log.ts';
 
-/** A shorter secret could be guessed offline from one recorded handshake. */
+/** The minimum length of the peer secret. A shorter one could be guessed offline from one recorded
+ *  handshake. */
 const SECRET_BYTES_MIN = 16;
 const SECRET_BYTES_MAX = 4096;
 
@@ -23,9 +24,9 @@ export const peerSecretOptions: readonly OptionSpec[] = [
 ];
 
 export interface PeerSecrets {
-  /** Null: peers are not authenticated. */
+  /** The secret that all members share; null if peers are not authenticated. */
   readonly peerSecret: Uint8Array | null;
-  /** The secret before a change; null: only `peerSecret` is valid. */
+  /** The previous secret while the secret is being rotated; null if only `peerSecret` is valid. */
   readonly oldPeerSecret: Uint8Array | null;
 }
 
@@ -54,7 +55,7 @@ export function readPeerSecret(
 ): Uint8Array {
   let text: string;
   try {
-    // Latin-1, because a secret can have any bytes.
+    // The file is read as Latin-1, because a secret can have any bytes.
     text = readFileSync(file, 'latin1').trim();
   } catch (error) {
     throw unreadable(file, option, error as NodeJS.ErrnoException);

@@ -32,7 +32,7 @@ const MIB = 1024 * KIB;
 
 const FOLLOWER_MODES = ['redirect', 'proxy', 'sentinel'] as const satisfies readonly FollowerMode[];
 
-/** For `dkvs serve`, and for all nodes of `dkvs cluster`. */
+/** The option `--follower`, for `dkvs serve` and for all nodes of `dkvs cluster`. */
 export const followerOption: OptionSpec = option(
   `follower ${FOLLOWER_MODES.join('|')}`,
   'redirect clients to the leader, forward their commands, or forward and act as a Redis Sentinel',
@@ -112,7 +112,10 @@ export const serveOptions: readonly OptionSpec[] = [
 export const followerModeOf = (settings: Settings): FollowerMode =>
   settings.word(followerOption.name, FOLLOWER_MODES);
 
-/** @throws CliError */
+/**
+ * The master names that the node reports as a Sentinel.
+ * @throws CliError if one is invalid
+ */
 export function sentinelMastersOf(settings: Settings): readonly string[] {
   const text = settings.text(sentinelMastersOption.name);
   const names = [...new Set(listItems(text))];
@@ -126,7 +129,10 @@ export function sentinelMastersOf(settings: Settings): readonly string[] {
 export const readLevelOf = (settings: Settings): ReadLevel =>
   settings.word(readsOption.name, READ_LEVELS);
 
-/** @throws CliError for settings that are missing, invalid or contradictory. */
+/**
+ * Checks and collects the settings of `dkvs serve`.
+ * @throws CliError for settings that are missing, invalid or contradictory.
+ */
 export function serveSettings(settings: Settings, log: Log, env: Environment): ServeSettings {
   const join = joinSettings(settings);
   const members = join === null ? parseMembers(settings.text('cluster')) : [];
@@ -151,7 +157,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
   }
   const heartbeatMs = settings.duration('heartbeat', 1);
   const electionTimeoutMs = settings.duration('election-timeout', 2);
-  // raft/timing.ts asserts the same relation.
+  // The election timeout must be at least three heartbeats. raft/timing.ts asserts the same relation.
   if (electionTimeoutMs < 3 * heartbeatMs) {
     throw usageError(
       `an election timeout of ${electionTimeoutMs} ms is too short for heartbeats every ${heartbeatMs} ms`,
@@ -209,7 +215,7 @@ function memberNamed(name: string, members: readonly MemberAddress[]): MemberAdd
   );
 }
 
-/** Null if the node doesn't join a running cluster. */
+/** How the node joins a running cluster; null if it doesn't join one. */
 function joinSettings(settings: Settings): JoinSettings | null {
   if (!settings.has('join')) {
     const alone = ['address', 'replace'].find((option) => settings.has(option));
@@ -220,7 +226,8 @@ function joinSettings(settings: Settings): JoinSettings | null {
     );
   }
   if (settings.has('cluster')) {
-    // The command line overrides the environment and the configuration file.
+    // If both --join and --cluster are set, one on the command line overrides one from the environment or
+    // the configuration file.
     const isTyped = settings.isTyped('join');
     if (isTyped !== settings.isTyped('cluster')) return isTyped ? joinOf(settings) : null;
     throw usageError(
@@ -242,7 +249,10 @@ function joinOf(settings: Settings): JoinSettings {
   };
 }
 
-/** @throws CliError if a certificate is missing */
+/**
+ * The node's TLS files; null if TLS is off.
+ * @throws CliError if a certificate is missing
+ */
 function serverTlsOf(settings: Settings): ServerTlsFiles | null {
   const needsClientCertificate = settings.flag('tls-client-auth');
   const tls = tlsFilesOf(settings);

@@ -40,7 +40,8 @@ const notFound = (what: string, name: Uint8Array): ErrorReply =>
       .replace(/[\r\n]/g, ' ')}' not found`,
   );
 
-/** ACL DRYRUN username command [arg ...] */
+/** ACL DRYRUN username command [arg ...]: tells whether the user may run the command, without running
+ *  it. */
 export const dryRun: ConnectionHandler = (_connection, { machine }, args) => {
   const [, , name, ...command] = args as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
   const account = machine.users.find(byteString(name));
@@ -54,7 +55,7 @@ export const dryRun: ConnectionHandler = (_connection, { machine }, args) => {
   return refusal === null ? OK : bulk(reasonIn(refusal.text));
 };
 
-/** ACL CAT [category] */
+/** ACL CAT [category]: lists the categories of commands, or the commands in one category. */
 export const categories: ConnectionHandler = (_connection, { machine }, args) => {
   if (args.length === 2) return array(CATEGORIES.map(bulk));
   if (args.length > 3) return subcommandUsage(args);

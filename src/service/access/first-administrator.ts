@@ -13,7 +13,8 @@ import type { Turns } from '../../replica/turns.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { NodeOptions } from '../options.ts';
 
-/** The part of the leader's log that appends the administrator's entry. */
+/** The part of the leader's interface that is needed to append the entry that creates the
+ *  administrator. */
 interface Leader {
   readonly raft: Raft;
   propose(record: Uint8Array): unknown;
@@ -33,9 +34,11 @@ export class FirstAdministrator {
   private readonly turns: Turns;
   /** The SHA-256 of the password; null: this node creates no user. */
   private readonly secret: Uint8Array | null;
-  /** There is nothing left to do: the cluster isn't new, or this node has no password. */
+  /** Whether this node has no administrator to create, because the cluster isn't new or the node was
+   *  given no password. */
   private isOver: boolean;
-  /** A command in the log that this node hasn't applied since its start; index 0: there is none. */
+  /** The first command that was in the log at the start, and that this node hasn't applied since. Its
+   *  index is 0 if there is none. */
   private readonly recovered: { readonly index: Index; readonly term: Term };
   private raft: Raft | null = null;
   /** The password's hash; null before hashing has started, and empty while it runs. */
@@ -48,7 +51,8 @@ export class FirstAdministrator {
     this.machine = machine;
     this.turns = turns;
     this.secret = password === null ? null : sha256(password);
-    // Nodes that join a running cluster, or come from a backup, know its id from the beginning.
+    // Only a founding member creates the administrator. Nodes that join a running cluster, or come from a
+    // backup, are recognized by knowing the cluster's id from the beginning.
     const first = decodeConfiguration(state.membersImage);
     const isFirstMember = first !== null && !isKnown(first.clusterId);
     this.isOver = password === null || !isFirstMember || recovered.snapshot !== null;
@@ -90,7 +94,7 @@ export class FirstAdministrator {
     this.options.log({ level: 'info', event: 'first-administrator', message, fields: {} });
   }
 
-  /** Called in every turn. */
+  /** Creates the administrator once this node leads a new cluster. Called in every turn. */
   run(leader: Leader): void {
     const { raft } = leader;
     this.raft = raft;

@@ -23,13 +23,14 @@ export const isFree = ({ name }: CommandSpec): boolean => FREE.has(name);
 export class Identity {
   /** The connection is that of a follower, which forwards the commands of its users. */
   isMember = false;
-  /** The nonce that the client has to answer (protocol/forwarding.ts). */
+  /** The nonce that a follower has to answer to prove that it is a member (protocol/forwarding.ts). */
   challenge: Uint8Array | null = null;
   private readonly machine: StateMachine;
   private readonly firstAdministrator: FirstAdministrator;
   /** The account as it was at the login; null: there was no login, so the user is `default`. */
   private login: Account | null = null;
-  /** The account as it was when `Users.changes` was `seen`; null: the client has to log in. */
+  /** The cached account, which is valid while `Users.changes` equals `seen`; null if the client has to
+   *  log in. */
   private current: Account | null = null;
   private seen = -1;
 

@@ -13,7 +13,8 @@ import type { FirstAdministrator } from './first-administrator.ts';
 
 /** After a wrong password, the next one from the same host waits for this time. */
 const WRONG_MS = 250;
-/** The longest wait for this node to catch up on the users before it refuses a login. */
+/** The longest time that a login waits for this node to apply recent changes of users, before it is
+ *  refused. */
 const USERS_MS = 1000;
 const tooEarly = tryAgain('the first user of this cluster is being created');
 const usersUnknown = tryAgain('this node is behind, and may not know the user yet');
@@ -32,7 +33,7 @@ interface Login {
   result: Account | null | undefined;
   /** When the password was found to be wrong. */
   refusedMs: number;
-  /** `Users.changes` when the password was checked. */
+  /** The value of `Users.changes` when the password was checked, to detect later changes of users. */
   usersChanges: number;
 }
 
@@ -71,7 +72,10 @@ export class Logins {
     this.wake = wake;
   }
 
-  /** @param onRight called with the user if the password is right. Returns the reply. */
+  /**
+   * Checks a user's password.
+   * @param onRight called with the user if the password is right. Returns the reply.
+   */
   logIn(
     host: string,
     name: string,
@@ -170,7 +174,7 @@ export class Logins {
     }
   }
 
-  /** The user, if the password was found to be right since the login arrived. */
+  /** The user's account if the password is in the cache of verified passwords; otherwise null. */
   private recognized({ name, secret }: Login): Account | null {
     const account = this.machine.users.find(name);
     if (account?.rights.user.isOn !== true) return null;
@@ -179,7 +183,8 @@ export class Logins {
     return isKnown ? account : null;
   }
 
-  /** When the next password of this host can be checked; Infinity while another one is. */
+  /** When the next password from this host can be checked; Infinity while another password is being
+   *  checked. */
   private readyAtMs(host: string): number {
     return this.isBusy ? Number.POSITIVE_INFINITY : (this.hosts.get(host)?.readyAtMs ?? 0);
   }

@@ -6,10 +6,11 @@ import type { LogLine } from '../../platform/log.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import type { ServiceContext } from '../service-context.ts';
 
-/** From this level on, INFO is in @dangerous, and COMMAND, WAIT and others are in @connection. */
+/** From this feature level on, INFO is in the ACL category @dangerous, and COMMAND, WAIT and others are
+ *  in @connection. */
 const LEVEL: FeatureLevel = 7;
 const LOOK_MS = 1000;
-/** A cluster can have thousands of users with the same rules. */
+/** The most users that the warning names. A cluster can have thousands of users with the same rules. */
 const NAMED_USERS_MAX = 20;
 
 /**
@@ -46,7 +47,7 @@ export class LostPermissionsNotice {
   }
 }
 
-/** Null if no user loses a command. */
+/** The warning about the users that lose commands; null if no user does. */
 export function lostPermissions(accounts: readonly Account[]): LogLine | null {
   const lostByRules = new Map<string, readonly string[]>();
   const affected = accounts.flatMap(({ name, rights: { user } }) => {

@@ -34,7 +34,8 @@ export class OpenClusterNotice {
     this.timer = clock.timer(clock.now() + PAUSE_MS, () => this.check());
   }
 
-  /** A new cluster with an older build, or without all of its members, can't have users yet. */
+  /** Logs the members that keep a new cluster from creating its first user, because they are missing or
+   *  have an older build. */
   private reportBlockers(): void {
     const { options, view } = this.context;
     const names = view.levelBlockers(LEVEL_WITH.users).map(({ member }) => member.name);

@@ -28,7 +28,7 @@ import { nameError } from './setup-commands.ts';
 /** CLIENT LIST looks at this many clients in one turn. Each takes some microseconds. */
 const CLIENTS_PER_TURN = 500;
 
-/** As in Valkey, unknown capabilities are ignored. */
+/** CLIENT CAPA: records what the client supports. As in Valkey, unknown capabilities are ignored. */
 export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _services, args) => {
   for (const word of args.slice(2)) {
     if (isWord(word, 'redirect')) connection.capabilities.redirect = true;
@@ -93,9 +93,9 @@ export const reply: ConnectionHandler<never, ConnectedClient> = ({ output }, _se
 };
 
 /**
- * CLIENT TRACKING ON promises to report when a key changes that the client has read. With OPTIN
- * that holds only for keys that it asks for with CLIENT CACHING YES. Since that is always rejected,
- * the promise is kept without tracking anything.
+ * CLIENT TRACKING ON promises to report when a key that the client has read changes. With OPTIN, that
+ * holds only for keys that the client names with CLIENT CACHING YES. DKVS accepts only OPTIN and always
+ * rejects CLIENT CACHING YES, so it keeps the promise without tracking anything.
  */
 export const tracking: ConnectionHandler = ({ profile }, _services, args) => {
   const on = isWord(args[2]!, 'on');
@@ -116,7 +116,8 @@ export const list: ConnectionHandler<'address' | 'connections'> = (_connection, 
   const filter = listFilter(args);
   if ('kind' in filter) return filter;
   const rest = services.connections[Symbol.iterator]();
-  /** One text for each slice, so that joining them at the end is only a copy. */
+  /** Each turn's clients are joined into one text at once, so that building the final reply is only a
+   *  copy. */
   const slices: string[] = [];
   return inSlices(() => {
     const lines: string[] = [];

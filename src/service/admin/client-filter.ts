@@ -18,15 +18,15 @@ import type { ListedClient, Services } from '../clients/client.ts';
 export interface ClientFilter {
   /** The ids of the selected clients; null selects any. */
   ids: ReadonlySet<number> | null;
-  /** A client with subscriptions is of the type `pubsub`. No client is of type `other`, because peers use
-   *  another port. */
+  /** The type of the selected clients. A client with subscriptions has the type `pubsub`. No client has
+   *  the type `other`, because peers use another port. */
   type: 'any' | 'normal' | 'pubsub' | 'other';
   user: string | null;
   address: string | null;
   localAddress: string | null;
   /** The least number of seconds since the client connected. */
   ageMin: number;
-  /** CLIENT KILL doesn't close the connection that sends it. */
+  /** Whether CLIENT KILL spares the connection that sends it. */
   skipMe: boolean;
 }
 
@@ -55,7 +55,7 @@ export function fits(
   return services.now() - client.connectedMs >= filter.ageMin * 1000;
 }
 
-/** CLIENT LIST [TYPE type] | [ID id …] */
+/** Parses the arguments of CLIENT LIST [TYPE type] | [ID id …]. */
 export function listFilter(args: readonly Uint8Array[]): ClientFilter | ErrorReply {
   const filter = anyClient();
   if (args.length === 2) return filter;
@@ -73,8 +73,8 @@ export function listFilter(args: readonly Uint8Array[]): ClientFilter | ErrorRep
   return filter;
 }
 
-/** CLIENT KILL ip:port | option value …; the old form, `ip:port`, may close the caller's own
- *  connection. */
+/** Parses the arguments of CLIENT KILL ip:port | option value …. The old form, `ip:port`, may close the
+ *  caller's own connection. */
 export function killFilter(
   args: readonly Uint8Array[],
   services: Services,

@@ -76,7 +76,8 @@ export function clusterInfo(view: NodeView): Reply {
   return verbatim(`${lines.join('\r\n')}\r\n`);
 }
 
-/** 40 hexadecimal digits, as in Redis Cluster: the id of the cluster and that of the member. */
+/** A member's node id, of 40 hexadecimal digits as in Redis Cluster. It joins the ids of the cluster and
+ *  the member. */
 export function nodeName(view: NodeView, member: Member): string {
   return view.clusterId + member.id.toString(16).padStart(8, '0');
 }
@@ -89,10 +90,11 @@ const ownerOf = (view: NodeView): Member => view.leader ?? view.self;
 
 const isOwner = (view: NodeView, { id }: Member): boolean => id === ownerOf(view).id;
 
-/** The owner comes first, because clients take the first node of a slot range for its primary. */
+/** The members, with the owner of the slots first, because clients take the first node of a slot range
+ *  for its primary. */
 function inOrder(view: NodeView): readonly Member[] {
   const members = [ownerOf(view), ...view.members.filter((member) => !isOwner(view, member))];
-  // This node knows its own address, even before the log has it.
+  // This node reports its own current address, which may be newer than the one in the log.
   return members.map((member) => {
     if (member.id !== view.self.id) return member;
     const { host, port, peerPort } = view.place;

@@ -9,7 +9,8 @@ import type { ConnectionHandler } from '../clients/client.ts';
 import { nobodyToName } from '../requests/refusals.ts';
 import * as view from './cluster-details.ts';
 
-// CLUSTER …: to clients of Redis Cluster, this is one shard with all slots.
+// The subcommands of CLUSTER. They present the cluster to Redis Cluster clients as one shard with all
+// slots.
 
 export const info: ConnectionHandler = (_connection, services) => view.clusterInfo(services.view);
 export const nodes: ConnectionHandler<'router'> = whoLeads(view.clusterNodes);
@@ -45,13 +46,14 @@ export const myId: ConnectionHandler = (_connection, services) =>
 export const slotOfKey: ConnectionHandler = (_connection, _services, args) =>
   integer(keySlot(args[2]!));
 
-/** The keys counted in one turn. Hashing one takes less than a microsecond. */
+/** How many keys CLUSTER COUNTKEYSINSLOT examines in one turn. Hashing one takes less than a
+ *  microsecond. */
 const KEYS_PER_TURN = 4096;
 
 /**
- * Slots are computed from keys and not stored, so every key has to be looked at. That takes several
- * turns. A key that exists from the beginning to the end is counted once; one that is added or
- * removed in the meantime may be counted or not.
+ * CLUSTER COUNTKEYSINSLOT. Slots are computed from keys and not stored, so every key has to be looked at,
+ * which takes several turns. A key that exists from the beginning to the end is counted once; one that is
+ * added or removed in the meantime may be counted or not.
  */
 export const countKeysInSlot: ConnectionHandler = (_connection, services, args) => {
   const slot = parseInt64(byteString(args[2]!));

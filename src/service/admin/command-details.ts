@@ -6,9 +6,9 @@ import { type Argument, argumentsOf } from '../../protocol/commands/syntax.ts';
 /** A command as Redis describes it: for clients (COMMAND INFO) and for the hints of redis-cli
  *  (COMMAND DOCS). Everything is derived from the definitions of the commands. */
 export interface CommandEntry {
-  /** In lower case: "get", "client", "client|list". */
+  /** The command's name in lower case, such as "get", "client" or "client|list". */
   readonly name: string;
-  /** Null if a subcommand has to follow. */
+  /** The command's definition; null if a subcommand has to follow. */
   readonly spec: CommandSpec | null;
   readonly subcommands: readonly CommandEntry[];
 }
@@ -38,7 +38,10 @@ const byName: ReadonlyMap<string, CommandEntry> = new Map(
   entries.flatMap((entry) => [entry, ...entry.subcommands]).map((entry) => [entry.name, entry]),
 );
 
-/** @param name in any case, a subcommand as "client|list" */
+/**
+ * Finds a command by its name.
+ * @param name in any case, a subcommand as "client|list"
+ */
 export const findEntry = (name: string): CommandEntry | undefined => byName.get(name.toLowerCase());
 
 /** All names, each command before its subcommands. */
@@ -66,10 +69,8 @@ export function infoOf(entry: CommandEntry | undefined): Reply {
   ]);
 }
 
-/**
- * The flags of a command. Any node runs connection commands at any time, as Redis's `loading` and
- * `stale` say.
- */
+/** The flags of a command. Connection commands get Redis's flags `loading` and `stale`, because any node
+ *  runs them at any time. */
 function flagsOf(spec: CommandSpec | null): readonly string[] {
   if (spec === null) return [];
   return spec.where === 'connection' ? [...spec.flags, 'loading', 'stale'] : spec.flags;

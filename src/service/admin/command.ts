@@ -16,7 +16,8 @@ import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
 /** The subcommands of COMMAND, which describe the commands of this server. */
 
-/** Created with the first request, and kept, because clients request them for every connection. */
+/** The replies that describe all commands. They are built on first use and cached, because clients
+ *  request them on every connection. */
 let allInfo: Reply | null = null;
 let allDocs: Reply | null = null;
 
@@ -39,7 +40,7 @@ export const docs: ConnectionHandler = (_connection, _service, args) => {
   return map(asked.flatMap((entry) => (entry === undefined ? [] : [docsOf(entry)])));
 };
 
-/** COMMAND GETKEYS command [arg ...] */
+/** COMMAND GETKEYS command [arg ...]: returns the keys among the arguments of a command. */
 export const getKeys: ConnectionHandler = (_connection, _service, args) => {
   const words = args.slice(2);
   const [word, second] = words as [Uint8Array, Uint8Array?];
@@ -54,7 +55,8 @@ export const getKeys: ConnectionHandler = (_connection, _service, args) => {
   return array(places.map((place) => bulk(byteString(words[place]!))));
 };
 
-/** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern] */
+/** COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]: returns the names of
+ *  commands. */
 export const list: ConnectionHandler = (_connection, _service, args) => {
   if (args.length === 2) return names(() => true);
   if (args.length !== 5 || !isWord(args[2]!, 'filterby')) return syntaxError;

@@ -24,13 +24,14 @@ export interface AppendedChange {
   readonly configuration: Configuration;
 }
 
-/** Returns the next configuration, the same one if it has the change already, or why it is refused. */
+/** A membership change, as a function of the current configuration. It returns the next configuration,
+ *  the same one if the change is already made, or why the change is refused. */
 export type Plan = (configuration: Configuration) => Configuration | ErrorReply;
 
 /** An entry of MEMBER LIST. */
 export interface MemberState {
   readonly member: Member;
-  /** `leaving`: only in the configuration before the change that is in progress. */
+  /** The member's role. A `leaving` member is being removed by the change that is in progress. */
   readonly role: 'voter' | 'learner' | 'leaving';
 }
 
@@ -60,7 +61,10 @@ export class Members {
     });
   }
 
-  /** @param replaces the name of the member whose place it takes; null: none */
+  /**
+   * Plans the addition of a member.
+   * @param replaces the name of the member whose place it takes; null: none
+   */
   add(added: NewMember, replaces: string | null): Plan {
     return (configuration) => {
       const taken = configuration.members.find(({ name }) => name === added.name);
@@ -69,7 +73,8 @@ export class Members {
       }
       const refusal = addressError(configuration, added);
       if (refusal !== null) return refusal;
-      // This is a retry after a lost reply if the new member is as requested and has never started.
+      // The request counts as a retry after a lost reply if a member with this name exists as requested,
+      // and has never started.
       const isRepeated = taken !== undefined && isAsAsked(configuration, taken, added, replaces);
       if (isRepeated && this.isUnheard(taken.id)) return configuration;
       // A member that lost its data directory before it could vote has no Raft state that others rely on,
@@ -142,7 +147,10 @@ export class Members {
     };
   }
 
-  /** @param name of the next leader; null: any voter */
+  /**
+   * Starts a leadership transfer.
+   * @param name of the next leader; null: any voter
+   */
   transfer(name: string | null, nowMs: number): ErrorReply | null {
     const { log, members } = this.view;
     const { growth, raft } = log!;

@@ -26,7 +26,8 @@ const COMMIT_MS = 5000;
 const TRANSFER_MS = 1500;
 const PEER_PORT_OFFSET = 10_000;
 const NAME = /^[\w.-]{1,64}$/;
-/** The host has at most 255 characters, as in DNS, so a configuration always fits into a log entry. */
+/** Matches a member's address. The host has at most 255 characters, as in DNS, so a configuration always
+ *  fits into a log entry. */
 const ADDRESS = /^(\[[\da-fA-F:.%]{1,255}\]|[^\s:@,/[\]]{1,255}):(\d{1,5})(?:@(\d{1,5}))?$/;
 
 const badName = error(
@@ -34,7 +35,7 @@ const badName = error(
 );
 const badAddress = error('ERR an address is host:port or host:port@peerport');
 
-/** For how long a leader waits until a majority confirms that it leads. */
+/** The longest time that a leader waits for a majority to confirm that it still leads. */
 const CONFIRM_MS = 1000;
 
 export const list: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
@@ -100,7 +101,7 @@ export const check: ConnectionHandler<'members' | 'router'> = (connection, servi
   return isReady ? OK : needsUpgrade(`member ${wanted.action}`, LEVEL_WITH.memberChanges, view);
 };
 
-/** A change that was asked for. */
+/** A membership change that a client has requested. */
 interface Change {
   readonly action: string;
   /** The name of the member that joins, moves or leaves. */
@@ -110,7 +111,10 @@ interface Change {
   readonly plan: Plan;
 }
 
-/** @param args `REMOVE name`, `MOVE name address`, or `ADD name address [REPLACE member]` */
+/**
+ * Parses a membership change.
+ * @param args `REMOVE name`, `MOVE name address`, or `ADD name address [REPLACE member]`
+ */
 function changeOf(members: Members, args: readonly Uint8Array[]): Change | ErrorReply {
   const [verb, name, address, ...rest] = args;
   const action = byteString(verb!).toLowerCase();
@@ -179,7 +183,8 @@ function committing(
  */
 function removing(services: Services<'members'>, change: Change, untilMs: number): AwaitedReply {
   const askedMs = services.now();
-  // By that deadline, the leader knows which members are silent, and refuses the change itself.
+  // The wait ends when unresponsive members count as silent. The leader's usual check then refuses the
+  // change if too few members are left.
   return new AwaitedReply(askedMs + SILENT_AFTER_MS, (nowMs, isLate) => {
     if (services.view.role !== 'leader') return tryAgain('the leader has changed');
     const isHeard = services.members.respondWithout(change.name, nowMs - askedMs);

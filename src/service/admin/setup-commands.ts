@@ -48,7 +48,8 @@ export const quit: ConnectionHandler<never, ConnectedClient> = (connection) => {
   return OK;
 };
 
-/** Cluster clients send these while slots move between nodes, which never happens here. */
+/** Cluster clients send ASKING while slots move between nodes. That never happens here, so it has no
+ *  effect. */
 export const asking: ConnectionHandler = () => OK;
 
 export const readonly: ConnectionHandler = ({ profile }) => {
@@ -99,8 +100,9 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
   if (args.length > 3) return syntaxError;
   const { users } = services.machine;
   if (args.length === 2 && users.default.rights.user.needsNoPassword) {
-    // After a restart, the password may be in a part of the log that isn't applied yet. Sentinel clients
-    // log in at every node, and would exit after the error.
+    // A node that has just restarted may not have applied the entry with the password yet. In Sentinel
+    // mode it reports that it is catching up, because Sentinel clients log in at every node, and would
+    // exit after "no password is set".
     const { sentinel, view } = services;
     return sentinel !== null && view.stateAgeMs === null ? catchingUp(view) : noPassword;
   }
@@ -149,13 +151,13 @@ const greeting = (connection: ConnectedClient, services: Services): Reply =>
   ]);
 
 interface HelloOptions {
-  /** The user after AUTH; null if HELLO has none. */
+  /** The user name in HELLO's AUTH option; null if that option is missing. */
   user: string | null;
   password: Uint8Array;
   name: string | null;
 }
 
-/** [AUTH username password] [SETNAME clientname], in any order. */
+/** Parses the options of HELLO: [AUTH username password] [SETNAME clientname], in any order. */
 function helloOptions(args: readonly Uint8Array[]): HelloOptions | ErrorReply {
   const options: HelloOptions = { user: null, password: EMPTY_BYTES, name: null };
   for (let i = 2; i < args.length; i++) {
@@ -176,7 +178,8 @@ function helloOptions(args: readonly Uint8Array[]): HelloOptions | ErrorReply {
   return options;
 }
 
-/** Names appear in the lines of CLIENT LIST, so they may contain only visible characters. */
+/** Checks a client's name. Names appear in the lines of CLIENT LIST, so they may contain only visible
+ *  characters. */
 export function nameError(name: Uint8Array, notVisible: ErrorReply): ErrorReply | null {
   if (name.length > CLIENT_TEXT_MAX) return tooLong('name', name.length, CLIENT_TEXT_MAX);
   return name.every((byte) => byte >= 0x21 && byte <= 0x7e) ? null : notVisible;

@@ -13,10 +13,9 @@ import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 import { ELSEWHERE } from '../requests/request.ts';
 
 /**
- * WAIT numreplicas timeout: the number of *other* members that are known to have on disk everything
- * that this connection has had appended on this node. A write is acknowledged once a majority has
- * it. So with three members, the reply is at least 1 at once, and waiting for more means waiting
- * for the slowest.
+ * WAIT numreplicas timeout: returns how many *other* members are known to have all of this connection's
+ * writes on disk. A write is acknowledged once a majority has it. So with three members, the reply is at
+ * least 1 at once, and waiting for more means waiting for the slowest.
  */
 export const wait: ConnectionHandler<never, RequestingClient> = (connection, services, args) => {
   if (services.view.role !== 'leader') return waitOnReplica;
@@ -27,7 +26,8 @@ export const wait: ConnectionHandler<never, RequestingClient> = (connection, ser
   if (timeoutMs < 0) return negativeTimeout;
   const nowMs = services.now();
   const untilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : nowMs + Number(timeoutMs);
-  // The index of a forwarded command is not known here. It was committed, so it is in this log.
+  // The index of a forwarded command is not known here. The command was committed, so this node's last
+  // index covers it.
   const index = connection.lastIndex < ELSEWHERE ? connection.lastIndex : services.view.lastIndex;
   const waiting = new AwaitedReply(
     untilMs,

@@ -15,7 +15,7 @@ import { ELSEWHERE } from '../requests/request.ts';
 
 // The commands that `dkvs backup` sends (docs/internals/snapshots.md).
 
-/** BACKUP BEGIN [AFTER index] */
+/** BACKUP BEGIN [AFTER index]: reserves a snapshot for this connection to read. */
 export const begin: ConnectionHandler<'backups'> = (connection, services, args) => {
   let after: Index | null = null;
   if (args.length > 2) {
@@ -27,7 +27,7 @@ export const begin: ConnectionHandler<'backups'> = (connection, services, args) 
   return services.backups.begin(connection, after, services.now());
 };
 
-/** BACKUP READ snapshot-id offset */
+/** BACKUP READ snapshot-id offset: returns the next bytes of the snapshot file. */
 export const read: ConnectionHandler<'backups'> = (connection, services, args) => {
   const id = wholeNumber(args[2]!);
   if (id === null) return badSnapshotId;
@@ -36,7 +36,7 @@ export const read: ConnectionHandler<'backups'> = (connection, services, args) =
   return services.backups.read(connection, id, offset, services.now());
 };
 
-/** BACKUP END snapshot-id */
+/** BACKUP END snapshot-id: releases the snapshot. */
 export const end: ConnectionHandler<'backups'> = (connection, services, args) => {
   const id = wholeNumber(args[2]!);
   return id === null ? badSnapshotId : services.backups.end(connection, id);
@@ -50,7 +50,7 @@ export const end: ConnectionHandler<'backups'> = (connection, services, args) =>
 export const point: ConnectionHandler<never, RequestingClient> = ({ lastIndex }) =>
   lastIndex === ELSEWHERE ? pointElsewhere : integer(lastIndex);
 
-/** Null if the value is not an integer from 0 to 2^53 - 1. */
+/** Parses an argument as an integer from 0 to 2^53 - 1; null if it isn't one. */
 function wholeNumber(arg: Uint8Array): number | null {
   const value = parseInt64(byteString(arg));
   return typeof value === 'number' && value >= 0 && Number.isSafeInteger(value) ? value : null;

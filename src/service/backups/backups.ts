@@ -60,7 +60,10 @@ export class Backups {
     }
   }
 
-  /** @param after the entry that the backup must cover; null: the last one applied on this node */
+  /**
+   * Reserves a snapshot for a backup.
+   * @param after the entry that the backup must cover; null: the last one applied on this node
+   */
   begin(owner: object, after: Index | null, nowMs: number): Reply | Deferred {
     const { files, view } = this;
     const snapshots = view.log?.snapshots ?? null;

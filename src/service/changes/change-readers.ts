@@ -11,7 +11,7 @@ export class ChangeReaders {
   private readonly machine: StateMachine;
   /** The commands that have work to do in the next turn. */
   private readonly ready = new Queue<ChangeWait>();
-  /** The commands that have searched all revisions before `next`, and wait for a change. */
+  /** The CHANGES commands that have searched the whole history so far, and wait for a new change. */
   private readonly waiting = new PrefixTree<ChangeWait>();
   private next = 0;
   /** No waiting command times out before this time. */
@@ -39,7 +39,7 @@ export class ChangeReaders {
     this.earliestMs = Math.min(this.earliestMs, wait.wakeAtMs);
   }
 
-  /** Moves a waiting command to those that run in the next turn. */
+  /** Schedules a waiting CHANGES command to run in the next turn. */
   wake(wait: ChangeWait): void {
     if (!this.waiting.delete(wait)) return;
     wait.from = Math.max(wait.from, this.next);

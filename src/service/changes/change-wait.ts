@@ -7,17 +7,17 @@ import { notLoggedIn, tooOldRevision } from '../../protocol/errors.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import type { ChangeReaders } from './change-readers.ts';
 
-/** A reply takes no further revision once it has reached this size. */
+/** Once a CHANGES reply has reached this size, no further revision is added to it. */
 const REPLY_BYTES_MAX = 1024 * 1024;
-/** The part of the history that is searched at once: with the shortest keys and values, this takes a
- *  millisecond. */
+/** How many bytes of the change history are searched in one slice. With the shortest keys and values,
+ *  that takes a millisecond. */
 export const SLICE_BYTES = 256 * 1024;
 /** The size of a reply, and of each change in it, without keys and values. */
 const OVERHEAD_BYTES = 64;
 
-/** The client that waits. */
+/** The client connection that waits for the reply to CHANGES. */
 interface Reader {
-  /** The permissions of its user; null: it has to log in. */
+  /** The permissions of the client's user; null if the client has to log in. */
   readonly rights: Rights | null;
   /** Continues the client's deferred reply. @returns true if it was written, or the client is gone */
   proceed(nowMs: number): boolean;
@@ -33,7 +33,7 @@ export class ChangeWait implements Deferred {
   /** Everything before this revision has been searched. */
   from: number;
   countMax = 1;
-  /** When the wait ends without a change; -Infinity: it doesn't wait. */
+  /** When the command stops waiting for a change; -Infinity if it doesn't block. */
   wakeAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the search has reached the end of this node's history. */
   isAtEnd = false;

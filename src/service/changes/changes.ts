@@ -18,7 +18,8 @@ import { ChangeWait } from './change-wait.ts';
 /** The most changes in one reply. Each takes about a microsecond. */
 const COUNT_MAX = 4096;
 
-/** CHANGES prefix FROM <revision | NOW> [COUNT count] [BLOCK ms] */
+/** CHANGES prefix FROM <revision | NOW> [COUNT count] [BLOCK ms]: returns the changes of keys with this
+ *  prefix. */
 export const changes: ConnectionHandler<'changeReaders', RequestingClient> = (
   connection,
   services,
@@ -53,7 +54,7 @@ export const changes: ConnectionHandler<'changeReaders', RequestingClient> = (
   if (machine.featureLevel < LEVEL_WITH.changeFeed || (isNow && view.isLoading)) {
     return notReady(services);
   }
-  // No change has revision 0.
+  // The search starts at revision 1 or later, because no change has revision 0.
   const wait = new ChangeWait(
     connection,
     services.changeReaders,

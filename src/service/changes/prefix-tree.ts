@@ -30,7 +30,10 @@ export class PrefixTree<T extends Prefixed> {
     node.items.add(item);
   }
 
-  /** @returns false if it isn't there */
+  /**
+   * Removes an item.
+   * @returns false if it isn't in the tree
+   */
   delete(item: T): boolean {
     const path = [this.root];
     for (const byte of item.prefix.subarray(0, DEPTH_MAX)) {
@@ -48,7 +51,8 @@ export class PrefixTree<T extends Prefixed> {
     return true;
   }
 
-  /** Visits the items for the key in `bytes`. The visitor may delete them. */
+  /** Visits the items whose prefix matches the key in bytes[keyFrom, keyTo). The visitor may delete
+   *  them. */
   visit(bytes: Uint8Array, keyFrom: number, keyTo: number, visitor: (item: T) => void): void {
     let node: Node<T> | undefined = this.root;
     for (let at = keyFrom; node !== undefined; at++) {

@@ -2,30 +2,31 @@ import type { ErrorReply, Reply } from '../../base/reply.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 
 /**
- * Returns the reply, null to be asked again in the next turn, or what has to be awaited next.
- * @param isLate the time is up: null isn't possible any more
+ * Checks whether an awaited reply is ready. Returns the reply, another deferred reply to await next, or
+ * null to be called again in the next turn.
+ * @param isLate whether the wait has timed out; the check must not return null then
  */
 type Check = (nowMs: number, isLate: boolean) => Reply | Deferred | null;
 
 interface WaitOptions {
   /**
-   * The wait can end early: by CLIENT UNBLOCK, in a transaction, or because the client sends nothing
-   * more. Otherwise it goes on, so that a command from a pipe is answered with its result.
-   * Default: false.
+   * Whether the wait can end early: by CLIENT UNBLOCK, in a transaction, or because the client has closed
+   * its side. Otherwise the wait continues, so that a command from a pipe still gets its result. Default:
+   * false.
    */
   readonly isBlocking?: boolean;
   /** Called if the connection closes during the wait. */
   readonly onAbandon?: () => void;
 }
 
-/** A reply that waits for something, for a limited time. */
+/** A deferred reply that is polled until a condition holds, or until a timeout. */
 export class AwaitedReply implements Deferred {
   readonly isBlocking: boolean;
   private readonly untilMs: () => number;
   private readonly check: Check;
   private readonly onAbandon: () => void;
   private hasEnded = false;
-  /** The reply if the wait has ended early; null: that of `check`. */
+  /** The error to reply with because the wait was ended early; null if `check` provides the reply. */
   private instead: ErrorReply | null = null;
   /** The deferred reply that `check` has returned to be awaited next. */
   private next: Deferred | null = null;

@@ -24,7 +24,10 @@ const mustNoticeEnd = (deferred: Deferred | null): boolean =>
   deferred.wakeAtMs === Number.POSITIVE_INFINITY &&
   deferred.isFirstTry !== true;
 
-/** Whether the wait has to end with `tooMuchInput`. @param unread the bytes that arrived after it */
+/**
+ * Whether the client has sent so much during a blocking command that the wait must end with an error.
+ * @param unread the bytes that arrived after the command
+ */
 export const hasTooMuchInput = (deferred: Deferred | null, unread: number): boolean =>
   unread > END_WAIT_BYTES && mustNoticeEnd(deferred);
 

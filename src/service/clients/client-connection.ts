@@ -37,7 +37,8 @@ import { ReplyQueue } from './reply-queue.ts';
 const ARGUMENTS_PER_COMMAND = 16;
 /** A connection that uses less memory than this isn't counted against the limit of all clients. */
 const CHARGED_BYTES_MIN = 4096;
-/** A connection that a follower's clients share (`nowait`) never drops a reply of up to this size. */
+/** On a connection that a follower's clients share (`nowait`), a reply of up to this size is never
+ *  dropped for lack of buffer space. */
 const SHORT_REPLY_BYTES = 4096;
 const noRoomForReply = unknownOutcome('too many long replies were on their way to another node');
 
@@ -47,7 +48,7 @@ const noRoomForReply = unknownOutcome('too many long replies were on their way t
  * or has too many commands pending.
  */
 export class ClientConnection implements StreamHandlers, ListedClient, RequestingClient {
-  // What the client's commands have set up (client.ts).
+  // The state that the client's commands have set up, such as its login (client.ts).
   readonly identity: Identity;
   readonly profile: ClientProfile = newProfile();
   readonly capabilities: Capabilities = {
@@ -60,7 +61,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   readonly transaction = new Transaction();
   readonly subscribed = new Subscribed();
 
-  // What CLIENT LIST shows.
+  // The facts about the connection that CLIENT LIST shows.
   readonly id: number;
   readonly remote: Address;
   readonly connectedMs: number;
@@ -90,7 +91,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private flushing = false;
   private waitingForTurn = false;
   private hasSpoken = false;
-  /** A reply was left out (`hangUp`), so no later one may follow. */
+  /** Whether the connection is ending in place of an error reply. No later reply may be sent, because it
+   *  would be taken for the missing one. */
   private hasHungUp = false;
 
   constructor(stream: Stream, clients: Clients, id: number, remote: Address) {
@@ -113,7 +115,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return this.identity.rights;
   }
 
-  /** The version of the replies from the next one on. */
+  /** The RESP version in which the next replies are written. */
   get protocol(): ProtocolVersion {
     return this.output.writer.protocol;
   }
@@ -167,7 +169,10 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.flushLater();
   }
 
-  /** Ends its wait. @returns false if it wasn't waiting */
+  /**
+   * Ends the wait of the client's blocking command.
+   * @returns false if it wasn't waiting
+   */
   unblock(withError: boolean): boolean {
     if (this.deferred?.isBlocking !== true) return false;
     this.endWait(withError ? unblockedByClient : undefined);
@@ -230,7 +235,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.finish();
   }
 
-  /** The reply to a request for which this node knows of no leader. */
+  /** The reply to a request while this node knows of no leader: a redirect to another voter if that may
+   *  help, or else the refusal. */
   detourOf(request: Request, refusal: ErrorReply): ErrorReply {
     if (request.route === 'proxy' || this.isFatal(refusal)) return refusal;
     return this.detour.replyTo(request, refusal, this.clients.now(), this.activeMs);
@@ -247,7 +253,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     } else if (this.replies.isNext(request)) this.writeReady();
   }
 
-  /** Whether this client must not get the error (sentinel/sentinel.ts). */
+  /** Whether this error would make a Sentinel client exit, so that the connection must be closed instead
+   *  (sentinel/sentinel.ts). */
   private isFatal(reply: ErrorReply): boolean {
     return !this.capabilities.redirect && this.clients.sentinel?.endsConnection(reply) === true;
   }
@@ -385,7 +392,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.replies.wrote(this.output.write(isDropped ? noRoomForReply : reply));
     const unread = this.unsentBytes;
     if (unread > clientOutputBytesMax && !this.capabilities.nowait) this.shed();
-    // Smaller amounts are recorded once in a turn, by `flush`.
+    // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
+    // charged once in a turn, by `flush`.
     else if (unread > clientPauseOutputBytes) this.account();
   }
 
@@ -398,7 +406,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     else this.flushLater();
   }
 
-  /** Records the memory that this connection uses, unless it is little. */
+  /** Charges the memory that this connection uses against the limit for all clients, unless it uses very
+   *  little. */
   private account(): void {
     if (this.state === 'closed') return;
     const waitingBytes = (this.dispatcher.postponed?.bytes ?? 0) + (this.deferred?.bytes ?? 0);
@@ -444,8 +453,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   }
 
   private mustPause(): boolean {
-    // Input is read and dropped, because closing a socket with unread bytes resets the connection, and
-    // the client may lose its last replies.
+    // While the connection is ending, input is still read and dropped. Closing a socket with unread bytes
+    // resets the connection, and the client may lose its last replies.
     if (this.state === 'ending') return false;
     if (!this.isBlocked) return this.isFull();
     return mustPauseBlocked(this.deferred, this.parser.unread, this.isFull());

@@ -6,7 +6,7 @@ import type { ClientConnection } from './client-connection.ts';
 interface Ending {
   /** When the connection was last checked. */
   seenMs: number;
-  /** What the client had not read at that time. */
+  /** How many bytes the client had not yet read at the last check. */
   unsentBytes: number;
 }
 

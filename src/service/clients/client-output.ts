@@ -9,7 +9,8 @@ export class ClientOutput {
   /** The number of replies to skip; Infinity skips all until CLIENT REPLY ON. Pub/sub messages are always
    *  written. */
   repliesToSkip = 0;
-  /** The client has sent CLIENT CAPA results. */
+  /** Whether a command's own errors are marked as results (protocol/verdict.ts). The client asks for that
+   *  with CLIENT CAPA results. */
   marksResults = false;
   /** The bytes handed to the network since the connection opened. */
   sentBytes = 0;
@@ -26,7 +27,10 @@ export class ClientOutput {
     return this.writer.length + this.stream.bufferedBytes;
   }
 
-  /** @returns how many bytes the reply has; 0 if it was skipped */
+  /**
+   * Writes a reply.
+   * @returns how many bytes it has; 0 if it was skipped
+   */
   write(reply: Reply): number {
     const isSkipped = this.repliesToSkip > 0;
     if (isSkipped) this.repliesToSkip--;
@@ -39,7 +43,7 @@ export class ClientOutput {
     return this.writer.length - before;
   }
 
-  /** Hands everything to the network. */
+  /** Hands all buffered output to the network. */
   send(): void {
     while (this.writer.length > 0) {
       const bytes = this.writer.take();

@@ -59,16 +59,17 @@ export const newProfile = (): ClientProfile => ({
 /** What a client has declared with CLIENT CAPA. The capabilities that change how replies are written are
  *  in `ClientOutput`. */
 export interface Capabilities {
-  /** It understands REDIRECT, so its commands are never forwarded. */
+  /** The client understands REDIRECT, so its commands are never forwarded. */
   redirect: boolean;
-  /** It can retry a command only if no later one was applied. */
+  /** The client keeps its commands in order, so it can retry one only if no later one was applied. */
   ordered: boolean;
   /**
    * Many clients share the connection, as those of a follower do: no blocking command waits on it,
    * and no long reply closes it.
    */
   nowait: boolean;
-  /** It adds up the replies of all nodes to PUBSUB itself (messages/pubsub-counts.ts). */
+  /** The client asks all nodes and adds up their PUBSUB replies itself, so this node counts only its own
+   *  subscribers (messages/pubsub-counts.ts). */
   local: boolean;
 }
 
@@ -77,10 +78,10 @@ export interface Capabilities {
  * three interfaces below.
  */
 export interface Client {
-  /** Counted from 1 at every start of the node. */
+  /** The connection's id. Ids start at 1 at every start of the node. */
   readonly id: number;
   readonly identity: Identity;
-  /** The permissions of its user; null: the client has to log in. */
+  /** The permissions of the client's user; null if the client has to log in. */
   readonly rights: Rights | null;
   readonly profile: ClientProfile;
   readonly capabilities: Capabilities;
@@ -88,15 +89,16 @@ export interface Client {
   readonly rejectedModes: RejectedModes;
 }
 
-/** For handlers that change the connection itself, such as HELLO, SUBSCRIBE and QUIT. */
+/** A client connection, as seen by handlers that change the connection itself, such as HELLO, SUBSCRIBE
+ *  and QUIT. */
 export interface ConnectedClient extends Client, Subscriber {
-  /** How its replies are written, from the next one on. */
+  /** The client's output, whose settings determine how the next replies are written. */
   readonly output: ClientOutput;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;
 }
 
-/** For handlers that look at other clients: CLIENT LIST, KILL and UNBLOCK. */
+/** A client connection, as seen by handlers that look at other clients: CLIENT LIST, KILL and UNBLOCK. */
 export interface ListedClient extends ConnectedClient {
   readonly remote: Address;
   readonly connectedMs: number;
@@ -107,20 +109,26 @@ export interface ListedClient extends ConnectedClient {
   readonly inputBytes: number;
   readonly unparsedBytes: number;
   readonly unsentBytes: number;
-  /** Whether a command has no reply yet, and has to wait for it. */
+  /** Whether the client is waiting for the reply to a command. */
   readonly isWaiting: boolean;
-  /** Ends its wait. @param withError it gets UNBLOCKED. @returns false if it wasn't waiting */
+  /**
+   * Ends the wait of the client's blocking command.
+   * @param withError whether the client gets the error UNBLOCKED
+   * @returns false if it wasn't waiting
+   */
   unblock(withError: boolean): boolean;
 }
 
-/** For handlers that make requests for the log or wait for it, such as ONCE, EXEC and WAIT. */
+/** A client connection, as seen by handlers that make requests for the log or wait for it, such as ONCE,
+ *  EXEC and WAIT. */
 export interface RequestingClient extends Client, Requester {
   readonly dispatcher: RequestEntrance;
   /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
   proceed(nowMs: number): boolean;
 }
 
-/** The last stages of dispatcher.ts, for a command that contains others. */
+/** Lets a command that contains other commands, such as ONCE or EXEC, pass them to the last stages of
+ *  dispatcher.ts. */
 export interface RequestEntrance {
   /**
    * Dispatches the command again once all earlier ones are answered.
@@ -144,7 +152,7 @@ export interface RequestEntrance {
 
 /** What `ONCE`, `EXPLAIN`, `AS` or `READS` adds to a replicated command. */
 export interface OuterCommand {
-  /** The session that ONCE names; null for the other three. */
+  /** The session that ONCE names; null for EXPLAIN, AS and READS. */
   readonly session: CommandSession | null;
   /** The read level of the inner command; null: that of the connection. */
   readonly level: ReadLevel | null;
@@ -156,7 +164,7 @@ export interface OuterCommand {
 export interface ClientStats {
   accepted: number;
   refused: number;
-  /** The commands of closed connections; open ones count their own. */
+  /** The number of commands that closed connections have run. Open connections count their own. */
   commandsOfGone: number;
   inputBytes: number;
   outputBytes: number;
@@ -178,16 +186,16 @@ export interface NodeParts {
   readonly view: NodeView;
   readonly machine: StateMachine;
   readonly members: Members;
-  /** Holds the records of new commands. */
+  /** The arena in which the log records of new commands are allocated. */
   readonly records: Arena;
-  /** Takes the replicated commands. */
+  /** Routes replicated commands to the log or to the leader. */
   readonly router: Router;
   /** The snapshots that clients are reading. */
   readonly backups: Backups;
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
   readonly subscriptions: Subscriptions;
-  /** Null unless the node runs with `--follower sentinel`. */
+  /** Makes the node act as a Redis Sentinel; null unless it runs with `--follower sentinel`. */
   readonly sentinel: Sentinel | null;
   /** Asks for the subscribers of the other members; null if PUBSUB describes only this node. */
   readonly otherNodes: OtherNodes | null;
@@ -204,10 +212,8 @@ export interface NodeParts {
   now(): number;
 }
 
-/**
- * The limits, the view, the state machine and the time, which every command may use, and the named
- * parts.
- */
+/** The parts of the node that a command handler gets: the limits, the view, the state machine and the
+ *  time, plus the parts that it names. */
 export type Services<Part extends keyof NodeParts = never> = Pick<
   NodeParts,
   'limits' | 'fullLimits' | 'view' | 'machine' | 'now' | Part
@@ -229,7 +235,7 @@ export type ConnectionHandler<
   args: readonly Uint8Array[],
 ) => Reply | Deferred | null;
 
-/** A handler that makes requests. */
+/** A command handler that submits requests to the log. */
 export type RequestHandler<Part extends keyof NodeParts = never> = ConnectionHandler<
   RequestParts | Part,
   RequestingClient

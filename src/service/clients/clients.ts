@@ -30,7 +30,7 @@ import { LimitNotices } from './limit-notices.ts';
 
 /** The longest time that one turn spends on commands, so that clients never delay the peers. */
 const TURN_MS = 10;
-/** The clock is read once for this number of commands. */
+/** The time limit of a turn is checked once per this many commands, to save reading the clock. */
 const COMMANDS_PER_CHECK = 32;
 const NEVER = Number.NEGATIVE_INFINITY;
 
@@ -44,9 +44,9 @@ export class Clients implements NodeParts {
   readonly limitNotices: LimitNotices;
   readonly view: NodeView;
   readonly members: Members;
-  /** Holds the records of new commands. */
+  /** The arena in which the log records of new commands are allocated. */
   readonly records = new Arena();
-  /** Takes the replicated commands. */
+  /** Routes replicated commands to the log or to the leader. */
   readonly router: Router;
   /** The snapshots that clients are reading. */
   readonly backups: Backups;
@@ -82,12 +82,13 @@ export class Clients implements NodeParts {
   private listener: Listener | null = null;
   /** The number of commands that this turn may still run. */
   private budget: number;
-  /** The clock is read when the budget falls below this number. */
+  /** The time limit of the turn is next checked when the remaining budget of commands falls below this
+   *  number. */
   private checkBelow: number;
   private spendingSinceMs = NEVER;
   private nowMs: number;
   private lastId = 0;
-  /** Connections with output. */
+  /** The connections that have output to send at the end of the turn. */
   private toFlush: ClientConnection[] = [];
   /** Connections whose input waits for the next turn. */
   private toProcess: ClientConnection[] = [];
@@ -256,14 +257,15 @@ export class Clients implements NodeParts {
     if (this.budget < this.checkBelow) {
       this.checkBelow = this.budget - COMMANDS_PER_CHECK;
       const nowMs = this.clock.now();
-      // The turn may have begun long before the first command.
+      // The turn's time limit is measured from the first check, because the turn may have begun long
+      // before its first command.
       if (this.spendingSinceMs === NEVER) this.spendingSinceMs = nowMs;
       else if (nowMs - this.spendingSinceMs > TURN_MS) this.budget = 0;
     }
     return true;
   }
 
-  /** Lets the connection proceed with its deferred reply, in the turns that it needs. */
+  /** Registers a connection's deferred reply, so that it is continued in later turns. */
   defer(connection: ClientConnection, deferred: Deferred): void {
     if (deferred.schedule === undefined) this.deferred.add(connection);
     else deferred.schedule();

@@ -6,7 +6,10 @@ import type { ErrorReply, Reply } from '../../base/reply.ts';
  * further command.
  */
 export interface Deferred {
-  /** Checks again, or does the next slice. @returns the reply once it is complete */
+  /**
+   * Checks whether the wait is over, or does the next slice of the work.
+   * @returns the reply once it is complete
+   */
   proceed(nowMs: number): Reply | null;
   /**
    * Whether the reply needs CPU time rather than an event. Only one such reply proceeds in each
@@ -20,10 +23,8 @@ export interface Deferred {
    * @param instead the reply if the command has found nothing
    */
   endWait(instead?: ErrorReply): void;
-  /**
-   * Called once, when the reply is deferred, if it has a scheduler of its own that calls the
-   * connection's `proceed`. Without this function, `DeferredReplies` calls that in every turn.
-   */
+  /** Called once when the reply is deferred. A reply that has this function arranges the calls of the
+   *  connection's `proceed` itself. Other replies are polled by `DeferredReplies` in every turn. */
   schedule?(): void;
   /** Called when the client has closed its side. Without this function, `endWait` is called. */
   endInput?(): void;
@@ -35,7 +36,7 @@ export interface Deferred {
   readonly isFirstTry?: boolean;
   /** Called when the connection is closed, to release what the command holds. */
   abandon?(): void;
-  /** Whether the next command of the client ends the wait, too. */
+  /** Whether the wait also ends when the client sends its next command. */
   readonly endsWithInput?: boolean;
 }
 
@@ -43,7 +44,10 @@ export const isDeferred = (answer: Reply | Deferred | null): answer is Deferred 
   answer !== null && 'proceed' in answer;
 
 interface DeferredConnection {
-  /** @returns true if the reply was written, or the connection is closed */
+  /**
+   * Continues the deferred reply.
+   * @returns true if it was written, or the connection is closed
+   */
   proceed(nowMs: number): boolean;
   readonly deferred: Deferred | null;
 }
@@ -60,7 +64,10 @@ export class DeferredReplies<T extends DeferredConnection> {
     this.waiting.push(connection);
   }
 
-  /** @returns true if long work is left for the next turn */
+  /**
+   * Continues the deferred replies.
+   * @returns true if long work is left for the next turn
+   */
   proceed(nowMs: number): boolean {
     if (this.waiting.length === 0) return false;
     const waiting = this.waiting;

@@ -18,17 +18,17 @@ import type { Clients } from './clients.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 
-/** The extra cost of a slow command in the budget of a turn, where every command costs 1. Some take a
- *  hundred microseconds, and most take one. */
+/** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
+ *  takes about a hundred microseconds, and most commands take one. */
 const SLOW_COMMAND_COST = 15;
 
 type Args = readonly Uint8Array[];
 
 /** A command that has been parsed, and keeps the connection from parsing the next one. */
 type Postponed =
-  /** It is dispatched again when all earlier commands are answered. */
+  /** The command is held, and is dispatched again when all earlier commands are answered. */
   | { readonly kind: 'held'; readonly args: Args; readonly bytes: number }
-  /** Its passwords are being hashed. Afterwards, its kind becomes `held`. */
+  /** The command's passwords are being hashed. Afterwards, the command is held. */
   | { readonly kind: 'hashing'; readonly bytes: 0 };
 
 /**
@@ -45,11 +45,12 @@ export class Dispatcher implements RequestEntrance {
   postponed: Postponed | null = null;
   private readonly connection: ClientConnection;
   private readonly clients: Clients;
-  /** The command in `dispatch`, as the client has sent it; null between two commands. */
+  /** The command that is being dispatched, as the client has sent it; null between two commands. */
   private current: Args | null = null;
-  /** The level of the unanswered reads that need no log entry. All of them have the same. */
+  /** The read level of the unanswered reads that need no log entry. They all have the same level. */
   private readsLevel: ReadLevel = 'log';
-  /** The latest request on the route `keyless`, until it is answered. */
+  /** The latest unanswered command without a key that this follower has forwarded to the leader; null if
+   *  there is none. */
   private keyless: Request | null = null;
 
   constructor(connection: ClientConnection, clients: Clients) {
@@ -57,8 +58,11 @@ export class Dispatcher implements RequestEntrance {
     this.clients = clients;
   }
 
-  /** @param args valid only during this call
-   *  @param inline the command was typed as a line */
+  /**
+   * Takes one parsed command through all stages.
+   * @param args valid only during this call
+   * @param inline the command was typed as a line
+   */
   dispatch(args: Args, inline: boolean): void {
     this.current = args;
     const spec = this.check(args);
@@ -77,9 +81,12 @@ export class Dispatcher implements RequestEntrance {
     return true;
   }
 
-  // 1. Check.
+  // Stage 1: check that the command exists and is allowed.
 
-  /** @returns null if the command was rejected */
+  /**
+   * Finds the command and checks that the client may use it.
+   * @returns null if the command was rejected
+   */
   private check(args: Args): CommandSpec | null {
     const { connection } = this;
     if (connection.rejectedModes.isActive && this.answerInRejectedMode(args)) return null;
@@ -104,7 +111,10 @@ export class Dispatcher implements RequestEntrance {
     return spec;
   }
 
-  /** @returns false if the command doesn't depend on one that was rejected, such as MULTI */
+  /**
+   * Answers a command that depends on an earlier rejected one, such as MULTI.
+   * @returns false if it depends on none
+   */
   private answerInRejectedMode(args: Args): boolean {
     const { rejectedModes, transaction } = this.connection;
     const wasInTransaction = rejectedModes.isInTransaction;
@@ -128,9 +138,12 @@ export class Dispatcher implements RequestEntrance {
     connection.reply(why);
   }
 
-  // 2. Order.
+  // Stage 2: keep the client's commands in order.
 
-  /** @returns false if the command is held */
+  /**
+   * Holds a command that could overtake an earlier one.
+   * @returns false if the command is held
+   */
   private order(spec: CommandSpec, args: Args): boolean {
     return !(this.connection.owesReplies && this.mustRunAlone(spec, args) && this.hold(args));
   }
@@ -163,9 +176,12 @@ export class Dispatcher implements RequestEntrance {
     this.postponed = { kind: 'held', args, bytes };
   }
 
-  // 3. Prepare.
+  // Stage 3: hash passwords, and queue the commands of a transaction.
 
-  /** @returns false if the command is queued, rejected, or waits for its hashes */
+  /**
+   * Prepares a command for routing.
+   * @returns false if the command is queued, rejected, or waits for its hashes
+   */
   private prepare(spec: CommandSpec, args: Args): boolean {
     if (!hasPasswords(spec, args))
       return !(this.connection.transaction.isQueueing && this.queue(spec, args));
@@ -173,10 +189,8 @@ export class Dispatcher implements RequestEntrance {
     return false;
   }
 
-  /**
-   * The command is dispatched again when its passwords are hashed. A node that would redirect it
-   * saves that work.
-   */
+  /** Hashes the passwords in a command, which is then dispatched again. A node that would redirect the
+   *  command skips the hashing. */
   private hashPasswords(spec: CommandSpec, args: Args): void {
     const { clients, connection } = this;
     const name = args[0]!.slice();
@@ -215,7 +229,7 @@ export class Dispatcher implements RequestEntrance {
     return answer !== null;
   }
 
-  // 4. Route.
+  // Stage 4: run the command here, or route it to the log.
 
   private route(spec: CommandSpec, args: Args, inline: boolean): void {
     const { clients, connection } = this;
@@ -280,7 +294,8 @@ export class Dispatcher implements RequestEntrance {
       return;
     }
     this.readsLevel = request.level;
-    // WATCH and EXEC go through the log as other commands.
+    // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
+    // count them under their own names.
     const sent = connection.lastCommand;
     request.countedAs = sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec;
     if (request.route === 'keyless') this.keyless = request;

@@ -19,7 +19,7 @@ export class RejectedModes {
   /** Whether any later command may have to be rejected. The dispatcher checks this before each
    *  command. */
   isActive = false;
-  /** From a rejected MULTI to the EXEC or DISCARD that ends it: the reply to the commands between. */
+  /** The error for the commands between a rejected MULTI and its EXEC or DISCARD; null at other times. */
   private transaction: ErrorReply | null = null;
   /** True from a rejected SELECT until one succeeds. */
   private database = false;
@@ -79,7 +79,8 @@ export class RejectedModes {
     if (!isExec && !isOnce && !isWord(name, 'discard')) return why;
     this.transaction = null;
     this.update();
-    // With ONCE, an earlier copy may have been applied, so the error may only speak of this copy.
+    // With ONCE, an earlier copy of the transaction may have been applied. So the reply is the original
+    // error, which is only about this copy, and not EXECABORT.
     if (isOnce) return why;
     return isExec ? transactionAborted : OK;
   }

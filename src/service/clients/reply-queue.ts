@@ -4,7 +4,7 @@ import type { Reply } from '../../base/reply.ts';
 
 /** The place of one reply in the order of a connection's commands. */
 export interface PendingReply {
-  /** Null until answered. */
+  /** The reply; null until the command is answered. */
   reply: Reply | null;
   /** The memory that the command uses until it is answered. */
   readonly bytes: number;
@@ -26,7 +26,8 @@ export class ReplyQueue {
   private pendingBytes = 0;
   /** The number of commands that may be unanswered. */
   private window: number;
-  /** The length of the longest recent reply. Each unanswered command may cause one as long. */
+  /** The length of the longest recent reply. Each unanswered command is assumed to have a reply of this
+   *  length. */
   private replyBytes = 0;
 
   constructor(limits: Limits) {
@@ -67,7 +68,8 @@ export class ReplyQueue {
     return head.reply;
   }
 
-  /** Removes a place and all after it, and withdraws their commands. It must be in the queue. */
+  /** Removes this pending reply and all later ones from the queue, and withdraws their commands. The
+   *  reply must be in the queue. */
   withdrawFrom(first: PendingReply): void {
     for (let last = this.pending.pop(); last !== undefined; last = this.pending.pop()) {
       last.isWithdrawn = true;

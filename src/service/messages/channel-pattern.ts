@@ -1,8 +1,9 @@
 import { Glob } from '../../kv/commands/glob.ts';
 
 /**
- * The comparisons that a match may take for each byte of the pattern and the channel. Patterns that
- * people write take one or two. A pattern that takes more would delay all clients of the node.
+ * The most comparisons that matching a pattern may take, for each byte of the pattern and the channel.
+ * Patterns that people write take one or two. A pattern that takes more would delay all clients of the
+ * node.
  */
 const STEPS_PER_BYTE = 16;
 const STEPS_MIN = 1024;
@@ -17,7 +18,7 @@ export class ChannelPattern {
     this.glob = new Glob(text);
   }
 
-  /** The comparisons of all matches so far. */
+  /** The number of comparisons that all matches have taken so far. */
   get steps(): number {
     return this.glob.steps;
   }

@@ -32,9 +32,10 @@ export class DeliveryStart {
   }
 
   /**
-   * The leader of `term`, perhaps this node, has committed the log up to `commitIndex`.
-   * @param termThere of the entry at `commitIndex`; TERM_ZERO if this node doesn't have that entry
-   * @returns whether the start is known since this call
+   * Records that the leader of `term`, perhaps this node, has committed the log up to `commitIndex`.
+   * @param termThere the term of the entry at `commitIndex`; TERM_ZERO if this node doesn't have that
+   *   entry
+   * @returns whether this call has determined the index after which messages are delivered
    */
   heard(term: Term, commitIndex: Index, termThere: Term): boolean {
     if (this.index !== null) return false;

@@ -15,7 +15,8 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { MemberConnection } from '../requests/member-connection.ts';
 import type { ServiceContext } from '../service-context.ts';
 
-/** After these, the member counts as down. Any other trouble means that it runs, and can't be asked. */
+/** The connection problems after which a member counts as down. After any other problem it counts as
+ *  running, but impossible to ask. */
 const IS_DOWN: ReadonlySet<ConnectionTrouble | null> = new Set([
   ...(['refused', 'unreachable', 'lost', 'closed', 'silent'] as const),
   null,
@@ -24,7 +25,7 @@ const IS_DOWN: ReadonlySet<ConnectionTrouble | null> = new Set([
 /** One PUBSUB command for one member. */
 interface Question extends PipelinedCommand {
   readonly member: Member;
-  /** Null until the member has answered; `down` if it never will. */
+  /** The member's reply; null until it has answered, and `down` if it never will. */
   answer: Reply | 'down' | null;
 }
 
@@ -37,7 +38,7 @@ interface Question extends PipelinedCommand {
  */
 export class OtherNodes {
   private readonly context: ServiceContext;
-  /** A connection is opened for the first question, and then stays open. */
+  /** The connection to each member. It is opened for the first PUBSUB command, and then stays open. */
   private readonly links = new Map<NodeId, QuestionConnection>();
 
   constructor(context: ServiceContext) {
@@ -72,7 +73,7 @@ export class OtherNodes {
       if (answer === null || answer === 'down') continue;
       heard.add(member.id);
       if (answer.kind !== 'error') replies.push(unpack(answer));
-      // A build without pub/sub has no subscribers.
+      // An "unknown command" error is ignored, because a build without pub/sub has no subscribers.
       else if (!isUnknownCommand(answer.text) && !isNotSupportedYet(answer.text)) {
         return error(`ERR the subscribers of ${member.name} can't be counted: ${answer.text}`);
       }
@@ -87,7 +88,7 @@ export class OtherNodes {
     const known = this.links.get(member.id);
     if (known !== undefined) {
       const hasMoved = known.member.host !== member.host || known.member.port !== member.port;
-      // Questions must not pile up for a member that never answers.
+      // A silent connection is replaced, so that commands don't pile up for a member that never answers.
       const isSilent = known.silentMs() >= options.requestTiming.outcomeWaitMs;
       if (!hasMoved && !isSilent) return known;
       known.destroy(`${member.name} has moved, or is silent`);
@@ -102,7 +103,8 @@ export class OtherNodes {
   }
 }
 
-/** With `CLIENT CAPA local`, the member describes only its own subscribers, as older builds always do. */
+/** A connection for asking another member about its subscribers. It sends `CLIENT CAPA local`, so that
+ *  the member describes only its own, as older builds always do. */
 class QuestionConnection extends MemberConnection<Question> {
   private readonly context: ServiceContext;
   private readonly onEnded: () => void;

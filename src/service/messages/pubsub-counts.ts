@@ -15,7 +15,11 @@ const needsSecret = error(
   'ERR the nodes need a peer secret to count the subscribers of the cluster for a user',
 );
 
-/** @param combine makes the reply from those of the other nodes; none if only this one counts */
+/**
+ * Asks the other nodes about their subscribers, if the reply must cover the whole cluster.
+ * @param combine makes the reply from those of the other nodes, of which there are none if only this node
+ *   counts
+ */
 function withOtherNodes(
   { capabilities, identity }: Client,
   { otherNodes, peerAuth }: Services<Parts>,
@@ -53,7 +57,7 @@ const listing =
       for (const name of union(services.subscriptions.names(kind), others)) {
         const isMatch = pattern?.matches(name) ?? true;
         if (isMatch === 'too costly') return error('ERR the pattern takes too long to match');
-        // A member gets all names, and checks the permissions of its own client.
+        // Another member gets all channel names, because it checks the permissions of its own client.
         if (isMatch && (identity.isMember || rights?.mayUseChannel(name) === true)) {
           found.push(bulk(name));
         }

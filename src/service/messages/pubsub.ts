@@ -37,8 +37,8 @@ const subscribing =
     const { start } = subscriptions;
     if (start.isKnown) return subscribe();
     const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
-    // The user may have lost the permission during the wait, before there was a subscription to
-    // end.
+    // Permissions are checked again after the wait. The user may have lost them while there was no
+    // subscription yet to end.
     const refusal = () => connection.identity.refusalTo(findCommand(kept[0]!)!, kept);
     return new AwaitedReply(
       services.now() + router.timing.electionWaitMs,

@@ -7,7 +7,8 @@ const ALLOWED: ReadonlySet<string> = new Set([
   ...['ping', 'quit', 'reset'],
 ]);
 
-/** A connection with RESP2 and a subscription: its client can't tell messages from other replies. */
+/** Whether a connection uses RESP2 and has a subscription. Its client then can't tell messages from other
+ *  replies. */
 export const isInSubscribedMode = ({ protocol, subscribed }: Subscriber): boolean =>
   !subscribed.isEmpty && protocol === 2;
 

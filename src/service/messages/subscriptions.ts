@@ -14,7 +14,7 @@ import type { Subscribed, SubscriptionKind } from './subscribed.ts';
 export interface Subscriber {
   readonly subscribed: Subscribed;
   readonly protocol: ProtocolVersion;
-  /** The permissions of its user; null: the client has to log in. */
+  /** The permissions of the client's user; null if the client has to log in. */
   readonly rights: Rights | null;
   /** Sends encoded messages. May disconnect the client. */
   deliver(messages: Uint8Array): void;
@@ -29,10 +29,10 @@ const STEPS_PER_UNIT = 256;
 
 const KINDS = ['channel', 'pattern', 'shard'] as const;
 
-/** The subscribers of one name. */
+/** The subscribers of one channel or pattern. */
 interface Audience {
   readonly subscribers: Set<Subscriber>;
-  /** Null unless the name is a pattern. */
+  /** The compiled pattern; null for a channel. */
   readonly pattern: ChannelPattern | null;
 }
 
@@ -116,12 +116,12 @@ export class Subscriptions {
     }
   }
 
-  /** The names with subscribers. */
+  /** The channels or patterns that have subscribers. */
   names(kind: SubscriptionKind): Iterable<string> {
     return this.audiences[kind].keys();
   }
 
-  /** The number of names with subscribers. */
+  /** The number of channels or patterns that have subscribers. */
   count(kind: SubscriptionKind): number {
     return this.audiences[kind].size;
   }
@@ -131,7 +131,10 @@ export class Subscriptions {
     return this.audiences[kind].get(name)?.subscribers.size ?? 0;
   }
 
-  /** Must be called after each applied entry. @returns how many clients got its first message */
+  /**
+   * Delivers the messages that an entry has published. Must be called after each applied entry.
+   * @returns how many clients got its first message
+   */
   applied(index: Index): number {
     const { publications, users } = this.machine;
     if (users.changes !== this.checkedAt) {
@@ -182,8 +185,10 @@ export class Subscriptions {
     return receivers;
   }
 
-  /** Encodes the message once for each version of the protocol.
-   *  @param key only clients that may read this key get the message; null: all */
+  /**
+   * Sends a message to subscribers, and encodes it only once for each version of the protocol.
+   * @param key only clients that may read this key get the message; null: all
+   */
   private pass(
     items: readonly Reply[],
     subscribers: ReadonlySet<Subscriber>,

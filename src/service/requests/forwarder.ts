@@ -25,20 +25,16 @@ import { ForwardingSessions } from './session-slot.ts';
 
 /** The pause after a refusal or a lost connection before the same leader is tried again. */
 const RETRY_MS = 20;
-/** The time that a deposed leader has for its replies once its successor is known. */
+/** How long this node still waits for a deposed leader's replies once its successor is known. */
 const DEPOSED_MS = 200;
-/**
- * The longest wait of a command, after its arrival, for a leader that can't be reached, or for the
- * reply of a member that is no longer known to lead.
- */
+/** How long after its arrival a command stops waiting for a leader that can't be reached, or for the
+ *  reply of a member that may no longer lead. */
 const UNREACHABLE_MS = 800;
-/** A connection that isn't open after this time is replaced. */
+/** A connection to the leader that hasn't opened after this time is replaced. */
 const OPEN_MS = 1000;
 
-/**
- * The errors by which the cluster refuses a session: it is unknown, or has no room. The copy had no
- * effect, and other commands can be sent at once.
- */
+/** The errors by which the cluster refuses a session, because it is unknown or has no room. The refused
+ *  attempt had no effect, and other commands can be sent at once. */
 const SESSION_REFUSED: ReadonlySet<string> = new Set(['NOSESSION', 'ONCEFULL']);
 
 const hasSession = ({ record }: Request): boolean => sessionOf(record, ENTRY_HEADER_BYTES) !== null;
@@ -74,14 +70,16 @@ export class Forwarder {
   private readonly sessions: ForwardingSessions;
   /** Requests that have to be sent, oldest first. */
   private waiting = new Queue<Request>();
-  /** Requests that had no effect, oldest first, while later ones are still in flight. */
+  /** Requests that the leader refused without effect, oldest first. They are retried when the later
+   *  requests in flight have been answered. */
   private held: Request[] = [];
-  /** Writes that were applied, but whose reply was too long for the session. This node will apply them,
-   *  too. */
+  /** Writes that the leader has applied, but whose reply was too long for the session to store. They are
+   *  answered when this node applies them itself. */
   private readonly applying: { readonly request: Request; readonly verdict: Reply }[] = [];
   /** The connection to the leader, or to the previous one while it owes replies. */
   private link: LeaderConnection | null = null;
-  /** Since when the member of that connection has not been known to lead; Infinity while it is. */
+  /** Since when this node has doubted that the member it forwards to still leads; Infinity while that
+   *  member is the known leader. */
   private doubtedAtMs = Number.POSITIVE_INFINITY;
   /** No leader gets a request before this time; null: there is no pause. */
   private retryAtMs: number | null = null;
@@ -137,8 +135,8 @@ export class Forwarder {
     return Math.min(oldest.arrivedMs + waitMs, hopefulUntilMs);
   }
 
-  /** When to give up a member that is no longer known to lead; Infinity while it is. It may still
-   *  reply, unless this node has lost contact with it. */
+  /** When to stop waiting for the replies of a member that is no longer known to lead; Infinity while it
+   *  is the known leader. The member may still reply, unless this node has lost contact with it. */
   private get doubtEndsMs(): number {
     if (this.link === null || this.doubtedAtMs === Number.POSITIVE_INFINITY) {
       return this.doubtedAtMs;
@@ -162,7 +160,7 @@ export class Forwarder {
     }
   }
 
-  /** As `run`, after a reply or a change of the connection. */
+  /** Forwards the waiting requests after a reply has arrived or the connection has changed. */
   progress(): void {
     this.run();
     this.turns.soon();
@@ -173,7 +171,8 @@ export class Forwarder {
     if (this.sessions.applied(record, reply)) this.answerApplied(this.options.clock.now());
   }
 
-  /** Answers the writes in `applying` that this node has applied by now, or that have timed out. */
+  /** Answers the forwarded writes that were waiting to be applied on this node, if they are applied by
+   *  now or have timed out. */
   private answerApplied(nowMs: number): void {
     if (this.applying.length === 0) return;
     const { outcomeWaitMs } = this.options.requestTiming;
@@ -198,7 +197,10 @@ export class Forwarder {
     this.link?.destroy('the node is stopping');
   }
 
-  /** @returns false if the request has to wait. */
+  /**
+   * Forwards a request, or appends it if this node has become the leader.
+   * @returns false if the request has to wait.
+   */
   private route(request: Request): boolean {
     if (request.isWithdrawn) {
       const { isDoubtful } = request;
@@ -245,10 +247,8 @@ export class Forwarder {
     return this.link !== null && leader !== null && leader.id !== this.link.member.id;
   }
 
-  /**
-   * Whether the request can be sent without more in flight than the leader reads from one
-   * connection. A single large request always fits.
-   */
+  /** Whether the request can be sent without exceeding what the leader reads ahead from one connection. A
+   *  single large request always fits. */
   private fits({ unanswered, unansweredBytes }: LeaderConnection, request: Request): boolean {
     const { clientPipelineMax, inflightBytesMax } = this.options.limits;
     const bytes = unansweredBytes + request.forwardedBytes!.length;
@@ -290,7 +290,8 @@ export class Forwarder {
     if (!SESSION_REFUSED.has(code)) return request.isDoubtful && NOT_APPLIED_CODES.has(code);
     if (code === 'NOSESSION') this.sessions.forget(sessionSlot);
     else this.sessions.foundNoRoom(sessionSlot);
-    // An earlier copy may still take effect, so a retry is safe only in the same slot.
+    // An earlier copy of the write may still take effect, so a retry is safe only with the same session
+    // and sequence number.
     if (request.isDoubtful) return code === 'ONCEFULL' && sessionSlot.acknowledgesMore;
     sessionSlot.end();
     request.sessionSlot = null;
@@ -353,8 +354,9 @@ export class Forwarder {
   }
 
   /**
-   * Marks a sent write whose outcome is unknown. The client's earlier commands that await a retry
-   * fail, because they would see its effect. Only other doubtful writes stay.
+   * Marks a sent write as having an unknown outcome. The client's earlier commands that await a retry
+   * then fail, because they could see this write's effect. Earlier writes whose outcome is also unknown
+   * are still retried.
    */
   private doubt(request: Request): void {
     if (request.isRead) return;
@@ -386,7 +388,8 @@ export class Forwarder {
   private refusalOf({ hashSlot }: Request): ErrorReply {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return this.proposals.refusal();
-    // The client is redirected, because it may be able to reach a leader that this node can't.
+    // If the leader doesn't answer, the client is redirected to it, because the client may be able to
+    // reach a leader that this node can't.
     if (!forwardsAll(this.options)) return moved(hashSlot, leader.host, leader.port);
     return clusterDown(`${self.name} got no answer from the leader, ${leader.name}`);
   }

@@ -22,7 +22,8 @@ export class LeaderConnection extends MemberConnection<Request> {
   private partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
-  /** @param hasUsers whether the cluster can have users. Then this node proves that it is a member. */
+  /** @param hasUsers whether the cluster can have users. If so, this node proves to the leader that it is
+   *  a member. */
   constructor(options: NodeOptions, member: Member, forwarder: Forwarder, hasUsers = false) {
     super(options, member, hasUsers, ['redirect', 'pairs', 'nowait', 'results']);
     this.forwarder = forwarder;
@@ -33,7 +34,8 @@ export class LeaderConnection extends MemberConnection<Request> {
     return this.oldest?.arrivedMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Since when the leader has owed a reply. The time in which a long one is arriving doesn't count. */
+  /** Since when this node has been waiting for a reply from the leader. Time during which a long reply is
+   *  arriving doesn't count. */
   get owedSinceMs(): number {
     return Math.max(this.oldestArrivalMs, this.partAtMs);
   }
@@ -44,7 +46,7 @@ export class LeaderConnection extends MemberConnection<Request> {
     if (oldest !== undefined && this.oldest === oldest) this.partAtMs = this.clock.now();
   }
 
-  /** Must be called only while the connection is open. */
+  /** Sends a request to the leader. Must be called only while the connection is open. */
   send(request: Request): void {
     this.enqueue(request);
     this.unansweredBytes += request.forwardedBytes!.length;

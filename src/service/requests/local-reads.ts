@@ -15,7 +15,8 @@ const WORK_PER_TURN = 10_000;
 /** The reads that one ReadIndex round confirms together. */
 interface Batch {
   readonly round: number;
-  /** The index that this node must have applied to answer them; null until the round is confirmed. */
+  /** The index that this node must have applied to answer the batch's reads; null until the round is
+   *  confirmed. */
   index: Index | null;
   readonly requests: Queue<Request>;
 }
@@ -28,7 +29,7 @@ export class LocalReads {
   private readonly context: ServiceContext;
   /** Takes a read that turns out to need a log entry. */
   private readonly toLog: (request: Request) => void;
-  /** Oldest first. */
+  /** The batches of waiting reads, oldest first. */
   private readonly batches = new Queue<Batch>();
   private readonly stale = new Queue<Request>();
 
@@ -37,7 +38,10 @@ export class LocalReads {
     this.toLog = toLog;
   }
 
-  /** @returns false if this node can't answer the read without an entry */
+  /**
+   * Accepts a read to be answered from this node's state.
+   * @returns false if the read needs a log entry
+   */
   take(request: Request): boolean {
     const { log } = this.context.view;
     if (log === null) return false;
@@ -51,18 +55,22 @@ export class LocalReads {
   }
 
   /**
-   * The leader has answered a read of a client that reads at level `stale`. The client's next read comes
-   * from this node and must not go back, so the reply waits until this node has caught up with it (R11).
+   * Holds back the leader's reply to a read until this node has caught up with it (R11). This is for
+   * clients that read at level `stale`: their next read is answered by this node, and must not see older
+   * data.
    */
   answerOnceCaughtUp(request: Request, reply: Reply): void {
     const { view } = this.context;
     request.heldReply = reply;
-    // A node that stops answers no more reads itself.
+    // A stopping node won't answer the client's next read itself, so the reply needn't be held back.
     if (view.phase === 'stopping') request.answer(reply);
     else if (!this.awaitRound(request)) request.answer(catchingUp(view));
   }
 
-  /** @returns false if this node can't confirm that its state is recent */
+  /**
+   * Queues a read until a ReadIndex round confirms that this node's state is recent.
+   * @returns false if this node can't start such a round
+   */
   private awaitRound(request: Request): boolean {
     const raft = this.context.view.log?.raft;
     if (raft === undefined || raft.status.log.clusterLevel < LEVEL_WITH.readIndex) return false;
@@ -85,7 +93,7 @@ export class LocalReads {
     return oldest.round <= this.context.view.log!.raft.status.reads.confirmed;
   }
 
-  /** Answers what can be answered now, as far as it fits into one turn. */
+  /** Answers the reads that are ready, up to the limits of one turn. */
   run(nowMs: number): void {
     if (this.stale.length === 0 && this.batches.length === 0) return;
     this.learnIndexes();
@@ -103,7 +111,8 @@ export class LocalReads {
         request.answer(request.heldReply);
         continue;
       }
-      // An earlier read of this client has needed an entry after all, and comes first.
+      // If an earlier read of this client has gone to the log after all, this read must follow it there
+      // to keep their order.
       const isBehind = request.connection.counts.entries > 0;
       const reply = isBehind
         ? null

@@ -50,7 +50,8 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
     this.dialedAtMs = clock.now();
   }
 
-  /** Checks a reply to the greeting. Only CLIENT CAPA must succeed, which comes last. */
+  /** Checks a reply to one of the commands that set up the connection. Only the last one, CLIENT CAPA,
+   *  must succeed. */
   protected override greeted(reply: Reply, isLast: boolean): boolean {
     const { nonce, options } = this;
     if (nonce === null) return !isLast || reply.kind === 'simple';
@@ -63,9 +64,9 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
 }
 
 const settingsOf = (name: string, capabilities: readonly string[]): readonly Uint8Array[] => [
-  // Replies in RESP3 lose nothing on the way to a client that speaks it.
+  // The connection uses RESP3, so that replies keep their types for clients that speak RESP3.
   encodeRequest(['HELLO', '3']),
-  // Shown by CLIENT LIST on the other member.
+  // The library name identifies this connection in CLIENT LIST on the other member.
   encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', `dkvs-follower-${name}`]),
   encodeRequest(['CLIENT', 'CAPA', ...capabilities]),
 ];

@@ -33,7 +33,8 @@ export function newRequest(
   }
   const level = services.view.clusterLevel;
   const { earlierForm, needsEntry } = definitionOf(command);
-  // An older build stops at a command that it doesn't know, also at one in a transaction.
+  // Commands above the cluster's feature level are refused, also inside a transaction, because an older
+  // build stops at a command that it doesn't know.
   const { featureLevel, name } = newestOperation(command);
   if (featureLevel > level) {
     const what = command.kind === 'transaction' ? name : spec.name;

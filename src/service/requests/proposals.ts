@@ -104,13 +104,14 @@ export class Proposals {
     return true;
   }
 
-  /** Whether `applied` will answer any request after this entry. Only then does it need the reply. */
+  /** Whether a pending request will be answered when this entry is applied. Only then is the entry's
+   *  reply needed. */
   awaits(entry: Entry): boolean {
     const head = this.queue.peek();
     return head !== undefined && (head.index <= entry.index || head.term < entry.term);
   }
 
-  /** The reply to a request that was never appended, though it waited as long as it may. */
+  /** The reply to a request that has timed out before it could be appended. */
   refusal(): ErrorReply {
     return this.isLogFull ? logFull(this.timing.electionWaitMs) : noLeader(this.view);
   }
@@ -168,7 +169,8 @@ export class Proposals {
     if (leader === null) {
       return Math.min(lateMs, Math.max(deposedAtMs + deposedWaitMs, hopefulUntilMs));
     }
-    // The wait is limited, because the next leader may be cut off from this node and never send entries.
+    // A deposed leader waits only for a limited time, because the next leader may be cut off from this
+    // node and never send entries.
     const newsMs = Math.max(deposedAtMs, leaderFoundAtMs, this.progressMs);
     return Math.min(lateMs, newsMs + deposedWaitMs);
   }

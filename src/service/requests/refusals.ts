@@ -18,8 +18,10 @@ export const logFull = (waitedMs: number): ErrorReply =>
 /** The error code that Redis uses when it can't write to its disk. */
 export const DISK_CODE = 'MISCONF';
 
-/** The reply to a command that needs space while a majority of the disks has none to spare.
- *  @param members whose disks are short of it */
+/**
+ * The reply to a command that needs disk space while a majority of the members has none to spare.
+ * @param members the members that are short of space
+ */
 export const diskLow = (members: readonly Member[]): ErrorReply => {
   const names = members.map(({ name }) => name).join(', ');
   const disks = members.length === 1 ? `the disk of ${names} is` : `the disks of ${names} are`;

@@ -31,7 +31,7 @@ export type RedirectForm = 'redirect' | 'moved';
  */
 export type Route = 'redirect' | 'proxy' | 'keyless';
 
-/** A route, with the RESP array that is sent to the leader on it. */
+/** A route, with the encoded command that is sent to the leader if the route forwards it. */
 export type Routing =
   | { readonly route: 'redirect'; readonly forwardedBytes: null }
   | { readonly route: 'proxy' | 'keyless'; readonly forwardedBytes: Uint8Array };
@@ -54,10 +54,8 @@ const withDoubt = (reply: Reply): Reply =>
     ? unknownOutcome(reasonIn(reply.text))
     : reply;
 
-/**
- * The reply if a leader with full disks has cancelled an earlier copy (proposals.ts), and its own
- * reply was lost.
- */
+/** The reply to a retried write whose earlier copy a leader with full disks has cancelled (proposals.ts),
+ *  if the reply to that copy was lost. */
 const cancelledInSlot = tryAgain('the disks were almost full when this arrived');
 
 /** Whether the session says that the command was not applied, and never will be. */
@@ -69,14 +67,13 @@ export interface Requester {
   /** The index of the last command that this node has appended for the client; 0: none; ELSEWHERE:
    *  the last one was forwarded. */
   lastIndex: Index;
-  /**
-   * The number of its unanswered requests: those that go through the log, and reads without an
-   * entry.
-   */
+  /** The number of the client's unanswered requests: those that go through the log, and reads without an
+   *  entry. */
   readonly counts: { entries: number; reads: number };
   /** The client has sent CLIENT CAPA ordered: it can retry a command only if no later one was applied. */
   readonly retriesInOrder?: boolean;
-  /** The reply to a request for which this node knows of no leader. */
+  /** The reply to a request while this node knows of no leader: a redirect to another voter if that may
+   *  help, or else the refusal. */
   detourOf(request: Request, refusal: ErrorReply): ErrorReply;
   /** Called when a request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void;
@@ -100,7 +97,7 @@ export class Request implements PipelinedCommand {
   readonly redirectForm: RedirectForm;
   readonly arrivedMs: number;
   readonly route: Route;
-  /** The RESP array for the leader; null on the route `redirect`. */
+  /** The command in RESP, as it is forwarded to the leader; null if the client is redirected instead. */
   readonly forwardedBytes: Uint8Array | null;
   /** The memory that the request uses. */
   readonly bytes: number;
@@ -112,7 +109,7 @@ export class Request implements PipelinedCommand {
   term: Term = TERM_ZERO;
   /** Whether the forwarder may send the command in a session of this node. */
   mayUseSession = true;
-  /** The slot of a forwarded write in that session, from its first copy on; otherwise null. */
+  /** The session and sequence number of a forwarded write, from when it is first sent; otherwise null. */
   sessionSlot: SessionSlot | null = null;
   /** A copy of the command was sent, and its outcome is unknown. */
   isDoubtful = false;
@@ -126,13 +123,13 @@ export class Request implements PipelinedCommand {
   isStale = false;
   /** The leader's reply to a stale read, held back until this node has caught up. */
   heldReply: Reply | null = null;
-  /** The command that INFO counts it as; null if no client has sent it. */
+  /** The command under which INFO counts this request; null if no client has sent it. */
   countedAs: CommandSpec | null = null;
   /** The trace that times the command; null if it isn't traced. */
   trace: CommandTrace | null = null;
-  /** Makes the reply for the client from that of the command; null: they are the same. */
+  /** Converts the command's reply to the one that the client expects; null if no conversion is needed. */
   convert: ((reply: Reply) => Reply) | null = null;
-  /** Null until answered. */
+  /** The reply; null until the request is answered. */
   reply: Reply | null = null;
   private isAnswered = false;
 
@@ -173,7 +170,8 @@ export class Request implements PipelinedCommand {
   private outcomeOf(reply: Reply): Reply {
     const known = this.sessionSlot?.result ?? null;
     if (known !== null && verdictCode(reply) !== '') return known;
-    // The client knows nothing of this node's session, so it may simply send the command again.
+    // A cancellation in this node's session becomes TRYAGAIN. The client knows nothing of that session,
+    // so it may simply send the command again.
     if (this.sessionSlot !== null && isCancellation(reply)) return cancelledInSlot;
     return this.isDoubtful ? withDoubt(reply) : reply;
   }

@@ -19,7 +19,10 @@ export function routeOf(
   return view.role !== 'leader' && isKeyless() ? 'keyless' : 'redirect';
 }
 
-/** @param words the command for the leader. It is only called if the command may be forwarded. */
+/**
+ * Adds the encoded command to a route that forwards it.
+ * @param words returns the command for the leader. It is only called if the command may be forwarded.
+ */
 export function routingOf(route: Route, { identity }: Client, words: () => RequestWords): Routing {
   if (route === 'redirect') return REDIRECTED;
   const user = identity.forEntry;

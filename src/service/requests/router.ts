@@ -132,7 +132,7 @@ export class Router {
     this.forwarder.applied(record, reply);
   }
 
-  /** Called by the connection for every request. */
+  /** Called by the client's connection when a request has been answered. */
   answered(request: Request): void {
     const { counts } = request.connection;
     if (request.level === 'log') counts.entries--;
@@ -180,7 +180,10 @@ export class Router {
     return arrivedMs <= (this.refusedAtMs.get(connection) ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** @returns false if no other node is known to lead. */
+  /**
+   * Redirects the request's client to the leader.
+   * @returns false if no other node is known to lead.
+   */
   private redirect(request: Request): boolean {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return false;

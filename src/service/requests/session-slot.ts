@@ -14,7 +14,8 @@ import { NEW_ID_MS, Session } from '../../protocol/session.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { ServiceContext } from '../service-context.ts';
 
-/** After ONCEFULL caused by other sessions, writes are forwarded without a session for this long. */
+/** If other sessions have used up the cluster's session memory (ONCEFULL), writes are forwarded without a
+ *  session for this long. */
 const CROWDED_MS = 1000;
 
 const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
@@ -27,9 +28,11 @@ const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
 export class SessionSlot {
   readonly session: Session;
   private readonly sequence: number;
-  /** The sequence number that the latest copy has acknowledged. */
+  /** The sequence number up to which the latest copy of this write has acknowledged replies, so that the
+   *  cluster may forget them. */
   private acknowledged = 0;
-  /** The reply of the write, once this node has applied its entry. The session keeps only short ones. */
+  /** The reply of the write, once this node has applied its entry. It is kept here because the session
+   *  stores only short replies. */
   result: Reply | null = null;
   private readonly pending: Map<string, SessionSlot>;
 
@@ -154,7 +157,7 @@ export class ForwardingSessions {
 
   /**
    * Called for each command that this node applies.
-   * @returns whether it was that of a pending slot
+   * @returns whether the command is a forwarded write that this node still waits for
    */
   applied(record: Uint8Array, reply: Reply): boolean {
     if (this.pending.size === 0 || verdictCode(reply) !== '') return false;
@@ -176,8 +179,9 @@ export class ForwardingSessions {
   }
 
   /**
-   * Called after ONCEFULL. If this session's own replies are the reason, later acknowledgements
-   * make room. Otherwise other sessions are, and writes go without one for a while.
+   * Called when the cluster has no room for a session's reply (ONCEFULL). If this session's own replies
+   * are the reason, later acknowledgements make room. If other sessions are, writes are sent without a
+   * session for a while.
    */
   foundNoRoom({ isAlone }: SessionSlot): void {
     if (isAlone) this.crowdedUntilMs = this.context.options.clock.now() + CROWDED_MS;

@@ -9,13 +9,17 @@ import type { ConnectionHandler } from '../clients/client.ts';
 import { noLeader } from '../requests/refusals.ts';
 import type { Sentinel } from './sentinel.ts';
 
-// SENTINEL …: the leader is the master, the other voters are replicas, and every member is a Sentinel.
-// Without a leader, each subcommand answers in the way after which its clients ask the next node.
+// The subcommands of SENTINEL. The leader is the master, the other voters are replicas, and every member
+// is a Sentinel. Without a leader, each subcommand gives the reply that makes its clients ask the next
+// node.
 
 type Handler = ConnectionHandler<'router' | 'sentinel'>;
 type Fields = Readonly<Record<string, string | number>>;
 
-/** @param name the master name in the command; empty if it has none */
+/**
+ * Computes the reply to a subcommand of SENTINEL.
+ * @param name the master name in the command; empty if it has none
+ */
 type Answer = (view: NodeView, name: string, sentinel: Sentinel) => Reply;
 
 const isOff = error('ERR this node is no Sentinel: start it with --follower sentinel');
@@ -54,7 +58,8 @@ export const masterAddress: Handler = afterElection(({ leader }) =>
   leader === null ? NULL_ARRAY : array([bulk(leader.host), bulk(String(leader.port))]),
 );
 
-/** If a node that is cut off described a master that is down, node-redis would never ask another. */
+/** SENTINEL MASTER. Without a leader it returns an error: if a node that is cut off described a master
+ *  that is down, node-redis would never ask another node. */
 export const master: Handler = afterElection((view, name) =>
   view.leader === null ? noLeader(view) : describeMaster(view, view.leader, name),
 );
@@ -118,7 +123,8 @@ const describeMaster = (view: NodeView, member: Member, name: string): Reply =>
 const flagsOf = (view: NodeView, { id }: Member, role: string): string =>
   view.isConnectedTo(id) ? role : `${role},s_down,disconnected`;
 
-/** As in Redis Sentinel, the name and the address come first, and numbers are sent as text. */
+/** Describes a member as Redis Sentinel does: the name and the address come first, and numbers are sent
+ *  as text. */
 function describe(view: NodeView, member: Member, { name, ...others }: Fields): Reply {
   const fields = {
     name,

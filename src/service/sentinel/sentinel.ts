@@ -14,16 +14,17 @@ import type { ServiceContext } from '../service-context.ts';
  * - PUBSUB counts the subscribers of all nodes (messages/other-nodes.ts).
  */
 
-/** The name in the examples of Redis, and the default of many clients. */
+/** The default master name. Redis's examples use it, and many clients default to it. */
 export const DEFAULT_MASTER_NAME = 'mymaster';
 
 /** Whether the name can stand in an announcement, whose parts are separated by spaces. */
 export const isMasterName = (name: string): boolean => /^[!-~]{1,256}$/.test(name);
 
-/** Besides the configured names, announcements are made for this many that clients have used. */
+/** The most master names, besides the configured ones, that are remembered from clients' requests and
+ *  used in announcements. */
 const ASKED_NAMES_MAX = 64;
 
-/** The channels of the announcements. */
+/** The pub/sub channels on which a Sentinel announces changes of the master. */
 const CHANNELS = ['+switch-master', '+slave', '+sdown', '-sdown'] as const;
 type Channel = (typeof CHANNELS)[number];
 
@@ -32,12 +33,13 @@ type Channel = (typeof CHANNELS)[number];
  * gives up its connection for good if the message arrives during that search.
  */
 const SWITCH_DELAY_MS = 500;
-/** The longer a search takes, the longer ioredis pauses between two rounds, up to this time. */
+/** The longest pause that ioredis makes between two rounds of searching for the master. Its pauses grow
+ *  as the search goes on. */
 const CLIENT_PAUSE_MAX_MS = 1000;
 
 const addressOf = ({ host, port }: Member): string => `${host} ${port}`;
 
-/** The verdicts that programs for a single Redis take for a fatal error. */
+/** The error codes that only DKVS sends, and that programs written for a single Redis treat as fatal. */
 const UNKNOWN_TO_REDIS: ReadonlySet<string> = new Set([
   'CLUSTERDOWN',
   'TRYAGAIN',
@@ -63,7 +65,8 @@ export class Sentinel {
   constructor(context: ServiceContext) {
     this.context = context;
     this.masterNames = context.options.sentinelMasters ?? [DEFAULT_MASTER_NAME];
-    // Some clients connect to the address in an announcement, and send their password there.
+    // Clients must not be able to publish on the announcement channels. Some clients connect to the
+    // address in an announcement, and send their password there.
     context.subscriptions.reserve(CHANNELS);
   }
 
@@ -93,7 +96,8 @@ export class Sentinel {
     const to = addressOf(leader);
     if (to !== from) {
       this.replaced = lastLeader;
-      // node-redis needs this message, because it subscribes to `switch-master` without the plus.
+      // The former leader is also announced with `+slave`. node-redis needs that message, because it
+      // subscribes to `switch-master` without the plus.
       const replica = `${lastLeader.host}:${lastLeader.port} ${from}`;
       this.announce('+slave', (name) => `slave ${replica} @ ${name} ${to}`);
     } else if (lostAtMs !== null) this.announce('-sdown', (name) => `master ${name} ${from}`);

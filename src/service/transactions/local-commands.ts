@@ -7,7 +7,8 @@ import type { LocalCommand, Queued } from './transaction.ts';
 /** Redis refuses SSUBSCRIBE in a transaction with this error, but allows SUBSCRIBE and PSUBSCRIBE. */
 const notHere = error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client");
 
-/** The number of commands that one turn runs. Some take a hundred microseconds. */
+/** The most non-replicated commands of a transaction that one turn runs. Some take a hundred
+ *  microseconds. */
 const LOCAL_PER_TURN = 16;
 
 /**

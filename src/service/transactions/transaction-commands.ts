@@ -96,7 +96,8 @@ export function redirectWhileQueueing(
 ): ErrorReply | null {
   const { capabilities, transaction } = connection;
   if (capabilities.redirect || !hasKey(spec, args)) return null;
-  // With watched keys, EXEC has to come here: at another node it would run without them.
+  // A transaction with watched keys isn't redirected, because another node would run its EXEC without
+  // them.
   if (transaction.isGuarded || routeOf(connection, services) === 'proxy') return null;
   transaction.elsewhere ??= services.router.redirectTo(false, commandSlot(spec, args));
   return transaction.elsewhere;
@@ -150,7 +151,7 @@ export const watch: RequestHandler = (connection, services, args) => {
   return null;
 };
 
-/** A key that is watched already keeps its first revision. */
+/** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
 function addGuard(guards: Map<string, Guard>, key: Uint8Array, revision: Reply): void {
   const name = byteString(key);
   if (guards.has(name)) return;
@@ -163,7 +164,10 @@ const isRedirect = (reply: Reply): boolean =>
 export const exec: RequestHandler = (connection, services, args) =>
   execute(connection, services, args, null);
 
-/** EXEC, alone or after ONCE. @param args the whole request, which ends with EXEC */
+/**
+ * Runs EXEC, alone or after ONCE.
+ * @param args the whole request, which ends with EXEC
+ */
 export function execute(
   connection: RequestingClient,
   services: Services<RequestParts>,
@@ -246,9 +250,9 @@ function askForOutcome(
 }
 
 /**
- * The reply of EXEC, from that of TRANSACTION. Cluster clients repeat a transaction after some errors
- * that mean that nothing was applied, and the repetition has no watched keys. So these clients get
- * null instead: they start again with WATCH.
+ * Converts the reply of TRANSACTION to that of EXEC. Cluster clients retry a transaction after some
+ * errors that mean that nothing was applied, and the retry has no watched keys. So these clients get null
+ * instead of the error, and start again with WATCH.
  * @param queue null: the caller puts the replies in order
  */
 function resultOf(reply: Reply, queue: readonly Queued[] | null, isGuarded: boolean): Reply {

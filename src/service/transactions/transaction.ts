@@ -45,8 +45,8 @@ const NOT_ALLOWED: ReadonlySet<string> = new Set([
   'backup|read',
 ]);
 
-/** A queued command that is replicated, a queued command that this connection answers, or the reply to
- *  one that can't succeed. */
+/** An item in a transaction's queue: a replicated command, a command that this node answers itself, or
+ *  the error reply of a command that can't succeed. */
 export type Queued = Operation | LocalCommand | Reply;
 
 interface Operation {
@@ -68,10 +68,8 @@ export class Transaction {
   /** The number of WATCH commands that are unanswered or were refused. While there are any, the
    *  transaction must not run, because their keys are not watched. */
   openWatches = 0;
-  /**
-   * How many of those WATCH commands were redirected. The client has sent them to another node,
-   * too.
-   */
+  /** How many of the refused WATCH commands were redirected. The client has sent them to another node,
+   *  too. */
   redirectedWatches = 0;
   queue: Queued[] = [];
   queuedBytes = 0;
@@ -81,10 +79,8 @@ export class Transaction {
   isAborted = false;
   /** The value of `Users.changes` when MULTI arrived, to detect later changes of permissions. */
   checkedAt = 0;
-  /**
-   * The redirect that every queued command with a key gets, because another node leads. Null if
-   * this node leads, or no such command has come.
-   */
+  /** The redirect that every queued command with a key gets, because another node leads. Null if this
+   *  node leads, or no command with a key has arrived. */
   elsewhere: ErrorReply | null = null;
 
   /** The memory that the queue takes. */
@@ -92,7 +88,7 @@ export class Transaction {
     return this.isAborted ? 0 : this.queuedBytes + this.queuedArguments * ARGUMENT_HEAP_BYTES;
   }
 
-  /** EXEC, DISCARD and RESET end the transaction, and watching too. */
+  /** Ends the transaction and unwatches all keys, as EXEC, DISCARD and RESET do. */
   end(): void {
     this.isQueueing = false;
     this.isAborted = false;
@@ -117,8 +113,8 @@ export class Transaction {
     return this.guards.size + this.openWatches > this.redirectedWatches;
   }
 
-  /** Called once for each request. A WATCH can be refused in many places, so it counts as refused
-   *  until it has succeeded. */
+  /** Counts a WATCH as open when it arrives. Must be called once for each request. A WATCH can be refused
+   *  in many places, so it counts as refused until it has succeeded. */
   arrived(name: Uint8Array): void {
     if (isWord(name, 'watch')) this.openWatches++;
   }

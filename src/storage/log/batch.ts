@@ -51,7 +51,8 @@ export function batchExtent(bodyBytes: number): number {
   return sectorsUp(BATCH_HEADER_BYTES + bodyBytes);
 }
 
-/** The seed of the header CRCs in a directory's log, by which batches of another log are rejected. */
+/** The seed of the header CRCs in a directory's log. It differs between directories, so batches of
+ *  another log are rejected. */
 export function directorySalt(directoryId: Uint8Array): number {
   return native.crc32(directoryId, 0, directoryId.length, 0);
 }
@@ -105,7 +106,7 @@ export function bodyIsWhole(bytes: Uint8Array, at: number, header: BatchHeader):
 
 /** Builds one batch at a time, in a buffer that it reuses. */
 export class BatchBuilder {
-  /** Records added so far. */
+  /** The number of records in the batch so far. */
   records = 0;
   private version = VERSION;
   private bytes = new Uint8Array(4096);
@@ -140,7 +141,8 @@ export class BatchBuilder {
     this.records++;
   }
 
-  /** Adds padding and header. The result is a slice of the buffer, valid until `begin`. */
+  /** Finishes the batch by adding padding and header. The result is a slice of the buffer, valid until
+   *  the next `begin`. */
   seal(place: LogPosition, chain: Chain, salt: number, commitIndex: Index): SealedBatch {
     const bodyBytes = this.length - BATCH_HEADER_BYTES;
     const extent = batchExtent(bodyBytes);
@@ -172,7 +174,8 @@ export class BatchBuilder {
   }
 }
 
-/** Identifies the last batch. The next one refers to it. */
+/** Identifies the last batch of the log. The header of the next batch refers to it, which chains the
+ *  batches together. */
 export interface Chain {
   sequence: number;
   headerCrc: number;
@@ -184,8 +187,9 @@ export interface SealedBatch {
 }
 
 /**
- * A truncation of the log is written as a record too, so the log is append-only. It is the header of an
- * entry (base/entry.ts) with this type and term 0. Its index is that of the first removed entry.
+ * The record type of a log truncation. Truncations are written as records, so that the log is
+ * append-only. Such a record is just an entry header (base/entry.ts) with term 0 and the index of the
+ * first removed entry.
  */
 const TRUNCATION_TYPE = 0x80;
 export const TRUNCATION_BYTES = ENTRY_HEADER_BYTES;
@@ -204,7 +208,7 @@ function writeTruncation(bytes: Uint8Array, at: number, from: Index): void {
 
 /** Gets the records of a batch in order. Its methods return null, or what is wrong with the record. */
 export interface RecordVisitor {
-  /** The record is bytes[at, at + length). */
+  /** Gets a log entry, whose record is bytes[at, at + length). */
   entry(at: number, length: number, entryIndex: Index, entryTerm: Term): string | null;
   truncation(at: number, from: Index): string | null;
 }

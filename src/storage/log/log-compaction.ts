@@ -16,10 +16,8 @@ interface Compaction {
   readonly done: () => void;
 }
 
-/**
- * Removes log entries that snapshots cover (§7). The hard state changes first: every segment that it
- * lists must exist, while others may be left over from a crash.
- */
+/** Removes log entries that snapshots cover (§7). The hard state is updated before files are removed:
+ *  every segment that it lists must exist, while unlisted ones may be left over from a crash. */
 export class LogCompaction {
   private readonly disk: Disk;
   private readonly steps: DiskSteps;
@@ -59,8 +57,8 @@ export class LogCompaction {
     return this.pending.length > 0;
   }
 
-  /** Carries out the oldest request. Calls `next`, perhaps at once, when the log no longer lists the
-   *  segments; their files are removed in the background. */
+  /** Carries out the oldest compaction request. Calls `next`, perhaps at once, when the log no longer
+   *  lists the compacted segments. Their files are removed in the background. */
   runNext(next: () => void): void {
     const { upTo, done } = this.pending.shift()!;
     const first = this.segments.firstAfterCompaction(upTo);
@@ -110,7 +108,7 @@ export class LogCompaction {
     this.remover.stop(idle);
   }
 
-  /** Null if the disk is full. */
+  /** Creates a segment file with this header. Returns null if the disk is full. */
   private createSegment(name: string, header: Uint8Array): DiskFile | null {
     try {
       const segment = this.disk.create(name);

@@ -1,16 +1,15 @@
 import { type Index, indexPlus } from '../../base/ids.ts';
 import { comparePositions, type LogPosition, SEGMENT_HEADER_BYTES } from './segment.ts';
 
-/**
- * A row of the index: all current entries from `firstIndex` on are at this position or later. A batch
- * with this sequence begins there.
- */
+/** A row of the log's index: the position and the sequence of a batch. All entries from `firstIndex` on
+ *  that weren't truncated are in that batch or a later one. */
 export interface IndexRow extends LogPosition {
   readonly firstIndex: Index;
   readonly sequence: number;
 }
 
-/** The distance between two rows. A reader may have to skip this much. */
+/** The bytes of log between two rows of the index. A reader may have to skip this much to find an
+ *  entry. */
 export const ROW_EVERY_BYTES = 64 * 1024;
 
 /**
@@ -21,7 +20,7 @@ export class LogIndex {
   private rows: IndexRow[] = [];
   private readonly rowEveryBytes: number;
   private bytesSinceRow = Number.POSITIVE_INFINITY;
-  /** Where the batches of completed segments end. */
+  /** For each completed segment, the offset at which its last batch ends. */
   private readonly segmentEnds = new Map<number, number>();
   /** The first segment of the log. Earlier ones have been removed. */
   private firstSegment = 0;
@@ -30,17 +29,19 @@ export class LogIndex {
     this.rowEveryBytes = rowEveryBytes;
   }
 
-  /** A batch begins here, and the next new entry will have this index. */
+  /** Notes where a batch begins and the index of its first new entry. Adds a row if the last one is far
+   *  enough behind. */
   batch(position: LogPosition, sequence: number, nextIndex: Index): void {
     if (this.bytesSinceRow >= this.rowEveryBytes) this.addRow(position, sequence, nextIndex);
   }
 
-  /** Reports a batch of this length. */
+  /** Notes that the log has grown by a batch of this length. */
   grew(extent: number): void {
     this.bytesSinceRow += extent;
   }
 
-  /** The batch that begins here truncates the log: entries from `from` on are after this position. */
+  /** Notes that the batch at this position truncates the log, so entries from `from` on must be looked
+   *  for from there. */
   truncate(position: LogPosition, sequence: number, from: Index): void {
     this.addRow(position, sequence, from);
   }
@@ -62,7 +63,8 @@ export class LogIndex {
     return low === 0 ? null : this.rows[low - 1]!;
   }
 
-  /** Where the batches of a segment end; undefined for the current one. */
+  /** The offset at which a segment's last batch ends; undefined for the segment that is still being
+   *  written. */
   segmentEnd(segmentId: number): number | undefined {
     return this.segmentEnds.get(segmentId);
   }
@@ -72,8 +74,8 @@ export class LogIndex {
     return segmentId < this.firstSegment;
   }
 
-  /** The length of the log from this entry to `end`, in bytes. It may be too high by the distance of
-   *  two rows. */
+  /** The length of the log from this entry to `end`, in bytes. It may be too high by the distance between
+   *  two rows of the index. */
   bytesBehind(at: Index, end: LogPosition): number {
     const row = this.find(indexPlus(at, 1)) ?? this.rows[0];
     if (row === undefined || comparePositions(row, end) >= 0) return 0;
@@ -84,7 +86,7 @@ export class LogIndex {
     return bytes;
   }
 
-  /** Removes the rows of earlier segments. */
+  /** Removes the rows that point into segments before this one. */
   dropBefore(segmentId: number): void {
     this.firstSegment = segmentId;
     this.rows = this.rows.filter((row) => row.segmentId >= segmentId);

@@ -2,8 +2,8 @@ import { type Index, indexPlus, type Term } from '../../base/ids.ts';
 import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
 import { type TermRun, TermRuns } from '../../base/term-runs.ts';
 
-/** The bounds of a log and the terms of its entries, without the entries. It decides what may
- *  follow. */
+/** The bounds of a log and the terms of its entries, without the entries themselves. It checks which
+ *  entry may be appended next. */
 export class LogOutline {
   lastIndex: Index = LOG_START.index;
   private readonly terms = new TermRuns();
@@ -17,7 +17,7 @@ export class LogOutline {
     return this.terms.lastTerm;
   }
 
-  /** A copy of the terms. */
+  /** A copy of the terms of all entries, run-length encoded. */
   get termRuns(): readonly TermRun[] {
     return this.terms.copy();
   }

@@ -32,7 +32,8 @@ export interface ReadRequest {
  *  be called at once for an error or an empty result. */
 export type ReadDone = (result: readonly Entry[] | DiskError) => void;
 
-/** The most that one read asks for, except that a longer batch is read as a whole. */
+/** The most bytes that one read asks the disk for. A batch that is longer than this is still read as a
+ *  whole. */
 const CHUNK_BYTES_MAX = 1024 * 1024;
 
 /** Reads durable entries from the log and verifies them, for followers that need entries which the
@@ -64,21 +65,23 @@ export class LogReader {
 
   read(request: ReadRequest): void {
     const row = this.index.find(request.from);
-    // The entry was compacted away. The caller can ask for it, because it learns of a compaction only
-    // after the files are gone.
+    // The entry is gone if it was compacted. That is no error: the caller learns of a compaction only
+    // after the files are removed.
     if (row === null) request.done([]);
     else new Reading(this, request, this.nearest(row, request.from)).readChunk(0);
   }
 
-  /** Continues where the last request ended, if that is nearer than the row of the index. */
+  /** Chooses where to start reading: where the last request ended, if that is nearer to the wanted entry
+   *  than the row of the index. */
   private nearest(row: IndexRow, from: Index): IndexRow {
     const { ended, index } = this;
     if (ended === null || ended.firstIndex > from || index.isGone(ended.segmentId)) return row;
-    // After a truncation, `row` lies later in the log than `ended`, and must be used.
+    // After a truncation, the index's row lies later in the log than the end of the last request, and
+    // must be used.
     return comparePositions(ended, row) > 0 ? ended : row;
   }
 
-  /** A request has ended, and the next one may begin at this row. */
+  /** Remembers where a request has ended, so that the next one can continue there. */
   endedAt(row: IndexRow): void {
     this.ended = row;
   }
@@ -89,7 +92,7 @@ export class LogReader {
   }
 }
 
-/** One request. It reads the log forward, batch by batch. */
+/** One request to read entries from disk. It reads the log forward, batch by batch. */
 class Reading implements RecordVisitor {
   private readonly reader: LogReader;
   private readonly request: ReadRequest;
@@ -159,7 +162,8 @@ class Reading implements RecordVisitor {
     return this.wanted > this.request.to || this.entriesBytes >= this.request.bytesMax;
   }
 
-  /** Whether there are enough entries to return them, rather than to read more. */
+  /** Whether the entries read so far fill half of the requested size. Then they are returned without
+   *  another read. */
   private get isMuch(): boolean {
     return this.entriesBytes >= this.request.bytesMax / 2;
   }
@@ -184,7 +188,8 @@ class Reading implements RecordVisitor {
       this.sequence++;
       if (this.skipRemoved()) break;
     }
-    // At the end of the log, missing entries were truncated after they had been requested.
+    // Stop at the end of the log. Any entries that are still missing were truncated after they had been
+    // requested.
     const atEnd = comparePositions(this.position, this.reader.end()) >= 0;
     if (this.isDone || this.isMuch || atEnd) this.finish(null);
     else this.readChunk(0);
@@ -213,7 +218,8 @@ class Reading implements RecordVisitor {
     return isAsked && header.sequence === this.sequence ? header : 'another batch';
   }
 
-  /** Skips versions of entries that were truncated later. */
+  /** Jumps ahead if the index shows that the wanted entry was truncated and written again later in the
+   *  log. */
   private skipRemoved(): boolean {
     const row = this.reader.index.find(this.wanted);
     if (row === null || comparePositions(row, this.position) <= 0) return false;

@@ -31,9 +31,9 @@ export interface LogTail {
 
 /** Appends batches to the current segment, one at a time: write, sync, done. */
 export class LogWriter {
-  /** The batch being built: `begin` it, add records, `write` it. */
+  /** The batch being built. The caller calls `begin`, adds records to it, and calls `write`. */
   readonly batch = new BatchBuilder();
-  /** The log, including the batch that is being built or written. */
+  /** The bounds and terms of the log, including the batch that is being built or written. */
   readonly log: LogOutline;
   /** The end of the durable log. */
   end: LogPosition;

@@ -4,11 +4,12 @@ import type { LogPoint } from '../../base/snapshot.ts';
 /** One segment of the log. */
 interface SegmentRow {
   readonly segmentId: number;
-  /** The last entry before it. */
+  /** The last entry before this segment. */
   readonly base: LogPoint;
-  /** The length of its file. */
+  /** The length of the segment's file. */
   readonly fileBytes: number;
-  /** The lowest entry that a truncation record in it removes; infinity if it has none. */
+  /** The lowest index that a truncation record in this segment removes; Infinity if it has no such
+   *  record. */
   lowestRemoved: number;
 }
 
@@ -36,7 +37,7 @@ export class SegmentTable {
     return this.rows.length;
   }
 
-  /** The length of all files. */
+  /** The total length of all segment files. */
   get bytes(): number {
     return this.rows.reduce((sum, { fileBytes }) => sum + fileBytes, 0);
   }

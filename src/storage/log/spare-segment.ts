@@ -8,7 +8,8 @@ import {
 import { step } from '../disk-steps.ts';
 import { SPARE_NAME } from './segment.ts';
 
-/** Each piece is synced on its own, so that a sync of the log never waits for much data. */
+/** The spare segment is written in pieces of this size. Each is synced on its own, so that a sync of the
+ *  log never waits for much data. */
 const PIECE_BYTES = 1024 * 1024;
 const ZEROS = new Uint8Array(PIECE_BYTES);
 
@@ -20,10 +21,12 @@ const ZEROS = new Uint8Array(PIECE_BYTES);
  * then, and the zeros may only be in the page cache.
  */
 export class SpareSegment {
-  /** `full`: the disk had no room, and `allocate` tries again. `leaving`: it is being renamed; the
-   *  next one can be allocated when the new name is durable. */
+  /**
+   * The state of the spare segment. `full`: the disk had no room, and `allocate` may try again.
+   * `leaving`: the file is being renamed, and the next one can be allocated when the new name is durable.
+   */
   state: 'none' | 'allocating' | 'ready' | 'leaving' | 'full' = 'none';
-  /** Whether the last completed attempt found no room. */
+  /** Whether the last completed allocation found the disk full. */
   lacksRoom = false;
   private readonly disk: Disk;
   private readonly segmentBytes: number;
@@ -46,7 +49,7 @@ export class SpareSegment {
     left?.close();
   }
 
-  /** The length of its file, which may be one of an earlier run. */
+  /** The length of the spare segment's file, which an earlier process may have left. */
   get bytes(): number {
     if (this.isFirst) return this.leftBytes;
     return this.state === 'none' || this.state === 'full' ? 0 : this.writtenBytes;
@@ -118,7 +121,7 @@ export class SpareSegment {
   }
 
   private openFile(): void {
-    // Only an earlier run can have left a file here.
+    // A spare file can already exist only if an earlier process has left it.
     let file = this.isFirst ? openIfThere(this.disk, SPARE_NAME) : null;
     this.isFirst = false;
     if (file !== null && file.size() > this.segmentBytes) {
@@ -158,14 +161,14 @@ export class SpareSegment {
     } else if (error === null) {
       step((thrown) => this.attempt(thrown, next), next);
     } else if (error.isFull) {
-      // A full disk isn't a failure here, because the file has no data yet.
+      // A full disk isn't fatal here, because the spare segment holds no data yet.
       this.giveBack();
     } else {
       this.settled(error);
     }
   }
 
-  /** Removes the file: on a full disk, other files need the space more. */
+  /** Removes the spare segment's file, because on a full disk other files need the space more. */
   private giveBack(): void {
     this.closeFile();
     this.state = 'full';

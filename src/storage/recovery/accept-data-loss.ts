@@ -5,7 +5,7 @@ import { isRefusal, type Refusal } from './refusal.ts';
 
 /** What `acceptDataLoss` found. */
 export interface Accepted {
-  /** If false, the directory was only recovered, as at any start. */
+  /** Whether the node was a suspect. If not, the directory was only recovered, as at any start. */
   readonly wasSuspect: boolean;
   readonly name: string;
   readonly recovered: Recovered;

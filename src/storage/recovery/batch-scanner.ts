@@ -14,9 +14,11 @@ export interface SegmentBytes {
   readonly bytes: Uint8Array;
   readonly header: SegmentHeader;
   readonly salt: number;
-  /** Only the last segment can have a half-written tail: the one before is synced first. */
+  /** Whether this is the log's last segment. Only that one can have a half-written tail, because each
+   *  segment is synced before the next one begins. */
   readonly isLast: boolean;
-  /** The durable mark of the hard state, if it is in this file: everything before it was synced. */
+  /** The offset up to which the hard state records this segment as synced, if that position is in this
+   *  file. */
   readonly markOffset: number;
 }
 
@@ -128,13 +130,17 @@ function judge(segment: SegmentBytes, chain: Chain, offset: number, bad: BadBatc
   if (bad.header === null) return corrupt('a crash would have left the header intact, or zeros');
   const end = offset + batchExtent(bad.header.bodyBytes);
   if (endOffset > end) return corrupt('data follows it');
-  // A value may contain zeros too, so only more sectors of zeros than were written show a crash.
+  // A stored value may contain zeros too. So the batch counts as half-written only if it has more sectors
+  // of zeros than its header says.
   if (countZeroSectors(bytes, offset, end) > bad.header.zeroSectors) return torn;
   return corrupt('all of its sectors were written, so it may have been synced');
 }
 
-/** The offset of any batch that is at least as new as the one expected at `offset`; 0 if there is none.
- *  It counts in a wrong place too, because a crash doesn't move batches. */
+/**
+ * Looks for a batch header after `offset` that is at least as new as the one expected there. Returns its
+ * offset, or 0. A header in the wrong place counts too: a crash doesn't move batches, so it shows
+ * corruption.
+ */
 function findLaterBatch(segment: SegmentBytes, chain: Chain, offset: number): number {
   const { bytes, salt } = segment;
   for (

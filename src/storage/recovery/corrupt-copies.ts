@@ -5,12 +5,14 @@ import { SPARE_NAME } from '../log/segment.ts';
 import { readSegment } from './read-segment.ts';
 import { REMEDIES, type Refusal, refusal } from './refusal.ts';
 
-/** How many starts may keep corrupt files. A disk that corrupts data more often must be replaced. */
+/** The most starts from which copies of corrupt files are kept. A disk that corrupts data more often must
+ *  be replaced. */
 export const INCIDENTS_MAX = 8;
-/** An unfinished copy. It is renamed once it is complete and synced. */
+/** The file name of a copy in progress. The file is renamed once it is complete and synced. */
 const COPY_NAME = 'rot-next';
 const PIECE_BYTES = 1024 * 1024;
-/** rot-INCIDENT-FILE; from the second copy of a name on, `.2`, `.3`, … follow. */
+/** Matches the names of kept copies: rot-INCIDENT-FILE. Further copies of the same file end in `.2`,
+ *  `.3`, and so on. */
 const KEPT = /^rot-(\d+)-(?:wal|snapshot)-/;
 
 /**
@@ -28,8 +30,11 @@ export class CorruptCopies {
     this.incident = incident;
   }
 
-  /** @param incident the number of the last counted start, so it stays the same if recovery is repeated
-   *  after a crash. */
+  /**
+   * Prepares to keep copies, or refuses if too many earlier starts have kept some.
+   * @param incident the number of the last counted start, so it stays the same if recovery is repeated
+   *   after a crash.
+   */
   static begin(disk: Disk, incident: number): CorruptCopies | Refusal {
     const incidents = new Set(disk.list().flatMap((name) => KEPT.exec(name)?.[1] ?? []));
     if (incidents.size < INCIDENTS_MAX || incidents.has(String(incident))) {
@@ -67,7 +72,7 @@ export class CorruptCopies {
     this.kept.push(target);
   }
 
-  /** An unused name; null if a copy with the same bytes exists. */
+  /** Finds an unused file name for a copy; null if a copy with the same bytes exists. */
   private freeName(name: string, bytes: Uint8Array | null): string | null {
     const base = `rot-${this.incident}-${name}`;
     for (let number = 1; ; number++) {
@@ -92,7 +97,8 @@ export class CorruptCopies {
     this.kept.push(target);
   }
 
-  /** On a full disk, removes the spare segment, which is empty and at least as large as a copy. */
+  /** Runs `write`. If the disk is full, makes room by removing the spare segment, which holds no data and
+   *  is at least as large as a copy. */
   private withRoom(name: string, write: () => void): Refusal | null {
     try {
       write();

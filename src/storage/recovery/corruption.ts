@@ -7,12 +7,12 @@ import type { LogPosition } from '../log/segment.ts';
  */
 export interface Corruption {
   readonly file: string;
-  /** Where it begins, in bytes. */
+  /** The byte offset in the file at which the corruption begins. */
   readonly offset: number;
   readonly what: string;
   /** The last entry of the intact part of the log. */
   readonly goodIndex: Index;
-  /** Where the intact part ends; null if there is none. */
+  /** The position at which the intact part of the log ends; null if nothing is intact. */
   readonly cut: LogPosition | null;
 }
 

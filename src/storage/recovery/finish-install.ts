@@ -51,7 +51,8 @@ export function finishInstall(
   }
 }
 
-/** On a full disk, removes the spare segment and unfinished snapshots, and tries again. */
+/** Runs `write`. If the disk is full, removes the spare segment and unfinished snapshots, and tries
+ *  again. */
 function withRoom(disk: Disk, write: () => void): void {
   try {
     write();

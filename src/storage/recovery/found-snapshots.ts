@@ -15,14 +15,14 @@ import { isRefusal, type Refusal, refusal } from './refusal.ts';
 export interface CorruptSnapshot {
   readonly file: string;
   readonly what: string;
-  /** The checksums are right, so the disk has kept what was written, but the contents don't load. */
+  /** Set if the snapshot doesn't load although its checksums are right, so the disk is not the cause. */
   readonly hasRightChecksums?: true;
 }
 
 /** The snapshots in a data directory. */
 export interface FoundSnapshots {
-  /** The intact ones, oldest first. All of the newest was verified, and header and footer of the
-   *  others. */
+  /** The intact snapshots, oldest first. The newest was verified completely, the others only by header
+   *  and footer. */
   readonly good: readonly ReadSnapshotFile[];
   readonly corrupt: readonly CorruptSnapshot[];
 }
@@ -52,7 +52,8 @@ const DISTRUSTED = 'a majority of the members had other data';
 /** Gets the contents of the newest intact snapshot while it is verified, so that it is read only
  *  once. */
 export interface SnapshotSink {
-  /** A snapshot is read from its start. Drop the blocks of the previous one: it was corrupt. */
+  /** Called before a snapshot is read from its start. The sink must drop the blocks of any previous
+   *  snapshot, which was corrupt. */
   begin(): OnBlock;
   /** What is wrong with the contents, although all checksums were right; null: nothing. */
   defect(): string | null;
@@ -60,7 +61,7 @@ export interface SnapshotSink {
 
 /**
  * Reads all snapshots, and changes nothing.
- * @param distrustedFrom as in the hard state
+ * @param distrustedFrom snapshots of this entry and later ones count as corrupt; 0: none do
  * @throws DiskError
  */
 export function findSnapshots(
@@ -105,9 +106,9 @@ export function syncSnapshots(disk: Disk, { good }: FoundSnapshots): void {
 
 /** The snapshots that recovery keeps. */
 export interface KeptSnapshots {
-  /** At most two that match the log, oldest first. */
+  /** At most two intact snapshots that match the log, oldest first. */
   readonly good: readonly ReadSnapshotFile[];
-  /** The new names of the corrupt ones. */
+  /** The names under which the corrupt snapshots are kept. */
   readonly kept: readonly string[];
 }
 

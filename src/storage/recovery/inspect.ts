@@ -19,7 +19,7 @@ import { LogScanner, type LogVisitor, manifestOf } from './log-scanner.ts';
 import { findUnfit, judgeGap } from './recovery.ts';
 import { isRefusal, type Refusal } from './refusal.ts';
 
-/** One piece of a data directory. */
+/** One finding of `inspect` about a data directory. */
 export type InspectItem =
   | { readonly kind: 'slot'; readonly file: string; readonly slot: SlotRead }
   | { readonly kind: 'snapshot'; readonly file: string; readonly snapshot: Snapshot }
@@ -31,7 +31,7 @@ export type InspectItem =
   | { readonly kind: 'entry'; readonly file: string; readonly offset: number; entry: Entry }
   | { readonly kind: 'bad-entry'; readonly file: string; readonly offset: number; why: EntryDefect }
   | { readonly kind: 'truncation'; readonly file: string; readonly offset: number; from: Index }
-  /** A start would truncate [offset, offset + bytes). */
+  /** A half-written tail of the log. A start would truncate [offset, offset + bytes). */
   | {
       readonly kind: 'torn';
       readonly file: string;
@@ -42,9 +42,10 @@ export type InspectItem =
   /** A crash interrupted the installation of a snapshot. A start would finish it, and the log would
    *  continue after this entry. */
   | { readonly kind: 'install'; readonly file: string; readonly index: Index; readonly term: Term }
-  /** A start would keep a copy, truncate the log here, and make the node a suspect. */
+  /** Corruption in the log. A start would keep a copy, truncate the log here, and make the node a
+   *  suspect. */
   | { readonly kind: 'corrupt'; readonly corruption: Corruption }
-  /** A start would fail. */
+  /** A reason why a node would refuse to start with this directory. */
   | { readonly kind: 'refusal'; readonly refusal: Refusal }
   | { readonly kind: 'end'; readonly file: string; readonly offset: number; lastIndex: Index };
 

@@ -16,7 +16,7 @@ export type Between = (readMore: () => void) => void;
 /** Corrupt data that a running node has found in its log. */
 export interface FoundCorruption {
   readonly corruption: Pick<Corruption, 'file' | 'offset' | 'what'>;
-  /** A snapshot that covers this entry makes the corrupt data needless. */
+  /** Once a snapshot covers this entry, the corrupt part of the log is no longer needed. */
   readonly upTo: Index;
 }
 
@@ -27,10 +27,8 @@ const noVisitor: LogVisitor = {
   truncation: () => {},
 };
 
-/**
- * Verifies the segments of a running node with the checks of a start: all but the current one, one after
- * the other, each read in pieces.
- */
+/** Verifies the log segments of a running node with the same checks as at a start. It takes one segment
+ *  after the other, except the one being written, and reads each in pieces. */
 export class LogCheck {
   private readonly disk: Disk;
   private readonly files: StateFiles;
@@ -45,11 +43,11 @@ export class LogCheck {
     this.segments = segments;
   }
 
-  /** Verifies the next segment. Calls back, perhaps at once, with `over` if there is none left, and then
-   *  begins again. */
+  /** Verifies the next segment, and calls back, perhaps at once. The result is `over` if no segment is
+   *  left; the next call then starts again with the first. */
   verifyNext(between: Between, done: (result: 'intact' | 'over' | FoundCorruption) => void): void {
     const { image } = this.files;
-    // A compaction has removed the first segments, or a snapshot has replaced the log.
+    // Start over if a compaction has removed the first segments, or a snapshot has replaced the log.
     if (this.scanner === null || image.firstSegment !== this.first) this.begin();
     const segmentId = this.next;
     if (segmentId >= image.lastSegment) {
@@ -78,7 +76,8 @@ export class LogCheck {
     });
   }
 
-  /** A segment is verified in pieces, too: all at once would take 20 ms. */
+  /** Verifies a segment in pieces with pauses, because all of it at once would block the event loop for
+   *  20 ms. */
   private verify(
     steps: ReturnType<LogScanner['scanSteps']>,
     between: Between,

@@ -28,7 +28,7 @@ import { isRefusal, type Refusal, refusal } from './refusal.ts';
 export interface LogVisitor {
   segment(file: string, header: SegmentHeader): void;
   batch(file: string, header: BatchHeader): void;
-  /** The record is bytes[at, at + length); `bytes` are those of the whole file. */
+  /** Gets a log entry, whose record is bytes[at, at + length). `bytes` holds the whole file. */
   entry(bytes: Uint8Array, at: number, length: number, entryIndex: Index, entryTerm: Term): void;
   truncation(at: number, from: Index): void;
 }
@@ -40,8 +40,8 @@ export interface Manifest {
   readonly lastSegment: number;
   /** The log before this position had been synced when the hard state was written. */
   readonly mark: LogPosition;
-  /** Segments may be missing, because an earlier start was interrupted while it removed corrupt ones
-   *  (suspect-mode.ts). */
+  /** Whether the node is a suspect. Then segments may be missing, because an earlier start may have been
+   *  interrupted while it removed corrupt ones (suspect-mode.ts). */
   readonly suspect: boolean;
 }
 
@@ -71,10 +71,10 @@ export class LogScanner {
   private readonly manifest: Manifest;
   private readonly visitor: LogVisitor;
   private readonly salt: number;
-  /** Holds the current segment. The next one reuses it. */
+  /** Holds the bytes of the segment being scanned, and is reused for the next segment. */
   private buffer: Uint8Array = EMPTY_BYTES;
 
-  /** @param log an empty one, which `scan` fills. */
+  /** @param log an empty outline, which `scan` fills. */
   constructor(disk: Disk, manifest: Manifest, log: LogOutline, visitor: LogVisitor) {
     this.disk = disk;
     this.log = log;
@@ -83,7 +83,10 @@ export class LogScanner {
     this.salt = directorySalt(manifest.directoryId);
   }
 
-  /** The result is valid until the next call. @throws DiskError */
+  /**
+   * Reads and verifies one segment. The result is valid until the next call.
+   * @throws DiskError
+   */
   scan(segmentId: number): ScannedSegment | Corruption | Refusal {
     const steps = this.scanSteps(segmentId);
     let step = steps.next();
@@ -92,7 +95,7 @@ export class LogScanner {
   }
 
   /**
-   * `scan` in steps. Each yields how many bytes it has verified.
+   * Like `scan`, but in steps. Each step yields how many bytes it has verified.
    * @param loaded the file, if it was read already
    * @throws DiskError
    */
@@ -104,7 +107,8 @@ export class LogScanner {
     const bytes = loaded ?? this.read(name);
     if (bytes === null) {
       const what = 'this segment of the log is missing';
-      // Disks lose sectors, not files: the operator has probably moved the segment, and can put it back.
+      // A missing file is refused instead of repaired. Disks lose sectors, not files, so the operator has
+      // probably moved the segment, and can put it back.
       return this.manifest.suspect
         ? this.corruption(name, 0, what)
         : refusal('missing', name, 0, what);
@@ -174,7 +178,7 @@ export class LogScanner {
     return this.corruption(name, 0, "the segment doesn't continue the previous one");
   }
 
-  /** The log begins after the entry that this header names. */
+  /** Starts the scanned log after the entry that the first segment's header names. */
   private beginWith({ lastIndex, lastTerm, firstSequence, previousCrc }: SegmentHeader): void {
     this.log.reset(lastIndex === 0 ? LOG_START : { index: lastIndex, term: lastTerm });
     this.goodIndex = lastIndex;

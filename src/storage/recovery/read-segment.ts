@@ -1,7 +1,8 @@
 import { DiskError, type DiskFile } from '../../platform/disk.ts';
 import { SECTOR_BYTES } from '../log/sectors.ts';
 
-/** Replaces unreadable bytes. It matches neither a batch nor the zeros of a half-written one. */
+/** The byte that stands in for unreadable data. It can be mistaken neither for a batch nor for the zeros
+ *  of a half-written one. */
 const UNREADABLE = 0xee;
 
 /**
@@ -26,7 +27,7 @@ export function readSegment(file: DiskFile, into?: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Null for EIO. */
+/** Reads a range of the file. Returns null if the disk reports an I/O error (EIO). */
 function readOrNull(
   file: DiskFile,
   offset: number,

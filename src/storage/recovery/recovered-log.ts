@@ -20,7 +20,7 @@ export interface Recovered {
   readonly base: LogPoint;
   readonly lastIndex: Index;
   readonly termRuns: readonly TermRun[];
-  /** Where the cluster's feature level rose. */
+  /** The entries at which the cluster's feature level rose. */
   readonly levelRises: readonly LevelRise[];
   /** The configurations in the log. */
   readonly configurations: readonly ConfigurationPoint[];
@@ -30,13 +30,13 @@ export interface Recovered {
   readonly snapshot: Snapshot | null;
   /** The names of the copies that were kept of corrupt snapshots. */
   readonly corruptSnapshots: readonly string[];
-  /** A majority had other data than these snapshots, so recovery has put them aside, too. */
+  /** Whether recovery has put snapshots aside because a majority of the members had other data. */
   readonly hadWrongState: boolean;
-  /** Entries up to here are committed. There may be more. */
+  /** Entries up to this index are known to be committed. Later ones may be committed too. */
   readonly commitIndex: Index;
   /** Entry 1, the first configuration. Null if the log begins later: then the snapshot has it. */
   readonly firstEntry: Entry | null;
-  /** The first command in the log; 0 if there is none. */
+  /** The index of the first command in the log; 0 if there is none. */
   readonly firstCommand: Index;
   readonly segments: number;
   readonly batches: number;

@@ -36,7 +36,7 @@ import { becomeSuspect } from './suspect-mode.ts';
 export interface Recovery {
   readonly files: StateFiles;
   readonly recovered: Recovered;
-  /** Oldest first. */
+  /** The intact snapshots, oldest first. */
   readonly snapshots: readonly ReadSnapshotFile[];
   readonly log: LogOutline;
   readonly index: LogIndex;
@@ -46,7 +46,8 @@ export interface Recovery {
   readonly segmentBytes: number;
   /** Where the next batch goes. Everything before it is durable. */
   readonly end: LogPosition;
-  /** Whether the last batch has records, so that no later mark proves that they were synced. */
+  /** Whether the last batch has records. Then no empty batch follows it yet to prove that they were
+   *  synced. */
   readonly dirty: boolean;
 }
 
@@ -108,14 +109,14 @@ export function recover(disk: Disk, options: RecoverOptions): Recovery | Refusal
 export interface RecoverOptions {
   /** The size of a new first segment, if nothing of the log is intact. */
   readonly segmentBytes: number;
-  /** The distance between two rows of the log's index. */
+  /** The bytes of log between two rows of the log's index. */
   readonly rowEveryBytes?: number;
   /** Gets the contents of the newest snapshot. */
   readonly sink?: SnapshotSink | null;
 }
 
-/** The log's index also measures when the next snapshot is due, so it needs several rows between
- *  two. */
+/** The recovery options for these limits. The log's index also measures when the next snapshot is due, so
+ *  it must have several rows between two snapshots. */
 export function recoverOptions({ segmentBytes, snapshotLogBytesMin }: Limits): RecoverOptions {
   const rowEveryBytes = Math.min(ROW_EVERY_BYTES, Math.ceil(snapshotLogBytesMin / 4));
   return { segmentBytes, rowEveryBytes };
@@ -181,10 +182,10 @@ function recoverLog(
 }
 
 /**
- * Called if the log begins after entries that no intact snapshot has. If the snapshot is corrupt, the
- * leader has to send everything again. If it is missing, the operator may be able to put it back.
- * If it was wrong when it was written, the other members probably have the same bug, so no leader may
- * come. Then the directory stays as it is.
+ * Decides what to do if the log begins after entries that no intact snapshot has. A corrupt snapshot
+ * counts as corruption, and the leader has to send everything again. A missing snapshot refuses the
+ * start, because the operator may be able to put it back. So does a snapshot that was wrong when it was
+ * written: the other members probably have the same bug, so there may be no leader to repair this node.
  */
 export function judgeGap(
   image: StateImage,
@@ -247,8 +248,8 @@ function findStraySegment(disk: Disk, lastSegment: number): Refusal | null {
   return null;
 }
 
-/** Refuses an old copy of a directory at every start. These starts aren't counted, so the history keeps
- *  the starts that other members know. */
+/** Refuses a directory that is marked as an old copy. Refused starts aren't recorded, so they can't push
+ *  the starts that other members know out of the directory's history. */
 function findDisowned({ name, incarnation, disowned }: DurableState): Refusal | null {
   if (!disowned) return null;
   const what =

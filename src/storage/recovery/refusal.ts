@@ -14,11 +14,11 @@ import type { DiskError } from '../../platform/disk.ts';
 export interface Refusal {
   readonly kind: 'not-empty' | 'missing' | 'state' | 'rot' | 'stale' | 'version' | 'io';
   readonly file: string;
-  /** Where the problem begins, in bytes. */
+  /** The byte offset in the file at which the problem begins. */
   readonly offset: number;
   /** Where the problem is, and what is wrong. */
   readonly message: string;
-  /** What to do about it. */
+  /** What the operator should do about the problem. */
   readonly remedy: string;
 }
 

@@ -21,7 +21,8 @@ interface Task {
 /** An unfinished file. It is written from start to end, synced repeatedly, and renamed once it is
  *  complete and durable. Calls are queued and carried out one after another. */
 export class PartialFile {
-  /** The bytes that are written. Queued bytes don't count, and still need space. */
+  /** How many bytes have been written to the file. Queued bytes don't count, and still need disk
+   *  space. */
   writtenBytes = 0;
   private readonly disk: Disk;
   private readonly name: string;
@@ -41,7 +42,7 @@ export class PartialFile {
     this.events = events;
   }
 
-  /** The bytes must not change before `done`. */
+  /** Appends bytes to the file. The caller must not change them before `done` is called. */
   append(bytes: Uint8Array, done: () => void): void {
     const run = (ended: DiskDone) => {
       const file = this.openFile();

@@ -40,7 +40,7 @@ import { sectorsUp } from '../log/sectors.ts';
  *     28  4 bytes  "DEND"
  */
 export interface SnapshotMeta extends LogPoint {
-  /** Random, and below 2^53. */
+  /** Identifies the snapshot: a random number below 2^53. */
   readonly id: number;
   readonly configuration: Uint8Array;
 }
@@ -57,7 +57,7 @@ export const SNAPSHOT_BLOCK_BYTES_MAX = 64 * 1024;
 export const SNAPSHOT_HEADER_BYTES_MAX = 16 * 1024;
 export const SNAPSHOT_FOOTER_BYTES = 32;
 export const BLOCK_HEADER_BYTES = 8;
-/** The longest piece. A piece is the header, a block or the footer. */
+/** The maximum length of a piece of a snapshot file. A piece is the header, a block or the footer. */
 export const SNAPSHOT_PIECE_BYTES_MAX = BLOCK_HEADER_BYTES + SNAPSHOT_BLOCK_BYTES_MAX;
 const MAGIC = 'DKVSSNAP';
 const END_MAGIC = 'DEND';
@@ -166,12 +166,10 @@ function blockSeed(length: number, id: number, number: number): number {
   return native.crc32(seedBytes, 0, seedBytes.length, 0);
 }
 
-/**
- * Computes the CRC-32 of a snapshot's file block by block. It derives it from the checksums of the
- * blocks, which differ only in their seed, so the payload isn't read a second time.
- */
+/** Computes the CRC-32 of a snapshot file block by block. The result is derived from the blocks' own
+ *  checksums, which use the same algorithm with another seed, so the payload isn't read a second time. */
 export class FileCrc {
-  /** The CRC-32 of the file up to here. */
+  /** The CRC-32 of the header and of the blocks added so far. */
   value: number;
   private readonly id: number;
   private readonly blockBytes: number;
@@ -234,10 +232,8 @@ export interface SnapshotShape {
   readonly bytes: number;
 }
 
-/**
- * Where a chunk ends that begins at `offset` and has as many complete pieces as fit into `bytesMax`,
- * but at least one. 0 if no piece begins at `offset`.
- */
+/** The end offset of a chunk that begins at `offset`. The chunk has as many complete pieces as fit into
+ *  `bytesMax`, but at least one. Returns 0 if no piece begins at `offset`. */
 export function chunkEnd(shape: SnapshotShape, offset: number, bytesMax: number): number {
   const { headerBytes, blockBytes, bytes } = shape;
   const footerAt = bytes - SNAPSHOT_FOOTER_BYTES;

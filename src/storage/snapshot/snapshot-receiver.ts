@@ -4,11 +4,11 @@ import { PartialFile } from './partial-file.ts';
 import { incomingName, type Snapshot, type SnapshotShape } from './snapshot-file.ts';
 import { type OnBlock, SnapshotVerifier } from './snapshot-verifier.ts';
 
-/** Gets true when the chunk has been written; or the reason why not, after which the receiver is
- *  useless. */
+/** Gets true when the chunk has been written, or else the reason for the failure. After a failure, the
+ *  receiver can't be used any more. */
 export type ChunkDone = (result: true | string) => void;
 
-/** Reports the end of a snapshot receiver. */
+/** The callbacks by which a snapshot receiver reports that it has finished, failed or stopped. */
 export interface SnapshotReceiverHost {
   /** The snapshot is complete and durable under its temporary name. */
   received(snapshot: Snapshot, shape: SnapshotShape): void;
@@ -61,7 +61,8 @@ export class SnapshotReceiver {
     if (this.over) return;
     this.waiting.push(done);
     const defect = offset === this.offset ? this.verify(bytes) : 'this is not the next piece';
-    // An error is reported in order too, after the chunks before it.
+    // A defect is reported through the write queue too, so that it follows the results of the earlier
+    // chunks.
     if (defect === null) this.file.append(bytes.slice(), () => this.written());
     else this.file.append(new Uint8Array(0), () => this.refuse(defect));
   }

@@ -26,17 +26,18 @@ import { SnapshotReceiver } from './snapshot-receiver.ts';
 import type { OnBlock } from './snapshot-verifier.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
 
-/** The previous snapshot is kept in case the newest one turns out to be corrupt. */
+/** The number of snapshots that are kept: the newest, and the previous one in case the newest turns out
+ *  to be corrupt. */
 const GENERATIONS = 2;
 
 /** Gets complete, verified pieces of the file, or a disk error. `gone`: the snapshot doesn't exist
  *  or is corrupt, or no piece begins at the offset. */
 export type ChunkRead = (result: Uint8Array | DiskError | 'gone') => void;
 
-/** A snapshot under its final name. */
+/** A stored snapshot that has its final file name. */
 interface Kept extends ReadSnapshotFile {
   isCorrupt: boolean;
-  /** How often it was pinned. */
+  /** How many pins currently keep this snapshot from being removed. */
   pins: number;
 }
 
@@ -46,13 +47,13 @@ interface Kept extends ReadSnapshotFile {
  * is final.
  */
 export class SnapshotStore {
-  /** Old snapshots have been removed, so there is space again. */
+  /** Called when old snapshots have been removed, which frees disk space. */
   onRemoved: () => void = () => {};
   private readonly disk: Disk;
   private readonly blockBytes: number;
   private readonly failed: (error: DiskError) => void;
   private readonly remover: FileRemover;
-  /** Oldest first. */
+  /** The stored snapshots, oldest first. */
   private kept: Kept[];
   /** Received snapshots that are complete and durable, but have not replaced the log yet. */
   private readonly received: ReadSnapshotFile[] = [];
@@ -75,12 +76,12 @@ export class SnapshotStore {
     this.kept = found.map((file) => ({ ...file, isCorrupt: false, pins: 0 }));
   }
 
-  /** The newest one that isn't known to be corrupt. */
+  /** The newest snapshot that isn't known to be corrupt. */
   get newest(): Snapshot | null {
     return this.goodFromEnd(0);
   }
 
-  /** The one before `newest`. */
+  /** The second newest snapshot that isn't known to be corrupt. */
   get previous(): Snapshot | null {
     return this.goodFromEnd(1);
   }
@@ -94,16 +95,14 @@ export class SnapshotStore {
     return whole + (this.writer?.writtenBytes ?? 0) + (this.receiver?.writtenBytes ?? 0);
   }
 
-  /** Whether `keepOnlyNewest` would remove any. */
+  /** Whether there are older snapshots that `keepOnlyNewest` would remove. */
   get hasOlder(): boolean {
     const newest = this.good.at(-1);
     return newest !== undefined && this.kept.some((file) => file !== newest && file.pins === 0);
   }
 
-  /**
-   * Removes all but the newest, which must have been verified (`readAll`): the disk has too little space
-   * for two. Those that are pinned stay.
-   */
+  /** Removes all snapshots but the newest and the pinned ones, when the disk has too little space for
+   *  two. The newest must have been verified (`readAll`). */
   keepOnlyNewest(): void {
     const newest = this.good.at(-1);
     if (newest !== undefined) this.discard((file) => file !== newest && file.pins === 0);
@@ -200,7 +199,10 @@ export class SnapshotStore {
     return this.find(info)?.isCorrupt === true;
   }
 
-  /** Like `readAll`, but synchronous, for the start. @throws DiskError */
+  /**
+   * Reads and verifies a whole snapshot synchronously, for use at startup.
+   * @throws DiskError
+   */
   readAllSync(info: SnapshotInfo, onBlock: OnBlock): void {
     const kept = this.find(info);
     if (kept === null) throw corruptSnapshot(info, 'it is gone');
@@ -241,7 +243,8 @@ export class SnapshotStore {
   /** @internal The log now begins after this snapshot, so older ones are removed. */
   installed(file: ReadSnapshotFile): void {
     this.kept = [{ ...file, isCorrupt: false, pins: 0 }];
-    // An aborted snapshot may have been renamed already.
+    // Look for older snapshots on the disk itself, because an aborted one may already have its final
+    // name.
     const isOld = (index: number) => index > 0 && index < file.snapshot.index;
     this.remover.add(this.disk.list().filter((name) => isOld(snapshotIndexOf(name))));
   }
@@ -266,8 +269,8 @@ export class SnapshotStore {
     return this.kept.filter(({ isCorrupt }) => !isCorrupt);
   }
 
-  /** The newest intact snapshot after skipping `later` of them. Every turn calls it, so it allocates
-   *  nothing. */
+  /** The newest intact snapshot after skipping the `later` newest ones. This runs in every turn, so it
+   *  allocates nothing. */
   private goodFromEnd(later: number): Snapshot | null {
     let left = later;
     for (let at = this.kept.length - 1; at >= 0; at--) {

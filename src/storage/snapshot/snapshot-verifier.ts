@@ -17,7 +17,7 @@ export type OnBlock = (payload: Uint8Array) => void;
 /** Verifies the file of a snapshot, piece by piece from the start. */
 export class SnapshotVerifier {
   header: SnapshotHeader | null = null;
-  /** Where the next piece begins. */
+  /** The file offset at which the next piece (header, block or footer) begins. */
   offset = 0;
   blocks = 0;
   /** The header is intact, but has an unknown format version. */

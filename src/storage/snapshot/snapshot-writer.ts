@@ -22,7 +22,7 @@ import {
  *  long. */
 const PIECE_BYTES = 256 * 1024;
 
-/** Reports the end of a snapshot writer. */
+/** The callbacks by which a snapshot writer reports that it has finished, failed or stopped. */
 export interface SnapshotWriterHost {
   /** The snapshot is durable under its final name. */
   published(snapshot: Snapshot, shape: SnapshotShape): void;
@@ -37,7 +37,8 @@ export class SnapshotWriter {
   onDrain: () => void = () => {};
   /** Called if the disk is full, perhaps before a call returns. The file has been removed. */
   onNoRoom: (error: DiskError) => void = () => {};
-  /** The bytes that the disk hasn't taken yet. The caller keeps them few by waiting for `onDrain`. */
+  /** The number of bytes that are still waiting to be written. The caller limits it by waiting for
+   *  `onDrain`. */
   pendingBytes = 0;
 
   private readonly meta: SnapshotMeta;

@@ -48,7 +48,7 @@ export class ApplyNoteFile {
     return note;
   }
 
-  /** The file stays open, so that another note costs one system call. */
+  /** Writes the note. The file stays open, so that another note costs only one system call. */
   write({ index, opcode, attempts }: ApplyNote): void {
     const writer = new ByteWriter(NOTE_BYTES).u64(index).u8(opcode).u32(attempts);
     writer.u32(native.crc32(writer.bytes, 0, BODY_BYTES, 0));

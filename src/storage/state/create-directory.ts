@@ -38,7 +38,8 @@ export function createDirectory(disk: Disk, limits: Limits, directory: NewDirect
 
 /** The last entry of the snapshot with which a restored cluster begins. */
 export interface Foundation extends LogPoint {
-  /** 16 bytes. The nodes of a new cluster agree on it after their first start; here it is given. */
+  /** The cluster's id, 16 bytes. A new cluster agrees on its id after the first start, but a restored
+   *  cluster is given one. */
   readonly clusterId: Uint8Array;
 }
 
@@ -55,7 +56,7 @@ export function createDirectoryFromSnapshot(
 ): void {
   const isAlone = disk.list().join() === snapshotName(index);
   assert(isAlone, () => 'the snapshot is not the only file');
-  // Segment 1 always has entry 1.
+  // The log of a restored directory starts with segment 2, because segment 1 must always contain entry 1.
   const image = { ...firstImage(directory), ...onlySegment(2) };
   // S18: a node's term is never lower than that of its last entry.
   const state = { ...image.state, clusterId, currentTerm: term };
@@ -68,7 +69,8 @@ function writeDirectory(disk: Disk, image: StateImage, segmentBytes: number, bas
   const segmentId = image.firstSegment;
   const segment = firstSegment(segmentId, image.state.directoryId, segmentBytes, base);
   writeDurably(disk, segmentName(segmentId), segment);
-  // From here on it is a data directory. If the other slot is missing, the next start creates it.
+  // This rename makes the directory a valid data directory. If a crash leaves the second slot missing,
+  // the next start creates it.
   disk.rename(NEW_STATE_NAME, SLOT_NAMES[0]);
   disk.syncDirectorySync();
   writeDurably(disk, SLOT_NAMES[1], slot);

@@ -21,7 +21,7 @@ import {
   type StateImage,
 } from './hard-state.ts';
 
-/** The newer of the two slots. */
+/** The result of reading both slots (copies) of the hard state: the newer intact one. */
 export interface SlotsRead {
   readonly image: StateImage;
   /** Which slot holds `image`. */
@@ -104,10 +104,10 @@ export class StateFiles {
   }
 
   /**
-   * Writes the newer slot to both files, and opens them. The newer one is written first: it may have
-   * been read from the page cache without ever having been synced, and until it is durable, the other
-   * slot may be the only intact one. Its name is synced too before the other file is created, or a
-   * crash could leave only that unfinished file.
+   * Writes the newer slot's contents to both slot files, and opens them. The newer slot's file is synced
+   * first: it may have been read from the page cache without ever having been synced, and until it is
+   * durable, the other slot may be the only intact one. Its name is synced too before the other file is
+   * created, or a crash could leave only that unfinished file.
    * @throws DiskError
    */
   static settle(disk: Disk, read: SlotsRead): StateFiles {
@@ -138,7 +138,10 @@ export class StateFiles {
     this.saveSync({ mark, state });
   }
 
-  /** @throws DiskError */
+  /**
+   * Saves the changes durably and synchronously.
+   * @throws DiskError
+   */
   saveSync(changes: ImageChanges): void {
     const image = this.nextImage(changes);
     const slot = encodeSlot(image);

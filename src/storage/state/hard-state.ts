@@ -25,7 +25,7 @@ import type { HardState } from '../../base/persist.ts';
 import { historyBytes, START_ID_BYTES } from '../../base/start-history.ts';
 import { DIRECTORY_ID_BYTES, type LogPosition, SEGMENT_HEADER_BYTES } from '../log/segment.ts';
 
-/** What a data directory gets when it is created. */
+/** The identity that is stored in a data directory when it is created. */
 export interface NewDirectory {
   readonly nodeId: NodeId;
   /** The node's name, as in the configuration; a byte string. */
@@ -45,7 +45,8 @@ export interface Binding {
   /** The id of that directory, 16 bytes. */
   readonly directoryId: Uint8Array;
   readonly incarnation: Incarnation;
-  /** The id of the start with number `incarnation` (base/start-history.ts). */
+  /** The random id of the directory's latest known start, whose number is `incarnation`
+   *  (base/start-history.ts). */
   readonly startId: Uint8Array;
 }
 
@@ -55,22 +56,22 @@ export interface DurableState extends HardState, NewDirectory {
   readonly clusterId: Uint8Array;
   /** How often the directory has been opened: 1 at its first start. */
   readonly incarnation: Incarnation;
-  /** The ids of its last starts, newest first (base/start-history.ts). */
+  /** The ids of the directory's last starts, newest first (base/start-history.ts). */
   readonly startHistory: Uint8Array;
-  /** Whether no other directory has used the node's name, so that other members may bind the name to
-   *  this one. */
+  /** Whether the other members have confirmed that no other directory has used the node's name. Only then
+   *  may they bind the name to this directory. */
   readonly admitted: boolean;
   /**
    * Whether enough members have bound the name to this directory that the node may vote and acknowledge
    * (docs/internals/admission.md).
    */
   readonly established: boolean;
-  /** Another member knew a later start of this directory, or another directory. So this one is an
-   *  old copy, and is never used again. */
+  /** Whether this directory is an old copy, and must never be used again. It is set when another member
+   *  knows a later start of this directory, or another directory for this node. */
   readonly disowned: boolean;
   readonly bindings: readonly Binding[];
-  /** Snapshots of this entry and later ones have wrong data: the next start puts them aside. 0: none
-   *  have. */
+  /** Snapshots of this entry and later ones have wrong data, so the next start puts them aside. 0 if no
+   *  snapshot is distrusted. */
   readonly distrustedFrom: Index;
 }
 
@@ -79,9 +80,9 @@ export interface StateImage {
   /** Grows by one with every update, so it tells which slot is newer. */
   readonly sequence: number;
   readonly firstSegment: number;
-  /** No batch is written to a later segment before this has been updated. */
+  /** The id of the log's last segment. It is updated before any batch is written to a later segment. */
   readonly lastSegment: number;
-  /** The log before this position had been synced when this was written. */
+  /** The log before this position had been synced when this hard state was written. */
   readonly mark: LogPosition;
   readonly state: DurableState;
 }
@@ -193,10 +194,10 @@ export function encodeSlot(image: StateImage): Uint8Array {
     out.u64(binding.nodeId).raw(binding.directoryId);
     out.u64(binding.incarnation).raw(binding.startId);
   }
-  // Older builds have zeros here, and don't read them.
+  // This field was added later. Older builds write zeros in its place, and don't read it.
   out.u64(state.distrustedFrom);
   assert(out.length <= SLOT_BYTES, () => `slot of ${out.length} bytes`);
-  // The buffer was created with zeros, which follow the fields.
+  // The buffer was created with zeros, so the rest of the slot needs no padding.
   const slot = out.bytes;
   writeU32(slot, 0, native.crc32(slot, 4, SLOT_BYTES, 0));
   return slot;
