@@ -26,7 +26,8 @@ const sections: readonly (readonly [string, (services: Services<Counted>) => Fie
   ['Keyspace', keyspaceFields],
 ];
 
-/** As in Redis, this section is returned only by its name, and for `all` and `everything`. */
+/** The INFO section that, as in Redis, is returned only if it is asked for by name, or with `all` or
+ *  `everything`. */
 const NOT_BY_DEFAULT = 'Commandstats';
 
 /** Fields that tell how much data there is. A user who may not access all keys doesn't get them. */
@@ -90,10 +91,8 @@ function clientFields({
   ];
 }
 
-/**
- * The section Memory. Dashboards divide `used_memory` by `maxmemory`, so it is the size of the data,
- * which that setting limits. The process has fields of its own.
- */
+/** The Memory section of INFO. Dashboards divide `used_memory` by `maxmemory`, so `used_memory` is the
+ *  size of the data, which that setting limits. The memory of the process has separate fields. */
 function memoryFields({ view, stats }: Services<'stats'>): Fields {
   const { dataBytes, dataBytesMax, host } = view.figures;
   const data: Fields = [
@@ -121,8 +120,9 @@ const sizeFields = (name: string, bytes: number): Fields => [
 ];
 
 /**
- * The section Persistence. Some clients send nothing while `loading` is 1. So it is 0 on a follower
- * that knows the leader, which redirects or forwards commands even while it replays its log.
+ * The Persistence section of INFO. Some clients send nothing while `loading` is 1. So `loading` is 0 on a
+ * follower that knows the leader, because it redirects or forwards commands even while it replays its
+ * log.
  */
 function persistenceFields({ view }: Services): Fields {
   const canPassOn = view.leader !== null && view.role !== 'leader';
@@ -259,8 +259,8 @@ function raftFields({ view }: Services): Fields {
   ];
 }
 
-/** Only a leader knows the state of the others. `lag`: the number of entries that the peer is not
- *  known to have. */
+/** The INFO fields about the other members, which only a leader knows. `lag` is the number of entries
+ *  that a peer is not known to have. */
 function peerFields(view: NodeView): Fields {
   return view.followers.map(({ id, matchIndex, lastHeardMs, state }, i) => {
     const member = view.members.find((other) => other.id === id)!;

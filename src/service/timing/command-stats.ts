@@ -4,7 +4,7 @@ import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { errorCode, NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 
-/** The errors of the cluster that say that a command didn't run. */
+/** The error codes by which the cluster says that a command didn't run. */
 const NOT_RUN: ReadonlySet<string> = new Set([...NOT_APPLIED_CODES, 'MOVED', 'REDIRECT', 'NOPERM']);
 
 class Counts {
@@ -24,7 +24,7 @@ class Counts {
  */
 export class CommandStats {
   private readonly counts = new Map<CommandSpec, Counts>();
-  /** The counts with replies in this turn. */
+  /** The statistics of the commands that were answered in this turn. */
   private readonly answeredInTurn: Counts[] = [];
 
   /** Counts a command without its time and result: one that waits, or is queued in a transaction. */

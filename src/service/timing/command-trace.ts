@@ -16,7 +16,7 @@ export const NEVER = Number.NEGATIVE_INFINITY;
 export interface FollowerTrace {
   readonly id: NodeId;
   readonly sentMs: number;
-  /** When its first acknowledgement of the entry arrived. */
+  /** When the follower's first acknowledgement of the entry arrived. */
   answeredMs: number;
   /** How long the follower took before it acknowledged, as it reports in AppendEntriesResponse. */
   heldUs: number;
@@ -28,20 +28,21 @@ export class CommandTrace {
   /** The name of the command, as in the table of commands. */
   readonly command: string;
   readonly arrivedMs: number;
-  /** The command follows EXPLAIN, and its client gets the explanation. The others are samples. */
+  /** Whether the command follows EXPLAIN, so that its client gets the explanation. Other traced commands
+   *  are periodic samples. */
   readonly isExplained: boolean;
   /** The index of the command's entry; 0 while it has none. */
   index: Index = INDEX_ZERO;
   term: Term = TERM_ZERO;
   bytes = 0;
   appendedMs = NEVER;
-  /** The number of entries that were written together with it. */
+  /** The number of entries that were written together with the command's entry. */
   batch = 0;
   /** The number of AppendEntries messages that contained the entry. */
   messagesSent = 0;
   sentMs = NEVER;
   readonly followers: FollowerTrace[] = [];
-  /** When the leader had it on disk, and how long its disk took for that. */
+  /** When the leader had the entry on disk, and how long its disk took for that. */
   storedMs = NEVER;
   syncMs = 0;
   committedMs = NEVER;
@@ -50,7 +51,7 @@ export class CommandTrace {
   /** When the state machine began to apply entries, in the turn that applied this one. */
   applyingMs = NEVER;
   appliedMs = NEVER;
-  /** Null until answered. */
+  /** The command's reply; null until it is answered. */
   reply: Reply | null = null;
   /** The request that waits for the explanation; null if there is none. */
   request: Request | null = null;
@@ -69,8 +70,11 @@ export class CommandTrace {
     this.appendedMs = nowMs;
   }
 
-  /** @returns true if the client gets the explanation instead. A command that was never applied has none:
-   *  its reply says why, and may send the client to another node. */
+  /**
+   * Records the command's reply.
+   * @returns true if the client gets the explanation instead. A command that was never applied has no
+   *   explanation: its reply says why, and may send the client to another node.
+   */
   answered(request: Request, reply: Reply): boolean {
     this.reply = reply;
     if (!this.isExplained || this.appliedMs === NEVER) return false;

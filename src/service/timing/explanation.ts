@@ -44,7 +44,7 @@ class Waterfall {
   private readonly totalUs: number;
   private readonly view: NodeView;
   readonly steps: ExplainedStep[] = [];
-  /** Where the next step begins. */
+  /** The time at which the next step begins, in µs since the command arrived. */
   private atUs = 0;
   private counts = true;
 

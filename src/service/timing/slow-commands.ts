@@ -4,7 +4,7 @@ const KEPT_MS = 10 * 60 * 1000;
 const KEPT_MAX = 50;
 
 export interface SlowCommand {
-  /** Rises with each command that is kept. */
+  /** The id of the slow command, which increases with each one that is kept. */
   readonly id: number;
   readonly atMs: number;
   readonly explanation: Explanation;
@@ -12,7 +12,7 @@ export interface SlowCommand {
 
 /** The slowest commands of the last ten minutes, among those that were timed. */
 export class SlowCommands {
-  /** Slowest first. */
+  /** The kept commands, slowest first. */
   private kept: SlowCommand[] = [];
   private nextId = 0;
 
@@ -27,7 +27,7 @@ export class SlowCommands {
     this.kept.splice(at < 0 ? this.kept.length : at, 0, { id: this.nextId++, atMs, explanation });
   }
 
-  /** The slowest first. */
+  /** The slow commands of the last ten minutes, slowest first. */
   all(nowMs: number): readonly SlowCommand[] {
     this.forget(nowMs);
     return this.kept;

@@ -13,7 +13,8 @@ import type { SlowCommand } from './slow-commands.ts';
 const COUNT_DEFAULT = 10;
 const badCount = error('ERR count should be greater than or equal to -1');
 
-/** Those that the two settings of Redis admit, the newest first. */
+/** The slow commands that SLOWLOG shows, newest first. Redis's two slowlog settings limit their minimum
+ *  duration and their number. */
 function entries({ machine, traces }: Services<'traces'>): readonly SlowCommand[] {
   const settings = new Map(machine.shownSettings);
   const numberOf = (name: string) => Number.parseInt(settings.get(name)!, 10);

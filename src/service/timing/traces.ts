@@ -21,7 +21,7 @@ const EXPLAINED_MAX = 64;
 /** Traces some commands on this node: one sampled command at a time, and every command after EXPLAIN.
  *  Callers check `isActive` first, so all other commands pay only for that check. */
 export class Traces {
-  /** The next command that arrives from this time on is a sample. */
+  /** The first command that arrives at or after this time is traced as a sample. */
   nextSampleMs = NEVER;
   private readonly slow = new SlowCommands();
   private readonly clock: Clock;
@@ -42,7 +42,10 @@ export class Traces {
     return this.add(new CommandTrace(command, arrivedMs, false));
   }
 
-  /** @returns null if too many commands are being explained */
+  /**
+   * Starts a trace for a command after EXPLAIN.
+   * @returns null if too many commands are being explained
+   */
   explain(command: string, arrivedMs: number): CommandTrace | null {
     if (this.active.length > EXPLAINED_MAX) return null;
     return this.add(new CommandTrace(command, arrivedMs, true));
