@@ -52,6 +52,8 @@ test('idle entries come first, the longest idle one first, and then new ones', (
   assert.deepEqual(read(kv, 'd CLAIM 9223372036854775807'), []);
   const own = kv.plain('XREADGROUP GROUP g b CLAIM 0 STREAMS s 0');
   assert.deepEqual(own, [['s', [['6-0', ['f', 'v']]]]], 'with an ID, CLAIM has no effect');
+  const both = kv.plain('XREADGROUP GROUP g d CLAIM 0 STREAMS s s 0 >');
+  assert.deepEqual(both, [['s', []]], 'nor has it on later streams');
 });
 
 test('it claims what XPENDING shows as idle, whatever other commands have done', () => {

@@ -44,7 +44,8 @@ class Region {
   next(): Words {
     const { random } = this;
     const words = this.command();
-    if (!random.chance(0.1) || words.length < 4) return words;
+    // For a missing key, Redis skips some arguments, and so reports other mistakes.
+    if (!random.chance(0.1) || words.length < 4 || words.includes('missing')) return words;
     const at = 3 + random.below(words.length - 3);
     return words.toSpliced(at, random.below(2), ...this.maybe(pick(random, ODD_WORDS)));
   }

@@ -186,7 +186,9 @@ export const geosearch = defineCommand({
   examples: ['geosearch cities FROMLONLAT 13 52 BYRADIUS 200 KM ASC WITHDIST'],
   access: READ,
   flags: ['readonly'],
-  remark: 'Places at exactly the same distance may come in another order.',
+  remark:
+    'Places at exactly the same distance may come in another order. Arguments are checked even if ' +
+    "the key doesn't exist.",
   opcode: 128,
   apply: (state, command) => applySearch(state, command, false),
 });

@@ -99,15 +99,18 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
   }
   const found = ReplyList.limitedFromLevel8(state, 'by-key');
   let bytes = 0;
+  let claimsAfterMs = minIdleMs;
   for (const { key, value } of streams) {
     if (bytes > REPLY_BYTES_MAX) break; // the next call returns the others
     const stream = openStream(state, key);
     const group = stream.group(name)!;
     const consumer = findConsumer(state, key, group, command.consumer);
     const isNew = isSign(value, '>');
+    // As in Redis, a stream with an ID turns CLAIM off for itself and for all later streams.
+    if (!isNew) claimsAfterMs = null;
     const reader = { state, stream, group, consumer };
     const entries = isNew
-      ? nextEntries(reader, command, minIdleMs)
+      ? nextEntries(reader, command, claimsAfterMs)
       : heldEntries(reader, parseId(value)!, countMax);
     if (isNew && entries.length > 0) consumer.activeMs = state.clockMs;
     group.saveConsumer(consumer);
