@@ -35,8 +35,7 @@ class Region {
     this.degrees = pick(random, [0.01, 0.1, 1, 10, 30, 180]);
   }
 
-  add(count: number): Words {
-    const options = pick(this.random, [[], [], [], ['NX'], ['xx'], ['CH'], ['CH', 'XX']]);
+  add(count: number, options: Words = []): Words {
     const places = Array.from({ length: count }, () => [...this.point(), this.member()]);
     return ['GEOADD', 'places', ...options, ...places.flat()];
   }
@@ -70,7 +69,7 @@ class Region {
     const old = from.length === 2 ? 'GEORADIUSBYMEMBER' : 'GEORADIUS';
     const radius = [key, ...from.slice(1), ...circle, ...order];
     return pick<Words>(random, [
-      this.add(1 + random.below(3)),
+      this.add(1 + random.below(3), pick(random, [[], ['NX'], ['xx'], ['CH'], ['CH', 'XX']])),
       [pick(random, ['GEOPOS', 'GEOHASH']), key, this.member(), ...this.maybe(this.member())],
       ['GEODIST', key, this.member(), this.member(), ...this.maybe(unit)],
       ['geosearch', key, ...from, ...by, ...order, ...details],

@@ -60,7 +60,9 @@ export const xreadgroup = defineCommand({
   keys: streamKeys(4),
   needsMemory: false,
   complexity: 'O(N log M + K log M) for K returned entries of N streams with M entries.',
-  remark: 'The first CLAIM in a group takes time for each of its pending entries.',
+  remark:
+    'CLAIM returns entries with the same idle time in the order of their IDs. Its first use in a group ' +
+    'takes time for each pending entry.',
   opcode: 242,
   encoding: fields(readFields),
   events: OWN_EVENTS,
