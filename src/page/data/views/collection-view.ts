@@ -6,7 +6,7 @@ import { formatDuration } from '../formats.ts';
 import type { Bytes, Content, KeyType, Row } from '../messages.ts';
 import { type OpenForm, rowActions } from './editor.ts';
 import { type LiveRow, LiveRows } from './live-rows.ts';
-import { bytesLine, openedRow, opener, Pager, table, tableRow } from './parts.ts';
+import { bytesLine, counted, openedRow, opener, Pager, table, tableRow } from './parts.ts';
 import { ValueView } from './value-view.ts';
 
 type CollectionType = Exclude<KeyType, 'string'>;
@@ -196,7 +196,9 @@ export class CollectionView {
       view.show(cells[i + 1]!);
       views.push(view.element);
     }
-    return openedRow(columns, note, ...views);
+    const others = (cells.length - 1) / 2 - views.length;
+    const more = others > 0 ? element('p', 'hint', `It has ${counted(others, 'more field')}.`) : '';
+    return openedRow(columns, note, ...views, more);
   }
 }
 

@@ -14,6 +14,9 @@ import { ValueView } from './value-view.ts';
 const NAME_BYTES = 8192;
 const LONG_NAME_BYTES = 80;
 
+/** Keeps the words of a text on one line. */
+const unbroken = (text: string): string => text.replaceAll(' ', '\u00a0');
+
 /** What a view on the right side needs from the page. */
 export interface DetailHost {
   /** Null: the visitor can't edit. */
@@ -117,7 +120,7 @@ export class KeyView {
         : counted(this.length, noun, type === 'stream' ? 'entries' : `${noun}s`);
     const memory = bytes === null ? [] : [`${formatBytes(bytes)} in memory`];
     const ttl = ttlMs === null ? 'no TTL' : `expires in ${formatDuration(ttlMs)}`;
-    setText(this.summary, [size, ...memory, ttl].join(' · '));
+    setText(this.summary, [size, ...memory, ttl].map(unbroken).join(' · '));
   }
 
   private onQuery(): void {
