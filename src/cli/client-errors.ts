@@ -6,7 +6,7 @@ import { flushNotAllowed } from '../kv/commands/errors.ts';
 import { errorCode, isUsageError, reasonIn } from '../protocol/errors.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
-/** What to do about a missing login or permission, by the code of the reply. */
+/** Hints for errors about a missing login or permission, by the error code of the reply. */
 const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
   ['NOAUTH', 'Log in with --user NAME, and --password-file FILE or the variable DKVS_PASSWORD.'],
   ['WRONGPASS', 'Check --user, and the password in --password-file or DKVS_PASSWORD.'],
@@ -14,7 +14,7 @@ const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 export const START_NODES = 'Start the nodes, or name them with --connect HOST:PORT,…';
-/** What to do if a node accepts no connection like this one. */
+/** Hints for a failed connection, by its cause, such as a wrong login or missing TLS. */
 const CONNECTION_HINTS: ReadonlyMap<Finding['state'], string> = new Map([
   [
     'checks-login',
@@ -57,7 +57,7 @@ function hintFor({ nodes = [] }: UnavailableError): string {
   return states.length === 0 || states.includes('answers') ? SEE_NODES : START_NODES;
 }
 
-/** Reports an unknown outcome with its cause. The hint replaces the library's advice. */
+/** Makes the error for a command with an unknown outcome. `hint` replaces the client library's advice. */
 export const unknownOutcome = ({ message }: UnknownOutcomeError, hint: string): CliError =>
   new CliError(ExitCode.Unknown, `Outcome unknown: ${reasonIn(message)}`, hint);
 
@@ -65,7 +65,8 @@ export const unknownOutcome = ({ message }: UnknownOutcomeError, hint: string): 
 export const accessHint = (text: string): string =>
   text === flushNotAllowed.text ? '' : (ACCESS_HINTS.get(errorCode(text)) ?? '');
 
-/** `Not allowed: app lacks the right to STATUS.` Other replies stay as they are. */
+/** Rewords an error reply about a missing permission, as in `Not allowed: app lacks the right to STATUS.`
+ *  Other replies are returned unchanged. */
 export function accessProblem(reply: string): string {
   const missing = missingRightIn(reply);
   if (missing === null) return reply;

@@ -6,28 +6,25 @@ import type { Io } from './output/io.ts';
 export interface CliCommand {
   readonly name: string;
   readonly group: 'cluster' | 'data' | 'tools';
-  /** For a command that the cluster runs: its line in the overview, such as "hashes". */
+  /** The topic under which the help lists a command that the cluster runs, such as "hashes". */
   readonly topic?: string;
   readonly summary: string;
   /** The syntax after the name: "KEY VALUE [NX | XX]". */
   readonly usage: string;
-  /** Lines after the usage line of its help. */
+  /** The lines that follow the usage line in the command's help. */
   readonly description: readonly string[];
   /** Complete command lines, ready to run. */
   readonly examples: readonly string[];
   readonly options: readonly OptionSpec[];
   /** The possible first arguments, if there are only a few: `dump`, `verify`. */
   readonly actions?: readonly string[];
-  /**
-   * The command reads `words`. For any other command, an argument that isn't valid UTF-8 is an
-   * error.
-   */
+  /** Whether the command accepts binary arguments, which it reads from `words`. For any other command, an
+   *  argument that isn't valid UTF-8 is an error. */
   readonly takesBytes?: boolean;
   /**
+   * Runs the command.
    * @returns the exit code.
-   * @throws CliError or an error of the client, like most functions of the command line. `main` reports
-   * it
-   *   and derives the exit code.
+   * @throws CliError or an error of the client library; `main` reports it and derives the exit code.
    */
   run(args: CommandArguments, io: Io): Promise<number>;
 }
@@ -35,7 +32,7 @@ export interface CliCommand {
 export interface CommandArguments {
   readonly settings: Settings;
   readonly positionals: readonly string[];
-  /** The same arguments; one that isn't valid UTF-8 is bytes. */
+  /** The positional arguments, each as a string or, if it isn't valid UTF-8, as bytes. */
   readonly words: readonly Argument[];
   readonly allCommands: () => Promise<readonly CliCommand[]>;
 }

@@ -36,7 +36,7 @@ async function dataCommands(): Promise<readonly CliCommand[]> {
 }
 
 export interface CommandTable {
-  /** @param name in lower case. */
+  /** Finds a command by its name, which must be in lower case. */
   find(name: string): Promise<CliCommand | undefined>;
   /** Every command, in the order of the help. */
   all(): Promise<readonly CliCommand[]>;
@@ -54,7 +54,7 @@ export const commandTable: CommandTable = {
   },
 };
 
-/** A table of these commands only, for tests. */
+/** Makes a command table that has only the given commands, for tests. */
 export function tableOf(commands: readonly CliCommand[]): CommandTable {
   return {
     find: async (name) => commands.find((command) => command.name === name),

@@ -23,7 +23,8 @@ export const nodeOptions: readonly OptionSpec[] = [
   ...tlsOptions,
 ];
 
-/** For commands that read keys. Without it, the nodes decide. */
+/** The option that sets the read level of commands that read keys. Without it, the nodes' default
+ *  applies. */
 export const readsOption: OptionSpec = option(
   `reads ${READ_LEVELS.join('|')}`,
   'read from the leader, from any node, or from any node even if its state is old',
@@ -43,9 +44,9 @@ export function nodesOf(settings: Settings): readonly string[] {
 }
 
 export interface Security {
-  /** False: without TLS. */
+  /** The TLS settings; false for a connection without TLS. */
   readonly tls: ClientTls | false;
-  /** Null: without a login. */
+  /** The user and password; null for a connection without a login. */
   readonly login: Login | null;
 }
 
@@ -54,7 +55,10 @@ export async function securityOf(settings: Settings, io: Io): Promise<Security> 
   return { tls, login: await loginOf(settings, io) };
 }
 
-/** @throws UsageError unless the nodes are `host:port` and the certificates can be used */
+/**
+ * Creates a client with these security settings.
+ * @throws UsageError unless the nodes are `host:port` and the certificates can be used
+ */
 export const secureClient = ({ tls, login }: Security, options: ClientOptions): Client =>
   new Client(transportFor(tls, login), options);
 

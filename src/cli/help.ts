@@ -5,7 +5,7 @@ import { type CliCommand, dataSyntax } from './command.ts';
 import { table } from './output/reply-format.ts';
 import { syntaxParts } from './syntax-parts.ts';
 
-/** For commands whose arguments can have any value. */
+/** The note on flags and data in the help of commands whose arguments can have any value. */
 const FLAGS_AND_DATA =
   'Flags can stand anywhere. If the command would otherwise lack an argument, a word that looks like ' +
   'a flag is data: `dkvs set k --json` stores --json. After `--`, every word is data: use it in scripts.';
@@ -40,7 +40,7 @@ export function overview(commands: readonly CliCommand[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** `dkvs help data`: what each command that the cluster runs does. */
+/** The text of `dkvs help data`, which says what each command that the cluster runs does. */
 export function dataOverview(commands: readonly CliCommand[]): string {
   const sections = byTopic(commands).map(([topic, members]) => [topic, ...summaryLines(members)]);
   return `${sections.map((lines) => lines.join('\n')).join('\n\n')}\n`;
@@ -54,7 +54,7 @@ function byTopic(commands: readonly CliCommand[]): readonly [string, readonly Cl
   return [...topics].map((topic) => [topic, commands.filter((one) => one.topic === topic)]);
 }
 
-/** Only the names of the commands, because there are hundreds. */
+/** Lists the data commands by topic. It shows only their names, because there are hundreds. */
 function topicLines(commands: readonly CliCommand[]): readonly string[] {
   const topics = byTopic(commands);
   if (topics.length === 0) return [];
@@ -85,7 +85,7 @@ export function commandHelp(command: CliCommand): string {
 const COLUMNS = 80;
 const USAGE_COLUMNS = 100;
 
-/** A long usage continues on more lines, between its options, or in one that is too long for a line. */
+/** Wraps a usage text between its options. An option is split only if it is too long for one line. */
 function usageLines(usage: string): readonly string[] {
   const start = 'usage: ';
   const columns = USAGE_COLUMNS - start.length;

@@ -95,7 +95,7 @@ async function callOf(
   return { command, args, isJson: flags.has('json') };
 }
 
-/** The command that `dkvs` runs without a name. */
+/** The command that `dkvs` runs if the command line names none. */
 const NAMELESS = 'prompt';
 
 /** The position of the command's name, which flags can precede. */
@@ -105,7 +105,8 @@ async function commandPosition(argv: readonly Argument[], table: CommandTable): 
   let at = 0;
   while (isFlag(argv[at])) {
     const name = argumentText(argv[at]!).slice(2);
-    // The password could be taken for the command, and appear in an error.
+    // A password flag is refused here, because its value could be taken for the command and shown in an
+    // error.
     const refused = refusedPasswordFlag(name);
     if (refused !== null) throw refused;
     const spec = options.find((option) => option.name === name);

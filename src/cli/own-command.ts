@@ -21,7 +21,7 @@ export function ownCommand(
   const self = realPath(program);
   const isSelf = (candidate: string | undefined) =>
     candidate !== undefined && realPath(candidate) === self;
-  // npm and npx add these folders to the PATH of a script, but another terminal lacks them.
+  // npm and npx add node_modules/.bin folders to the PATH of a script, but another terminal lacks them.
   const path = (env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.endsWith(LOCAL_BIN));
   if (isSelf(firstOf(path))) return 'dkvs';
   if (isSelf(firstOf(ancestors(directory).map((folder) => join(folder, LOCAL_BIN))))) {

@@ -5,7 +5,7 @@ import { withSourceLines } from './output/source-lines.ts';
 export { defaultLimits } from '../base/limits.ts';
 export { runProcess } from './main.ts';
 
-// Node.js itself prints uncaught errors. This only maps their stacks to the lines of the source.
+// Node.js itself prints uncaught errors. This handler only maps their stacks to the lines of the source.
 process.on('uncaughtExceptionMonitor', (error) => {
   if (typeof error?.stack === 'string') error.stack = withSourceLines(error.stack);
 });

@@ -18,10 +18,10 @@ interface Word {
 
 interface Flag {
   readonly name: string;
-  /** Undefined for an unknown flag. */
+  /** The definition of the flag; undefined if the flag is unknown. */
   readonly spec: OptionSpec | undefined;
   readonly value: Argument | undefined;
-  /** The value is the next argument: `--name value`. */
+  /** Whether the flag's value is the next argument, as in `--name value`. */
   readonly isSeparate: boolean;
 }
 
@@ -73,7 +73,7 @@ function flagsAsData(words: readonly Word[], syntax: string): ReadonlySet<Word> 
       continue;
     }
     if (isFirst || flag.isSeparate) continue;
-    // A typing error like `--stdn` must not become the value.
+    // A misspelled `--stdin`, such as `--stdn`, must not be stored as the value.
     const isSlip = flag.spec === undefined && editDistance(flag.name, STDIN) <= 2;
     if (isArgumentDue(syntax, given) && (lacksArgument || flag.name === 'help') && !isSlip) {
       given.push(textOf(item));
@@ -85,7 +85,7 @@ function flagsAsData(words: readonly Word[], syntax: string): ReadonlySet<Word> 
       );
     }
   }
-  // If the command lacks an argument even with these words as data, they are flags after all.
+  // If the command lacks an argument even with the flag-like words as data, they count as flags.
   return isArgumentDue(syntax, given) ? new Set() : data;
 }
 
@@ -154,7 +154,7 @@ function isArgumentDue(syntax: string, words: readonly string[]): boolean {
   if (words.length < required) return true;
   const repeated = /\[([^[\]]+) (?:\.\.\.|…)\]/.exec(syntax)?.[1];
   if (repeated !== undefined) return (words.length - required) % wordsOf(repeated).length !== 0;
-  // An option such as `IFEQ` has been given, and its value is still missing.
+  // An argument is also due if the last word is an option that takes a value, such as `IFEQ`.
   const last = words.length === required ? '' : words.at(-1)!.toUpperCase();
   return /^[A-Z]+$/.test(last) && new RegExp(`\\b${last} [a-z0-9]`).test(syntax);
 }

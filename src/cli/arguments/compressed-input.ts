@@ -33,9 +33,9 @@ export function compressorOf(start: Uint8Array): string | null {
 }
 
 /**
- * The bytes of an input that may be compressed with gzip.
- * @param name of the input, for errors
- * @param command reads the same from standard input, as in `dkvs import -`
+ * Yields the bytes of an input, decompressed if it is in gzip format.
+ * @param name the name of the input, for errors
+ * @param command the command that reads standard input, such as `dkvs import -`, for the hint
  * @throws CorruptGzip; CliError if another program has compressed the input
  */
 export async function* decompressed(
@@ -71,7 +71,10 @@ async function* unzipped(chunks: Chunks, name: string): AsyncGenerator<Uint8Arra
   }
 }
 
-/** @returns the first bytes, fewer if the input is shorter, and all bytes */
+/**
+ * Looks at the start of an input without consuming it.
+ * @returns the first bytes, fewer if the input is shorter, and the whole input
+ */
 export async function peek(
   chunks: Chunks,
   length: number,

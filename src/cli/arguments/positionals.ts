@@ -1,13 +1,13 @@
 import { usageError } from '../../host/exit.ts';
 import { didYouMean } from '../../host/settings/suggest.ts';
 
-/** For a command that takes only flags. @throws CliError if there is another argument. */
+/** Checks the arguments of a command that takes only flags. @throws CliError if there is any other. */
 export function checkNoArguments(command: string, positionals: readonly string[]): void {
   const [first] = positionals;
   if (first !== undefined) throw usageError(`${command} takes no argument: ${first}`);
 }
 
-/** The only argument. @throws CliError with this problem unless there is exactly one */
+/** Returns the only argument of a command. @throws CliError with `problem` unless there is exactly one */
 export function onlyArgument(
   [first, ...more]: readonly string[],
   problem: string,

@@ -48,7 +48,8 @@ export async function acknowledgedPoint(
   }
 }
 
-/** Null if the node doesn't lead or doesn't answer. */
+/** Asks one node for a log index that covers all acknowledged writes. Returns null if the node isn't the
+ *  leader or doesn't answer. */
 async function pointAt(
   client: Client,
   { address }: MemberStatus,

@@ -7,10 +7,10 @@ import { systemText } from '../../host/system-error.ts';
 import type { Chunks } from '../arguments/compressed-input.ts';
 import type { Io } from '../output/io.ts';
 
-/** What messages call the input `-`. */
+/** The name that messages use for the input `-`. */
 export const STANDARD_INPUT = 'standard input';
 
-/** The size of a read. No piece of a snapshot is larger. */
+/** The size of one read from a backup file. No piece of a snapshot is larger. */
 export const READ_BYTES = 1024 * 1024;
 
 /** A backup that can be read several times: once to verify it, and again to use it. */
@@ -45,7 +45,7 @@ export async function withBackup<T>(
   }
 }
 
-/** @returns a descriptor of the copy */
+/** Copies an input into a temporary file. @returns the file descriptor of the copy */
 async function temporaryCopy(chunks: Chunks, name: string): Promise<number> {
   const path = join(tmpdir(), `dkvs-${randomBytes(12).toString('hex')}`);
   let descriptor: number | null = null;
@@ -66,7 +66,7 @@ async function temporaryCopy(chunks: Chunks, name: string): Promise<number> {
   }
 }
 
-/** The bytes of a file from its start, or those that a pipe still has. @throws CliError */
+/** Yields the bytes of a file from its start, or the remaining bytes of a pipe. @throws CliError */
 export async function* chunksOf(descriptor: number, name: string): AsyncGenerator<Uint8Array> {
   try {
     const isFile = fstatSync(descriptor).isFile();
@@ -82,7 +82,7 @@ export async function* chunksOf(descriptor: number, name: string): AsyncGenerato
   }
 }
 
-/** @throws CliError */
+/** Opens a file for reading, and returns its descriptor. @throws CliError */
 export function openFile(path: string): number {
   try {
     return openSync(path, 'r');

@@ -28,30 +28,29 @@ const KEEP_MS = 20_000;
 const ROUNDS_MAX = 3;
 const PAUSE_MS = 500;
 
-/** Takes the state of a cluster. An error that it throws ends the backup. */
+/** Receives the state of a cluster during a backup or export. An error that it throws ends the backup. */
 export interface BackupSink {
   /** Takes verified bytes of the snapshot file, in order. They are valid during the call only. */
   write(verified: Uint8Array): void;
   /** Resolves when the sink can take more bytes. A sink without this method is always ready. */
   flushed?(): Promise<void>;
-  /**
-   * Takes a key and its value from the reader's fields. Called before the bytes that contain them.
-   */
+  /** Receives one key with its value, in the reader's fields, before `write` gets the bytes of that
+   *  key. */
   item?(item: StateItemReader): void;
-  /** Discards everything so far: the backup starts again from another node. */
+  /** Discards everything received so far, because the backup starts again from another node. */
   restart(): void;
 }
 
 export interface FetchOptions {
   readonly client: Client;
   readonly seeds: readonly string[];
-  /** Limits everything except the transfer of the snapshot. */
+  /** The time limit for each step of a backup, except for the transfer of the snapshot. */
   readonly timeoutMs: number;
-  /** The name of the node to read from; null: a follower. */
+  /** The name of the node to read from; null lets the backup choose one, preferably a follower. */
   readonly node: string | null;
   readonly sink: BackupSink;
   readonly progress: FetchProgress;
-  /** Ctrl-C, which makes `run` throw. */
+  /** Reports Ctrl-C, which ends the backup with an error. */
   readonly interruption: Interruption;
 }
 
@@ -65,7 +64,7 @@ interface Announced {
   readonly bytes: number;
 }
 
-/** This node can't send the backup, but another one may. */
+/** Thrown when one node can't send the backup, although another one may. */
 class NodeFailed extends Error {}
 
 /**
@@ -80,7 +79,7 @@ export class BackupFetcher {
     this.options = options;
   }
 
-  /** @throws CliError, and what the sink throws. */
+  /** Reads the backup into the sink. @throws CliError, and whatever the sink throws. */
   async run(): Promise<FetchedBackup> {
     const { client, seeds, timeoutMs, progress, sink } = this.options;
     const point = await acknowledgedPoint(client, seeds, timeoutMs);
@@ -111,12 +110,15 @@ export class BackupFetcher {
     }
   }
 
-  /** @throws CliError if no member has the name that the user asked for. */
+  /**
+   * Chooses a node that hasn't failed yet.
+   * @throws CliError if no member has the name that the user gave.
+   */
   private async choose(failed: ReadonlySet<string>): Promise<MemberStatus | null> {
     const { client, seeds, node, timeoutMs } = this.options;
     const reports = await askAll(client, seeds, timeoutMs);
     const statuses = reports.map(({ status }) => status);
-    // Any node that answers names all members.
+    // Any node that answers lists all members, so one answer shows whether the requested name exists.
     const isAnswered = statuses.some(({ role }) => role !== 'unreachable');
     if (node !== null && isAnswered && !statuses.some(({ name }) => name === node)) {
       throw new CliError(ExitCode.Unavailable, whyNoMember(node, reports));
@@ -171,10 +173,8 @@ export class BackupFetcher {
     }
   }
 
-  /**
-   * Waits for a slow reader, which can take hours. Meanwhile it reads the header again at
-   * intervals, so that the node keeps the snapshot.
-   */
+  /** Waits until the sink can take more bytes, which can take hours with a slow reader. Meanwhile it
+   *  reads the snapshot's header at intervals, so that the node doesn't delete the snapshot. */
   private async untilTaken(session: NodeSession, id: number): Promise<void> {
     const flushed = this.options.sink.flushed?.();
     if (flushed === undefined) return;
@@ -234,7 +234,10 @@ function isNodesFault(error: unknown): error is Error {
   );
 }
 
-/** @throws NodeFailed; ReplyError if the user has no permission for backups */
+/**
+ * Parses the reply in which a node announces its snapshot.
+ * @throws NodeFailed; ReplyError if the user has no permission for backups
+ */
 function announcedIn(reply: RespValue): Announced {
   if (reply.kind === 'error' && isAccessError(reply.text)) throw new ReplyError(reply.text);
   if (reply.kind === 'error') throw new NodeFailed(reply.text);
@@ -253,7 +256,7 @@ function announcedIn(reply: RespValue): Announced {
   return { id: field('id'), bytes: field('bytes') };
 }
 
-/** @throws NodeFailed */
+/** Returns the piece of the snapshot that a reply contains. @throws NodeFailed */
 function pieceIn(reply: RespValue): Uint8Array {
   if (reply.kind === 'error') throw new NodeFailed(reply.text);
   if (reply.kind !== 'bulk' || reply.bytes.length === 0) throw new NodeFailed('it sent no piece');

@@ -18,21 +18,24 @@ export type Content = { readonly type: 'string'; readonly value: Uint8Array } | 
 /** The elements of a collection, or some of them. */
 export interface Collection {
   readonly type: CollectionType;
-  /** One text for each element of a set or list; a hash has fields with their values, a sorted set
-   *  members with their scores, and a stream the commands that create it, without its key. */
+  /**
+   * The texts of each element. An element of a set or list has one text, a hash field has its name and
+   * value, and a member of a sorted set its name and score. The elements of a stream are the commands
+   * that create it, without the key.
+   */
   readonly elements: readonly (readonly Uint8Array[])[];
   /** The fields of a hash that expire. */
   readonly deadlines: readonly FieldDeadline[];
-  /** The next line of this key has more elements of the collection. */
+  /** Whether a later line has more elements of this collection. */
   readonly hasMore: boolean;
-  /** How many elements the earlier lines of this key have. The first line doesn't say it, and neither do
-   *  the exports of older builds. */
+  /** How many elements the earlier lines of this key have. Absent in a key's first line, and in the
+   *  exports of older builds. */
   readonly offset?: number;
 }
 
 export interface FieldDeadline {
   readonly field: Uint8Array;
-  /** In ms since 1970. */
+  /** When the field expires, in ms since 1970. */
   readonly expiresAtMs: number;
 }
 
@@ -40,17 +43,19 @@ export interface FieldDeadline {
 const COLLECTIONS = ['hash', 'set', 'zset', 'list', 'stream'] as const;
 export type CollectionType = (typeof COLLECTIONS)[number];
 
-/** The name of an object with the fields of a hash that expire, and when. */
+/** The name of the JSON field that maps the expiring fields of a hash to their expiry times. */
 const FIELDS_EXPIRE = 'fieldsExpireAtMs';
 
 const CREATES_STREAM = /^(?:XADD|XSETID|XGROUP|XCLAIM)$/;
 
 const arePairs = (type: CollectionType): boolean => type === 'hash' || type === 'zset';
 
-/** The canonical form of RFC 4648, § 4. Other encodings of the same bytes are rejected. */
+/** Matches base64 in the canonical form of RFC 4648, § 4. Other encodings of the same bytes are
+ *  rejected. */
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** Key, value and elements are text if they are valid UTF-8, and base64 otherwise. */
+/** Encodes one line of an export. Key, value and elements are text if they are valid UTF-8, and base64
+ *  otherwise. */
 export function encodeLine({ key, content, expiresAtMs }: ExportedKey): string {
   const expiry = expiresAtMs === null ? '' : `,"expiresAtMs":${expiresAtMs}`;
   return `{${encodeField('key', key)},${encodeContent(content)}${expiry}}\n`;
@@ -109,11 +114,12 @@ export function decodeLine(line: string): ExportedKey | string {
   return { key, content, expiresAtMs };
 }
 
-/** The field with the key. It is searched only at the start of a line. */
+/** Matches the JSON field that holds the key. It is searched for only near the start of a line. */
 const KEY_FIELD = /"key(?:64)?"\s*:\s*"(?:[^"\\]|\\.)*"/;
 const KEY_FIELD_CHARS_MAX = 64 * 1024;
 
-/** What can still be read of a line that `decodeLine` rejects; null if not even its key. */
+/** Recovers the key from a line that `decodeLine` rejects, and whether more lines of that key may follow.
+ *  Returns null if even the key is unreadable. */
 export function ownerOfLine(line: string): { key: Uint8Array; mayHaveMore: boolean } | null {
   const [field] = KEY_FIELD.exec(line.slice(0, KEY_FIELD_CHARS_MAX)) ?? [''];
   const found = decodeLine(`{${field},"value":""}`);
@@ -191,11 +197,11 @@ function takeField(fields: Map<string, unknown>, name: string): Uint8Array | str
     : decodeText(name, plain, false);
 }
 
-/** @returns the bytes, or what is wrong with the field of this name */
+/** Decodes a JSON field that holds text or base64. @returns the bytes, or what is wrong with the field */
 function decodeText(name: string, text: unknown, isBase64: boolean): Uint8Array | string {
   if (typeof text !== 'string') return `${name} must be a string`;
   if (isBase64) return decodeBase64(text) ?? `${name} is not valid base64`;
-  // Half of a surrogate pair has no UTF-8 form, so another character would be stored.
+  // A lone surrogate is rejected: it has no UTF-8 form, so another character would be stored.
   return /\p{Surrogate}/u.test(text) ? `${name} has half of a surrogate pair` : utf8Encode(text);
 }
 

@@ -42,7 +42,7 @@ export class NodeSession {
     });
   }
 
-  /** @param why the reason that pending calls of `ask` report. */
+  /** Closes the connection. @param why the reason that pending calls of `ask` report. */
   close(why = 'closed'): void {
     this.connection.destroy(why);
   }

@@ -28,9 +28,9 @@ const LINKS_MAX = 40;
 const READER_MS = 50;
 
 export interface TargetOptions {
-  /** Allows replacing a file and overwriting a disk. */
+  /** Whether an existing file may be replaced, or a disk overwritten. */
   readonly force: boolean;
-  /** The data must not be written to a terminal. */
+  /** Whether the data is binary, and so must not be written to a terminal. */
   readonly isBinary: boolean;
 }
 
@@ -87,7 +87,7 @@ function behindLinks(path: string): string {
   return at;
 }
 
-/** Waits for a reader, as a shell does, but without blocking, so that Ctrl-C works. */
+/** Opens a FIFO once it has a reader, as a shell does, but without blocking, so that Ctrl-C works. */
 async function openFifo(path: string, file: string): Promise<number> {
   for (;;) {
     try {
@@ -121,7 +121,8 @@ function targetOn(name: string, descriptor: number, isBinary: boolean): Target {
   return new StreamTarget(name, out, close);
 }
 
-/** What a descriptor refers to. Both fields are false for one that Node.js uses internally. */
+/** Tells whether a descriptor is a stream (pipe or socket) or a file (regular file or device).
+ *  Descriptors that Node.js uses internally are neither. */
 function kindOf(stats: Stats): { readonly isStream: boolean; readonly isFile: boolean } {
   return {
     isStream: stats.isFIFO() || stats.isSocket(),
@@ -139,17 +140,17 @@ function isOwnPipe(descriptor: number): boolean {
     const pipe = readlinkSync(`${here}/${descriptor}`);
     return readdirSync(here).some((other) => {
       if (!pipe.startsWith('pipe:') || linkOf(`${here}/${other}`) !== pipe) return false;
-      // In octal. The lowest two bits are 0 for a descriptor that is open only for reading.
+      // The flags are in octal. Their lowest two bits are 0 if the descriptor is open only for reading.
       const flags = /^flags:\s*([0-7]+)$/m.exec(readFileSync(`${here}info/${other}`, 'latin1'));
       return (Number.parseInt(flags?.[1] ?? '1', 8) & 3) === constants.O_RDONLY;
     });
   } catch {
-    // Only Linux has these files in /proc.
+    // Only Linux describes descriptors in /proc. Elsewhere the pipe is assumed to be another process's.
     return false;
   }
 }
 
-/** Null if the descriptor has been closed. */
+/** The target of a descriptor's link in /proc; null if the descriptor has been closed. */
 function linkOf(path: string): string | null {
   try {
     return readlinkSync(path);

@@ -26,8 +26,8 @@ export class PartFile implements Target {
   private isOpen = true;
 
   /**
-   * @param force replaces an existing file, and the `.part` file of another run.
-   * @param name what the user calls it.
+   * @param force whether to replace an existing file, and the `.part` file of another run.
+   * @param name the file's name as the user typed it, for messages.
    * @throws CliError
    */
   constructor(path: string, force: boolean, name: string = path) {

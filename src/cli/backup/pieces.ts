@@ -2,10 +2,8 @@ import type { CollectionType, Content, FieldDeadline } from './json-lines.ts';
 
 /** An element of a collection. */
 export interface Element {
-  /**
-   * As in a line of an export: a field with its value, a member with its score, one text, or the
-   * words of a command that creates a part of a stream.
-   */
+  /** The texts of the element, as in a line of an export: a field with its value, a member with its
+   *  score, one text, or the words of a command that creates a part of a stream. */
   readonly texts: readonly Uint8Array[];
   /** When a field expires, in ms since 1970; 0 if it doesn't. */
   readonly expiresAtMs: number;
@@ -21,9 +19,9 @@ export class Pieces {
   private readonly type: CollectionType;
   private elements: (readonly Uint8Array[])[] = [];
   private deadlines: FieldDeadline[] = [];
-  /** The number of elements in earlier pieces. */
+  /** The number of the collection's elements in earlier lines of the export. */
   private offset = 0;
-  /** The length of all texts. */
+  /** The total size of the elements collected for the next line, in bytes. */
   bytes = 0;
 
   constructor(type: CollectionType) {

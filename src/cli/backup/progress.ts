@@ -17,7 +17,7 @@ export class FetchProgress {
     this.node = node;
   }
 
-  /** The node is writing the snapshot. */
+  /** Shows that the backup is waiting while the node writes the snapshot. */
   waiting(): void {
     this.line.show(`${this.node} is writing a snapshot …`);
   }

@@ -26,18 +26,18 @@ import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';
 import type { WholeSnapshot } from './snapshot-stream.ts';
 
-/** Goes into the cluster id. Change it if `dkvs restore` ever builds a different state from the same
- *  backup. */
+/** This label is hashed into the id of a restored cluster. Change it if `dkvs restore` ever builds a
+ *  different state from the same backup. */
 const LABEL = 'dkvs restore 2';
 
 /** The new cluster that a backup becomes. Hosts with the same input derive the same cluster. */
 export interface RestoredCluster {
   readonly clusterId: Uint8Array;
-  /** Ordered by id. */
+  /** The members of the new cluster, ordered by id. */
   readonly members: readonly Member[];
   /** The header of every member's snapshot. */
   readonly meta: SnapshotMeta;
-  /** The revision from which the state continues. */
+  /** The revision at which the new cluster starts. It is higher than that of the backup. */
   readonly revision: Revision;
 }
 
@@ -85,7 +85,7 @@ export function checkIsFree(directory: string): void {
   throw usageError(`${directory} is not empty: it contains ${file}`, OTHER_DIRECTORY);
 }
 
-/** Checks a directory that will contain those of all members. @throws CliError */
+/** Checks that a parent directory holds no data directories of members yet. @throws CliError */
 export function checkHasNoMembers(directory: string): void {
   const [member] = isMemberDirectory(directory) ? [directory] : memberDirectoriesBelow(directory);
   if (member === undefined) return;
@@ -152,10 +152,8 @@ export async function restoreMember(
   }
 }
 
-/**
- * Copies the state of the backup into a snapshot with another header, which changes every checksum, and
- * raises its revision.
- */
+/** Writes the state of the backup as the snapshot of the new cluster, with a new header and a higher
+ *  revision. The new header changes every checksum in the file. */
 async function writeSnapshot(
   file: string | BackupInput,
   disk: NodeDisk,

@@ -14,12 +14,14 @@ export class SnapshotEncoder {
   private readonly take: (piece: Uint8Array) => void;
   private readonly fileCrc: FileCrc;
   private readonly block: Uint8Array;
-  /** The length of the payload in `block`. */
+  /** How many bytes of payload the current block holds. */
   private length = 0;
   private blocks = 0;
   private bytes: number;
 
-  /** @param take gets the header, each block and the footer, which are valid during the call only */
+  /**
+   * @param take receives the header, each block and the footer; the bytes are valid during the call only
+   */
   constructor(meta: SnapshotMeta, blockBytes: number, take: (piece: Uint8Array) => void) {
     const header = encodeSnapshotHeader(meta, blockBytes);
     this.meta = meta;

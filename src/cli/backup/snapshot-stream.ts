@@ -5,7 +5,7 @@ import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { Snapshot, SnapshotShape } from '../../storage/snapshot/snapshot-file.ts';
 import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
 
-/** The bytes are corrupt, incomplete or not a snapshot. */
+/** Thrown when a file is corrupt, incomplete or not a snapshot. */
 export class CorruptSnapshot extends Error {
   override readonly name = 'CorruptSnapshot';
   /** Where the corrupt piece begins in the file. */
@@ -36,8 +36,8 @@ export class SnapshotStream {
   private readonly verifier = new SnapshotVerifier();
   private readonly items = new StateItemReader();
   private readonly listener: SnapshotListener;
-  /** Checks that a node could load the state. Null if the caller reads the items, as an export does,
-   *  because it may still rescue them from a state that no node can load. */
+  /** Checks that a node could load the state. Null if the caller reads the items itself, as an export
+   *  does, because an export may still rescue keys from a state that no node can load. */
   private readonly contents: StateVerifier | null;
   private stateBytes = 0;
 
@@ -65,8 +65,9 @@ export class SnapshotStream {
   }
 
   /**
-   * Takes all complete pieces at the start of `bytes`, which come from `offset` of the file.
-   * @returns the length of these pieces.
+   * Verifies all complete pieces (header, blocks, footer) at the start of `bytes`, which must begin at
+   * `offset` in the file.
+   * @returns the total length of these pieces.
    * @throws CorruptSnapshot
    */
   take(bytes: Uint8Array): number {
@@ -83,7 +84,7 @@ export class SnapshotStream {
     throw new CorruptSnapshot(taken, verifier.offset, isBlock ? verifier.blocks : null);
   }
 
-  /** Must be called after the last byte. @throws CorruptSnapshot if something is missing. */
+  /** Completes the verification after the last byte. @throws CorruptSnapshot if something is missing. */
   end(): WholeSnapshot {
     const { verifier, items } = this;
     if (!verifier.isWhole) throw new CorruptSnapshot('it is truncated', verifier.offset, null);

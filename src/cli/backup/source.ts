@@ -7,7 +7,7 @@ import { readStoppedCluster } from '../stopped/read.ts';
 import { BackupFetcher, type BackupSink, type FetchedBackup } from './fetch.ts';
 import { FetchProgress } from './progress.ts';
 
-/** Where `dkvs backup` and `dkvs export` read from. */
+/** The options that select where `dkvs backup` and `dkvs export` read from. */
 export const sourceOptions: readonly OptionSpec[] = [
   ...nodeOptions,
   option('node NAME', 'the node to read from (default: a follower)'),
@@ -19,7 +19,7 @@ export const sourceOptions: readonly OptionSpec[] = [
 ];
 
 export interface ReadBackup extends FetchedBackup {
-  /** False if acknowledged writes may be missing. Absent means true. */
+  /** False if the backup may lack acknowledged writes. Absent means true. */
   readonly isComplete?: boolean;
 }
 

@@ -5,8 +5,8 @@ import { Kind } from '../../kv/collections/streams/record-keys.ts';
 import { fieldsIn, idTextIn } from '../../kv/collections/streams/stream.ts';
 import { type Element, plainElement } from './pieces.ts';
 
-/** The commands with which a stream can be created again. Entries must be added first, but a snapshot has
- *  the groups before them. So the groups are held back until the end. */
+/** Turns a stream in a snapshot into the commands that recreate it. The entries must be added first, but
+ *  a snapshot stores the consumer groups before them, so the groups are held back until the end. */
 export class StreamCommands {
   private readonly others: Uint8Array[] = [];
   private hasEntries = false;
@@ -28,7 +28,7 @@ export class StreamCommands {
   /** The commands that follow the last entry, such as those that create the groups. */
   *rest(): Generator<Element, void> {
     if (!this.hasEntries) yield command('XADD', 'MAXLEN', '0', '0-1', 'no', 'entry');
-    /** Names of groups by number, and of consumers by both numbers. */
+    /** The records refer to groups and consumers by number. These maps give their names. */
     const groups = new Map<number, string>();
     const consumers = new Map<string, string>();
     for (const packed of this.others) {
@@ -71,5 +71,5 @@ export class StreamCommands {
 
 const kindOf = ({ bytes, keyFrom }: Entry): number => bytes[keyFrom]! >> 4;
 
-/** @param words byte strings */
+/** Makes the element that holds one command. @param words the command's words, as byte strings */
 const command = (...words: readonly string[]): Element => plainElement(...words.map(bytesOf));

@@ -4,7 +4,7 @@ import type { BackupSink } from './fetch.ts';
 
 /** Where a backup or an export is written. */
 export interface Target extends BackupSink {
-  /** The name that messages use. */
+  /** The name of the output in messages. */
   readonly name: string;
   write(bytes: Uint8Array): void;
   /** Resolves when all bytes so far are written. @throws CliError, OutputLost */
@@ -13,7 +13,8 @@ export interface Target extends BackupSink {
   restart(): void;
   /** Completes the output. @throws CliError, OutputLost */
   publish(): Promise<void>;
-  /** Must be called at the end. Unless `publish` has succeeded, it leaves no file. */
+  /** Cleans up, and must always be called last. Unless `publish` has succeeded, no file is left
+   *  behind. */
   discard(): void;
 }
 
@@ -33,7 +34,7 @@ export class StreamTarget implements Target {
 
   write(bytes: Uint8Array): void {
     this.isBegun = true;
-    // This copies the bytes. `slice` would not, if they are a Buffer.
+    // The bytes are copied with the constructor, because `slice` of a Buffer doesn't copy.
     this.out.write(new Uint8Array(bytes));
   }
 

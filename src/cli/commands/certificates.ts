@@ -17,7 +17,7 @@ import { onlyArgument } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { table } from '../output/reply-format.ts';
 
-/** Letters, digits and hyphens between dots; `*` may be the first part. */
+/** Matches a host name: letters, digits and hyphens between dots. The first part may be `*`. */
 const HOST_NAME = /^(\*\.)?[a-z\d_]([a-z\d_-]*[a-z\d_])?(\.[a-z\d_]([a-z\d_-]*[a-z\d_])?)*$/i;
 
 const FILES = [

@@ -46,7 +46,7 @@ import { ownCommand } from '../own-command.ts';
 
 const HOST = '127.0.0.1';
 const SIZES = [1, 3, 5, 7];
-/** Interval and time limit for the status of a node. */
+/** How often each node is asked for its status, and how long it has to answer. */
 const LOOK_MS = 500;
 /** The greeting waits at most this long for the first leader. */
 const FIRST_LEADER_MS = 5000;
@@ -89,7 +89,7 @@ const clusterCommand: CliCommand = {
   options: [...clusterOptions, ...loginOptions],
   async run({ settings, positionals }, io) {
     if (positionals.length > 0) throw takesNoArgument(positionals);
-    // Only flags count, because a user named in the environment may belong to another cluster.
+    // Only a login given by flags is used, because one in the environment may be for another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
     return await runCluster({
       members: clusterMembers(settings),
@@ -109,7 +109,8 @@ const clusterCommand: CliCommand = {
 
 export const command = lasting(clusterCommand, 'stop-on-terminal');
 
-/** Explains how to send the Redis command CLUSTER, which shares its name with this one. */
+/** Makes the error for `dkvs cluster` with an argument. The user may have meant the Redis command
+ *  CLUSTER, so the error explains how to send that. */
 function takesNoArgument(positionals: readonly string[]): CliError {
   const [first = ''] = positionals;
   const isCommand = commands.some(({ name }) => name === `cluster|${first.toLowerCase()}`);
@@ -129,7 +130,7 @@ export interface LocalClusterOptions {
   /** Additional flags for `dkvs serve` of every node. */
   readonly flags?: readonly string[];
   readonly isTls?: boolean;
-  /** Serves the live page; null or absent: off. */
+  /** The port of the live page; null or absent if the page is off. */
   readonly http?: HttpPort | null;
   /** The login with which the panel asks the nodes for their state. */
   readonly login?: Login | null;
@@ -159,7 +160,7 @@ export function clusterMembers(settings: Settings): readonly MemberAddress[] {
   return localMembers(settings.count('port', 1, 65_535), size);
 }
 
-/** The command for this `dkvs` in another terminal, opened in the same directory. */
+/** The command line that runs this same `dkvs` in another terminal, opened in the same directory. */
 function commandFor({ env }: Io): string {
   // npm runs scripts in the directory of the package, and keeps the user's directory in INIT_CWD.
   return ownCommand(env, env['INIT_CWD'] ?? process.cwd());
@@ -205,7 +206,7 @@ class LocalCluster {
     this.client = secureClient({ tls: tls.client, login }, { nodes: members.map(formatAddress) });
   }
 
-  /** @throws CliError if the port is in use */
+  /** Starts serving the live page. @throws CliError if the port is in use */
   async openPage(port: HttpPort): Promise<void> {
     this.page = await openLocalPage(port, this.supervisor, this.tls.client, this.client);
   }
@@ -214,7 +215,7 @@ class LocalCluster {
   async run(): Promise<number> {
     const { promise: stopped, resolve: askedToStop } = settlable();
     const release = this.io.onStop(() => {
-      // The second Ctrl-C doesn't wait for pending requests.
+      // A second Ctrl-C kills the nodes without waiting for pending requests.
       if (this.isStopping) void this.supervisor.killAll();
       this.isStopping = true;
       askedToStop();
@@ -237,8 +238,8 @@ class LocalCluster {
     throw new CliError(ExitCode.Other, 'all nodes have ended');
   }
 
-  /** Whether all nodes have ended by themselves. One that was killed in the live page can be restarted
-   *  there. */
+  /** Whether all nodes have exited by themselves. A node that was killed from the live page doesn't
+   *  count, because it can be restarted there. */
   private get hasFailed(): boolean {
     return this.failed.size === this.supervisor.members.length;
   }
@@ -350,7 +351,7 @@ class LocalCluster {
   }
 
   private nodeEnded(name: string, exit: NodeExit): void {
-    // If a node doesn't start, `startAll` throws the reason.
+    // An exit during startup isn't reported here, because `startAll` throws its reason.
     if (!this.isStarted || this.isStopping) return;
     const reason = exit.wanted ? 'killed in the live page' : exitText(exit);
     this.down.set(name, reason);

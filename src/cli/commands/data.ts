@@ -31,13 +31,14 @@ function plainReply(reply: RespValue): ExitRule['reply'] | undefined {
 /** Commands that can read the value, the argument after the key, from standard input. */
 const TAKES_STDIN: ReadonlySet<string> = new Set(['set', 'setnx', 'getset', 'append']);
 
-/** Replicated commands, and those about a node that are useful on their own. */
+/** Whether a server command becomes a `dkvs` command of its own: it must be replicated or have examples,
+ *  and must not be a subcommand. */
 const isSingle = ({ name, where, examples }: CommandSpec) =>
   (where === 'replicated' || examples.length > 0) && !name.includes('|');
 
 const exampleLines = (examples: readonly string[]) => examples.map((example) => `dkvs ${example}`);
 
-/** Commands with subcommands. CLUSTER is missing, because `dkvs cluster` starts a cluster. */
+/** The commands that have subcommands. CLUSTER is left out, because `dkvs cluster` starts a cluster. */
 const CONTAINERS: readonly { readonly name: string; readonly summary: string }[] = [
   {
     name: 'acl',
@@ -135,7 +136,7 @@ async function runDataCommand(
   io: Io,
 ): Promise<number> {
   const args: Argument[] = [...words];
-  // The value comes after the key: `set KEY --stdin NX`.
+  // The value from standard input is inserted right after the key, as in `set KEY --stdin NX`.
   if (TAKES_STDIN.has(spec.name) && settings.flag('stdin')) {
     if (args.length === 0) throw usageError(`usage: dkvs ${spec.name} key --stdin`);
     const chunks: Uint8Array[] = [];
@@ -163,15 +164,15 @@ const ageText = (ageMs: StaleReply['ageMs']): string =>
     ? 'this state may be old: since its start, the node has not heard from a leader'
     : `this state is at most ${ageMs} ms old`;
 
-/** Gives an error reply its exit code if the command has one, as RENAME has for a missing key. @throws
- *  CliError, or the same error */
+/** Rethrows the error of a command. If the command defines an exit code for this error reply, as RENAME
+ *  does for a missing key, it throws a CliError with that code instead. */
 function throwFor({ exits }: CommandSpec, error: unknown): never {
   const text = error instanceof ReplyError ? error.message : undefined;
   const rule = exits.find(({ reply }) => reply === text);
   throw rule === undefined ? error : new CliError(rule.code, text!);
 }
 
-/** @param count arguments, the name included. @throws CliError */
+/** Checks the number of arguments. @param count includes the command's name. @throws CliError */
 function checkArity(spec: CommandSpec, count: number): void {
   const { arity, argumentsMax } = spec;
   const min = Math.abs(arity);
@@ -181,8 +182,10 @@ function checkArity(spec: CommandSpec, count: number): void {
   throw usageError(problem, `usage: dkvs ${spec.name} ${usageOf(spec)}`);
 }
 
-/** Whether a SET changed the key. Without GET, null means no. With GET, the reply is the old value, so
- *  the condition is evaluated again with it. */
+/**
+ * The exit code of a SET, which tells whether it changed the key. Without the option GET, a null reply
+ * means that it didn't. With GET, the reply is the old value, so the condition is evaluated against it.
+ */
 function exitCodeOfSet(args: readonly Argument[], reply: RespValue): ExitCode {
   const words = args.slice(2).map((arg) => (typeof arg === 'string' ? arg.toUpperCase() : ''));
   const condition = words.find((word) => CONDITIONS.includes(word));
@@ -204,7 +207,7 @@ function exitCodeOfSet(args: readonly Argument[], reply: RespValue): ExitCode {
 
 const CONDITIONS = ['NX', 'XX', 'IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'];
 
-/** The argument of the condition. */
+/** The argument that follows the condition of a SET, such as the value after IFEQ. */
 function operand(args: readonly Argument[], words: readonly string[]): Argument {
   const at = words.findIndex((word) => CONDITIONS.includes(word));
   return args[2 + at + 1] ?? '';

@@ -24,7 +24,7 @@ import type { Io } from '../output/io.ts';
 
 const NODES = 3;
 const WRITERS = 8;
-/** The pause between two writes of a client. The demo isn't a benchmark. */
+/** The pause between two writes of a client. It keeps the load light, as the demo isn't a benchmark. */
 const PAUSE_MS = 2;
 const LOAD_MS = 1500;
 const FAST_LOAD_MS = 400;
@@ -76,7 +76,7 @@ const steps = [
   compareAllLogs,
 ];
 
-/** @returns the exit code. @throws CliError if the demo couldn't be completed. */
+/** Runs the demo. @returns the exit code. @throws CliError if the demo couldn't be completed. */
 async function runDemo(
   members: readonly MemberAddress[],
   { isFast, isKept }: DemoOptions,

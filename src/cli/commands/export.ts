@@ -95,21 +95,24 @@ async function readFrom(backup: BackupInput, lines: LineSink): Promise<void> {
   }
 }
 
-/** A collection, whose elements may come in pieces. */
+/** A collection that is being exported. Its elements may arrive in several pieces. */
 interface OpenKey extends Pick<ExportedKey, 'key' | 'expiresAtMs'> {
-  /** The number of the type, as the snapshot has it. */
+  /** The type of the collection, as its number in the snapshot. */
   readonly type: number;
   readonly elements: Pieces;
-  /** The length of the pieces that are still to come. */
+  /** How many bytes of the collection's elements are still to come. */
   bytesLeft: number;
-  /** Null unless it is a stream. */
+  /** Turns a stream into the commands that recreate it; null for other types. */
   readonly stream: StreamCommands | null;
 }
 
 /** The name of each type in an export, indexed by `ValueType`. */
 const TYPES = [null, 'hash', 'set', 'set', 'zset', 'list', 'stream'] as const;
 
-/** Copies packed elements. @param type as in the state, also for a piece of a large collection */
+/**
+ * Yields copies of packed elements.
+ * @param type the collection's type number in the snapshot, also for a piece of a large collection
+ */
 function* elementsOf(packed: Uint8Array, type: number): Generator<Element, void> {
   const name = TYPES[type & ~LARGE]!;
   const isHashed = type >= LARGE && (name === 'hash' || name === 'set');
@@ -127,7 +130,7 @@ class LineSink implements BackupSink {
   count = 0;
   private readonly target: Target;
   private text = '';
-  /** Collections of which more elements follow, by the serial of their key. */
+  /** The large collections that still have elements to come, by the serial number of their key. */
   private readonly large = new Map<number, OpenKey>();
 
   constructor(target: Target) {
@@ -139,7 +142,8 @@ class LineSink implements BackupSink {
 
   item(item: StateItemReader): void {
     const { bytes, keyFrom, keyTo, valueTo, deadlineMs, header, serial, type, isPiece } = item;
-    // An expired key stays in the state until it is removed, but doesn't exist any more.
+    // An expired key may still be in the snapshot, but no longer exists for clients, so it isn't
+    // exported.
     if (!isPiece && deadlineMs !== 0 && deadlineMs <= header!.clockMs) return;
     const expiresAtMs = deadlineMs === 0 ? null : deadlineMs;
     const value = bytes.subarray(keyTo, valueTo);

@@ -84,7 +84,10 @@ export const command: CliCommand = {
   },
 };
 
-/** @returns an exit code that tells whether everything can be imported */
+/**
+ * Checks an import without writing anything.
+ * @returns an exit code that tells whether everything can be imported
+ */
 async function dryRun(file: string | undefined, settings: Settings, io: Io): Promise<ExitCode> {
   const limits = await dryRunLimits(settings, io);
   const options = { limits, now: Date.now, keepsExisting: false, skips: true };

@@ -7,7 +7,8 @@ import { LockLog } from '../lock/lock-log.ts';
 import { runLocked } from '../lock/run-locked.ts';
 import { Interruption } from '../output/interruption.ts';
 
-/** An election must fit into the time between the first attempt to renew a lock and its loss. */
+/** The shortest TTL of a lock. It leaves time for an election between the first attempt to renew the lock
+ *  and its expiry. */
 const TTL_MIN_MS = 1000;
 
 export const command: CliCommand = {

@@ -85,7 +85,7 @@ export const command: CliCommand = {
   },
 };
 
-/** The current members. Without a leader, the last list that a node knows. */
+/** Lists the current members or, if there is no leader, the last members that a node knows. */
 async function currentOrKnown(client: Client, io: Io): Promise<readonly ListedMember[]> {
   try {
     return await listMembers(client);

@@ -28,7 +28,7 @@ import { jsonOption } from '../output/reply-format.ts';
 import { clusterMembers, clusterOptions } from './cluster.ts';
 import { corruptError } from './snapshot.ts';
 
-/** Where the printed commands keep the secrets. */
+/** The directory for certificates and the peer secret in the commands that a restore prints. */
 const SECRETS = 'dkvs-secrets';
 
 const localOption = (name: string, summary: string): OptionSpec => {
@@ -116,7 +116,7 @@ async function restoreAll(input: BackupInput, plan: RestorePlan) {
   }
 }
 
-/** The highest number that `Settings.count` reads. */
+/** The upper limit for --above: the highest number that `Settings.count` can parse. */
 const ABOVE_MAX = 10 ** 15 - 1;
 
 interface RestorePlan {
@@ -135,7 +135,7 @@ function planOf(settings: Settings): RestorePlan {
     if (settings.has('name')) throw usageError('--name needs --cluster');
     const members = numberedMembers(clusterMembers(settings));
     const restored = members.map((member) => ({ member, directory: join(data, member.name) }));
-    // No other host restores members of this cluster, so its identity can be random.
+    // A local restore needs no other host to derive the same cluster id, so the id can be random.
     const localToken = token === '' ? hex(randomBytes(16)) : token;
     return { isLocal: true, members, token: localToken, above, restored };
   }

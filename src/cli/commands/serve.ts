@@ -78,7 +78,8 @@ export function serveCommand(startServer: StartServer): CliCommand {
 
 export const command = lasting(serveCommand(startServer), 'continue');
 
-/** Errors of the environment become a CliError; bugs keep their stack. */
+/** Turns errors caused by the environment into a CliError. Other errors are bugs, and keep their
+ *  stack. */
 function failureOf(error: unknown, serve: ServeSettings, settings: Settings): unknown {
   if (!(error instanceof Error) || isBug(error) || error instanceof CliError) return error;
   return new CliError(ExitCode.Other, explained(error, serve, settings));
@@ -90,7 +91,8 @@ function obeySupervisor(server: RunningServer, io: Io): void {
   });
 }
 
-/** The reasons of the first and the second request to stop. */
+/** Listens for requests to stop the node: signals, and the end of its supervisor. The first and the
+ *  second request each resolve a promise with their reason. */
 class StopRequests {
   readonly first: Promise<string>;
   readonly second: Promise<string>;
@@ -108,7 +110,7 @@ class StopRequests {
     if (!isSupervised) return;
     io.onStdinEnd(() => {
       first.resolve('the supervisor has ended');
-      // No second signal will come, so a timeout acts as the second request to stop.
+      // A dead supervisor sends no second signal, so a timeout acts as the second request to stop.
       setTimeout(() => second.resolve('the supervisor has ended'), ORPHAN_MS).unref();
     });
   }

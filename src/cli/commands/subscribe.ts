@@ -12,7 +12,7 @@ import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { csvReply, formatOf, jsonText, type OutputFormat } from '../output/reply-format.ts';
 
-/** At this interval, the client learns of new members, which may replace those that it knows. */
+/** How often the client refreshes its list of members, because new ones may replace those it knows. */
 const ASK_EVERY_MS = 5000;
 
 export const command: CliCommand = {
@@ -88,7 +88,8 @@ function printMessages(
         message(message) {
           print(message);
           if (isWriting) return;
-          // A slow reader slows the node down, which disconnects a subscriber that is too slow.
+          // Receiving pauses until the output is written. The node disconnects a subscriber that is too
+          // slow.
           isWriting = true;
           hub.pause(listener);
           io.stdout.flushed().then(() => {

@@ -20,7 +20,7 @@ import { reportLines, runningNote } from '../wal/verdict-text.ts';
 /** A data directory, opened for reading. */
 interface ReadableDirectory {
   readonly disk: NodeDisk;
-  /** The process of the node that uses it, or null. */
+  /** The process id of the node that is using the directory; null if there is none. */
   readonly runningPid: number | null;
 }
 
@@ -28,7 +28,8 @@ const ACTIONS = ['dump', 'verify', 'accept'] as const;
 const INDEX_MAX = Number.MAX_SAFE_INTEGER;
 /** Lines are written in blocks of about this size, because a log can have millions of them. */
 const OUTPUT_CHARS = 64 * 1024;
-/** The last batch of a running node may be half written, so a bad verdict is checked again. */
+/** How often a directory is verified at most. The last batch of a running node may be half written, so a
+ *  failed check is repeated. */
 const ATTEMPTS_MAX = 3;
 const RETRY_MS = 100;
 
@@ -101,7 +102,8 @@ async function runDump(
   return code;
 }
 
-/** Items that make `dump` exit with 1, because a start couldn't simply continue. */
+/** The findings that make `dkvs wal dump` exit with 1, because a node couldn't start normally with
+ *  them. */
 const FAULTS: readonly InspectItem['kind'][] = ['corrupt', 'refusal', 'bad-entry', 'bad-snapshot'];
 
 interface Range {
@@ -118,7 +120,7 @@ function rangeOf(settings: Settings): Range | null {
   return { from, to };
 }
 
-/** Selects entries and truncations by index, and puts their segment and batch before them. */
+/** Keeps only the entries and truncations in an index range, each preceded by its segment and batch. */
 function* inRange(items: Iterable<InspectItem>, range: Range | null): Generator<InspectItem> {
   const held: Map<string, InspectItem> = new Map();
   for (const item of items) {

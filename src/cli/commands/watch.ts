@@ -69,7 +69,7 @@ export const command: CliCommand = {
   },
 };
 
-/** The revision at which the watch begins. Fails within the time limit if no node answers. */
+/** Finds the revision at which the watch begins. Fails within the time limit if no node answers. */
 async function firstRevision(client: Client, from: number | null, io: Io): Promise<number> {
   const next = await client.nextRevision();
   if (from !== null && from > next) {

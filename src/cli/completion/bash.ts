@@ -3,7 +3,8 @@ import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
 import { completedCommands, FILE_PLACEHOLDERS, promptFlags } from './completed-commands.ts';
 
-/** A script for bash 3.2 and newer, without bash-completion. */
+/** Generates the completion script for bash 3.2 and newer. It doesn't need the bash-completion
+ *  package. */
 export function bashScript(commands: readonly CliCommand[]): string {
   const known = completedCommands(commands);
   const flags = known.flatMap((command) => command.flags);

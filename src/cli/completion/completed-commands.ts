@@ -6,7 +6,7 @@ export interface CompletedCommand {
   readonly name: string;
   readonly summary: string;
   readonly flags: readonly OptionSpec[];
-  /** Words that can follow it: `dump`, `verify`; NX, XX. */
+  /** The fixed words that can follow the command's name, such as `dump` and `verify`, or NX and XX. */
   readonly words: readonly string[];
 }
 
@@ -31,7 +31,7 @@ export function completedCommands(commands: readonly CliCommand[]): readonly Com
   return [...known, help];
 }
 
-/** The flags of `dkvs` without a command, which is the prompt. */
+/** The flags of a plain `dkvs` without a command, which opens the prompt. */
 export function promptFlags(commands: readonly CompletedCommand[]): readonly OptionSpec[] {
   return commands.find(({ name }) => name === 'prompt')?.flags ?? [];
 }

@@ -8,7 +8,7 @@ import {
   promptFlags,
 } from './completed-commands.ts';
 
-/** A script for fish 3. */
+/** Generates the completion script for fish 3. */
 export function fishScript(commands: readonly CliCommand[]): string {
   const known = completedCommands(commands);
   const names = known.map(({ name }) => name).join(' ');

@@ -4,7 +4,7 @@ export class Acknowledgements {
   /** The longest latency of an acknowledged write, in ms. */
   slowestMs = 0;
 
-  /** Records that a write that began at this time has just been acknowledged. */
+  /** Records that a write, sent at `begunAtMs`, has just been acknowledged. */
   add(begunAtMs: number): void {
     const nowMs = performance.now();
     this.atMs.push(nowMs);

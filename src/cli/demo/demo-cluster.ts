@@ -66,13 +66,14 @@ export class DemoCluster extends Supervisor {
   }
 
   override async start(...names: readonly string[]): Promise<void> {
-    // `close` has already ended all nodes.
+    // No node may start once `close` has stopped them all.
     if (this.isClosed) return;
     for (const name of names) this.logs.set(name, []);
     await Promise.all(names.map((name) => super.start(name)));
   }
 
-  /** The message of the first such event that the node has logged since its start, or null. */
+  /** The message of the first log line with this event name since the node's start; null if there is
+   *  none. */
   logMessage(name: string, event: string): string | null {
     for (const line of this.logs.get(name) ?? []) {
       if (!line.startsWith('{')) continue;
@@ -96,7 +97,7 @@ export class DemoCluster extends Supervisor {
     });
   }
 
-  /** Waits until `look` finds something. @throws CliError after a time limit. */
+  /** Waits until `look` returns a result. @throws CliError after a time limit. */
   async until<T>(what: string, look: () => Promise<T | null>): Promise<T> {
     const deadline = performance.now() + PATIENCE_MS;
     for (;;) {
@@ -185,10 +186,10 @@ export class DemoCluster extends Supervisor {
     await this.killAll();
   }
 
-  /** Null if the node doesn't answer. */
+  /** Asks a node for its status. Returns null if it doesn't answer. */
   private async ask(name: string): Promise<NodeFacts | null> {
     const reply = await askStatus(this.client, formatAddress(this.member(name)), ASK_MS);
-    // A node of this build reports all of these fields.
+    // The cast is safe, because the demo's nodes run this build, which reports all status fields.
     return reply === null ? null : ({ ...reply.status, ...reply.facts } as NodeFacts);
   }
 }

@@ -68,7 +68,7 @@ export async function killLeader(context: DemoContext): Promise<void> {
   await verify(context);
 }
 
-/** Kills the leader while most writers are waiting for a reply, because then most is at stake. */
+/** Kills the leader while most writers are waiting for a reply, which puts the most writes at risk. */
 async function killInFlight(
   { transcript, cluster, writers }: DemoContext,
   leader: string,

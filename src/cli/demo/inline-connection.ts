@@ -53,7 +53,7 @@ async function* repliesOn(socket: Socket): AsyncGenerator<string, void> {
       }
     }
   } catch {
-    // A killed node resets the connection.
+    // A killed node resets the connection, which counts as a normal end of the replies.
   }
 }
 

@@ -2,9 +2,9 @@
 export type WriteOutcome = 'acknowledged' | 'refused' | 'unknown';
 
 interface Counter {
-  /** Acknowledged increments. The value must be at least this. */
+  /** The number of acknowledged increments. The counter must be at least this high. */
   acknowledged: number;
-  /** Increments with an unknown outcome. The value may be higher by up to this. */
+  /** The number of increments with an unknown outcome. Each may have raised the counter. */
   unknown: number;
   refused: number;
   lastAnswer: number;
@@ -12,20 +12,20 @@ interface Counter {
 
 /** The result of comparing the data with the replies. */
 export interface LedgerCheck {
-  /** Acknowledged writes and increments. */
+  /** The number of acknowledged writes and increments. */
   readonly acknowledged: number;
   readonly refused: number;
-  /** Writes with an unknown outcome that were applied, and that weren't. */
+  /** How many of the writes with an unknown outcome were applied, and how many weren't. */
   readonly unknownApplied: number;
   readonly unknownNotApplied: number;
-  /** Contradictions between data and replies. Must be empty. */
+  /** The contradictions between the data and the replies. A correct cluster has none. */
   readonly faults: readonly string[];
 }
 
 /**
  * Records every write of a load with its outcome, to compare them with the data later. Each key is
- * written only once, and each counter has one writer, which waits for every reply. So the data has
- * only one explanation.
+ * written only once, and each counter has one writer, which waits for every reply. So the final data
+ * shows exactly which writes were applied.
  */
 export class Ledger {
   private readonly writes: Map<string, { readonly value: string; fate: WriteOutcome }> = new Map();
@@ -43,12 +43,15 @@ export class Ledger {
     return count;
   }
 
-  /** Records the outcome of a write. Until its reply arrives, that is unknown. */
+  /** Records the outcome of a write. A write counts as unknown until its reply arrives. */
   wrote(key: string, value: string, fate: WriteOutcome): void {
     this.writes.set(key, { value, fate });
   }
 
-  /** @param answer the new value of the counter if the increment was acknowledged */
+  /**
+   * Records the outcome of an increment.
+   * @param answer the new value of the counter if the increment was acknowledged
+   */
   incremented(key: string, fate: WriteOutcome, answer: number | null = null): void {
     const counter = this.counterAt(key);
     counter[fate]++;
@@ -65,7 +68,10 @@ export class Ledger {
     counter.lastAnswer = value;
   }
 
-  /** @param found the values of all keys, from linearizable reads after all writes. */
+  /**
+   * Compares the data with the recorded outcomes.
+   * @param found the values of all keys, from linearizable reads after all writes.
+   */
   judge(found: ReadonlyMap<string, string>): LedgerCheck {
     const faults = [...this.faults];
     const count = { acknowledged: 0, refused: 0, unknownApplied: 0, unknownNotApplied: 0 };

@@ -29,7 +29,7 @@ export async function interruptWrite(context: DemoContext): Promise<void> {
   await sameState(context, leader, name);
 }
 
-/** Compares the states by their revision, which counts every change of a key. */
+/** Compares the states of the nodes by their revision, which counts every change of a key. */
 async function sameState(
   { transcript, cluster }: DemoContext,
   leader: string,

@@ -15,7 +15,7 @@ import { SECTOR_BYTES } from '../../storage/log/sectors.ts';
 import { inspect } from '../../storage/recovery/inspect.ts';
 
 interface Log {
-  /** The entry with index i is at position i - 1. */
+  /** The entries of the log. The entry with index i is at position i - 1. */
   readonly entries: readonly Entry[];
   readonly cuts: readonly Index[];
   readonly directoryId: Uint8Array;
@@ -74,7 +74,7 @@ export function compareLogs(logs: readonly (readonly Entry[])[]): {
 
 const TORN_ENTRIES = 3;
 const TORN_VALUE_BYTES = 900;
-/** The part of the batch that "reached the disk". */
+/** How many sectors of the torn batch reach the disk in the simulated power failure. */
 const WRITTEN_SECTORS = 2;
 
 /**

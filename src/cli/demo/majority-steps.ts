@@ -81,10 +81,8 @@ async function bringBack(context: DemoContext, leader: string, first: string, se
   await verify(context);
 }
 
-/**
- * The other way in which an UNKNOWN write can end: the node that appended it is killed too, and the
- * others continue without it.
- */
+/** Shows that a write with an UNKNOWN outcome can also be lost: the only node that has appended it is
+ *  killed, and the others continue without it. */
 export async function loseUnknownWrite(context: DemoContext): Promise<void> {
   const { transcript, cluster, ledger } = context;
   await transcript.step('The other outcome of UNKNOWN');

@@ -13,7 +13,7 @@ const INDENT = ' '.repeat(10);
 /** Prints what the demo does, measures and checks. */
 export class Transcript {
   readonly failures: string[] = [];
-  /** Set at the end. Steps that are still running print nothing more. */
+  /** Whether the demo has ended. Steps that are still running then print nothing more. */
   isOver = false;
   private checks = 0;
   private steps = 0;
@@ -22,7 +22,7 @@ export class Transcript {
   private readonly isFast: boolean;
   private readonly startedAtMs = performance.now();
 
-  /** @param isFast leaves out the pauses for reading. */
+  /** @param isFast whether to skip the pauses that give the user time to read. */
   constructor(io: Io, isFast: boolean) {
     this.io = io;
     this.isFast = isFast;
@@ -67,7 +67,7 @@ export class Transcript {
     this.more(`${direction === 'sent' ? '→' : '←'} ${shown}`);
   }
 
-  /** Adds a row to the table at the end. */
+  /** Adds a measured time to the table that the demo prints at its end. */
   measure(what: string, ms: number): void {
     this.measures.push({ what, ms });
   }

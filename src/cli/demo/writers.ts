@@ -6,11 +6,11 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { Ledger, type LedgerCheck, type WriteOutcome } from './ledger.ts';
 
 export interface WriterOptions {
-  /** Distinguishes the keys of several loads on one cluster. */
+  /** A name that keeps the keys of these writers apart from those of others on the same cluster. */
   readonly name?: string;
   /** Pause of each writer between two writes; 0 for none. */
   readonly pauseMs?: number;
-  /** Where the outcomes go. Default: a ledger of its own. */
+  /** The ledger that records the outcomes of the writes. By default, a new one is created. */
   readonly ledger?: Ledger;
   /** Called with the number of the writer and the start of the acknowledged command, in ms of
    *  `performance.now()`. */
@@ -30,7 +30,7 @@ export class Writers {
   private readonly options: WriterOptions;
   private running: Promise<unknown> = Promise.resolve();
   private isStopped = false;
-  /** Null while the writers write. */
+  /** Paused writers wait for this promise; null while they aren't paused. */
   private pausing: Settlable<void> | null = null;
 
   constructor(connect: () => Client, count: number, options: WriterOptions = {}) {
@@ -53,11 +53,11 @@ export class Writers {
 
   start(): void {
     this.running = Promise.all(this.clients.map((client, writer) => this.write(client, writer)));
-    // A failure is ignored here, because `stop` reports it.
+    // A failure of the writers is ignored here, because `stop` reports it.
     this.running.catch(() => {});
   }
 
-  /** The writers stop after their current command. */
+  /** Pauses the writers after their current command. */
   pause(): void {
     this.pausing = settlable();
   }
@@ -131,7 +131,7 @@ export async function setOnce(
   ledger.wrote(key, value, (await outcomeOf(client, ['SET', key, value], acknowledged)).fate);
 }
 
-/** @throws for any outcome that a correct cluster can't cause. */
+/** Waits for the outcome of a write. @throws for any outcome that a correct cluster can't cause. */
 async function outcomeOf(
   client: Client,
   args: readonly string[],

@@ -5,7 +5,7 @@ import { CliError, ExitCode } from '../../host/exit.ts';
 import { isUnknownCommand } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
 
-/** An explanation, and how long this client has waited. */
+/** The result of EXPLAIN, together with the latencies that this client has measured. */
 export interface MeasuredExplanation extends ExplainedReply {
   /** The latency that the client measured for the command. */
   readonly clientUs: number;
@@ -65,8 +65,8 @@ async function findLeader(client: Client): Promise<string | null> {
   return leader?.[1]?.replace(/@.*/, '') ?? null;
 }
 
-/** The median latency of some PINGs. The first PING isn't counted: it opens the connection. Each returns
- *  about as many bytes as an explanation. */
+/** Measures the median latency of several PINGs, each with a reply about as long as that of EXPLAIN. The
+ *  first PING isn't counted, because it opens the connection. */
 async function pingTime(client: Client, leader: string): Promise<number> {
   const ping = ['PING', 'x'.repeat(EXPLANATION_BYTES)];
   await client.commandTo(leader, ping);

@@ -8,7 +8,7 @@ import type { MeasuredExplanation } from './measured-command.ts';
 const BAR_MIN = 10;
 const BAR_MAX = 60;
 
-/** One line for each step, with a bar on the same axis of time. */
+/** Draws one line for each step of a command, each with a bar on a common time axis. */
 export function waterfallLines(io: Io, explanation: MeasuredExplanation): readonly string[] {
   const { command, leader, reply, steps, totalUs } = explanation;
   const cells = steps.map((step) => [...wordsOf(step), milliseconds(lengthOf(step))]);

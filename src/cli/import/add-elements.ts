@@ -18,13 +18,13 @@ const COMMANDS = {
   stream: ['XADD', 'XLEN'],
 } as const;
 
-/** One command has at most this many bytes and texts, unless a single element has more. */
+/** One command carries at most this many bytes and this many texts, unless a single element has more. */
 const PART_BYTES = 256 * 1024;
 const PART_TEXTS = 8192;
 
 const UNFINISHED = ':unfinished-import';
 
-/** Matches the error of a script that has found another number of elements than the source has. */
+/** Matches the error that a script raises if the collection's length differs from that in the source. */
 export const WRONG_LENGTH = /it has \d+ elements instead of \d+/;
 
 const PROLOGUE = `
@@ -38,9 +38,11 @@ local function checkLength(name)
 end`;
 
 /**
- * Further arguments: the command that adds, whether these are the first elements, the number of fields
- * that expire, these with their times, and the elements. Returns false if the key was kept, and otherwise
- * how many pending entries it couldn't create, because the stream doesn't have them.
+ * Builds a script that adds elements to a collection. After the common arguments, the script takes the
+ * Redis command that adds, whether these are the first elements, the number of fields that expire, those
+ * fields with their expiry times, and the elements. It returns false if an existing key was kept.
+ * Otherwise it returns how many pending entries of a stream it couldn't create, because their entries
+ * were deleted.
  */
 const addScript = (adding: string): string => `${PROLOGUE}
 local command, isFirst, first, forgotten = ARGV[6], ARGV[7] == '1', 9 + 2 * ARGV[8], 0
@@ -55,15 +57,19 @@ end
 if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
 return forgotten`;
 
-/** A list that has its new length already has the elements. The other types ignore a retry. */
+/** The script that adds elements to a hash, set, sorted set or list. It is safe to retry: a list that
+ *  already has its new length is left alone, and the other types ignore duplicates. */
 const ADD_ELEMENTS = addScript(`
 if command == 'RPUSH' and not isFirst and redis.call('LLEN', key) == most then return 0 end
 for from = first, #ARGV, 1000 do
   redis.call(command, key, unpack(ARGV, from, math.min(from + 999, #ARGV)))
 end`);
 
-/** Each element of a stream is a command: the number of its words, and the words without the key. The
- *  errors of a retry are ignored. After any other error, the command runs again to end the script. */
+/**
+ * The script that builds a stream. Each element is a command: the number of its words, and the words
+ * without the key. Errors that a retry causes are ignored. After any other error, the command runs again
+ * to abort the script with that error.
+ */
 const ADD_TO_STREAM = addScript(`
 local at = first
 while at <= #ARGV do
@@ -82,8 +88,8 @@ while at <= #ARGV do
   at = last + 1
 end`);
 
-/** Renames a complete collection. Returns false if the key was kept, and 0 if there is nothing to
- *  rename. */
+/** The script that renames a complete collection from its temporary key to its real one. It returns false
+ *  if an existing key was kept, and 0 if there is nothing to rename. */
 const FINISH = `${PROLOGUE}
 local unfinished = KEYS[2]
 if redis.call('EXISTS', unfinished) == 0 then return 0 end
@@ -116,7 +122,8 @@ export function lengthAfter(before: Length, { type, elements, deadlines }: Colle
   return { least: least - deadlines.length, most };
 }
 
-/** Splits a piece into parts that each fit into one command. There is at least one. */
+/** Splits a piece of a collection into parts that each fit into one command. Returns at least one
+ *  part. */
 export function partsOf({ type, elements, deadlines }: Collection): readonly Collection[] {
   const newPart = () => ({
     type,
@@ -141,8 +148,8 @@ export function partsOf({ type, elements, deadlines }: Collection): readonly Col
   return parts;
 }
 
-/** The temporary key under which a large collection grows. A long name is shortened. It keeps its start,
- *  on which permissions depend. */
+/** The temporary key under which a large collection is built. A long name is shortened at its end,
+ *  because permissions depend on the start of a key. */
 export function unfinishedKey(key: Uint8Array, keyBytesMax: number): Uint8Array {
   const fits = key.length + UNFINISHED.length <= keyBytesMax;
   const end = fits ? UNFINISHED : `:${sha1Hex(key)}${UNFINISHED}`;
@@ -152,7 +159,7 @@ export function unfinishedKey(key: Uint8Array, keyBytesMax: number): Uint8Array 
 export interface ScriptOptions {
   readonly keepsExisting: boolean;
   readonly expiresAtMs: number | null;
-  /** The length after the command. */
+  /** The length that the collection must have after the command. */
   readonly length: Length;
 }
 
@@ -167,7 +174,10 @@ const prologueArguments = (
   `${length.most}`,
 ];
 
-/** @param isFirst the elements replace the key */
+/**
+ * Builds the command that adds elements to a collection.
+ * @param isFirst whether these are the first elements, which replace the key's old value
+ */
 export function addCommand(
   key: Uint8Array,
   { type, elements, deadlines }: Collection,
@@ -180,7 +190,7 @@ export function addCommand(
   for (const { field, expiresAtMs } of deadlines) args.push(String(expiresAtMs), field);
   for (const element of elements) {
     if (type === 'stream') args.push(String(element.length));
-    // ZADD takes the score first.
+    // An export has the member before its score, but ZADD takes the score first.
     for (const text of type === 'zset' ? element.toReversed() : element) args.push(text);
   }
   return args;

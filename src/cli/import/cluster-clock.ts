@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import type { Client } from '../../client/client.ts';
 
-/** The time in ms since 1970. */
+/** Returns the current time, in ms since 1970. */
 export type WallClock = () => number;
 
 /** Reads the cluster's clock, because a wrong local one would make keys count as expired. */

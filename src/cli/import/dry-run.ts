@@ -14,10 +14,8 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Target } from './importer.ts';
 import type { SizeLimits } from './size-limits.ts';
 
-/**
- * The target of a dry run: a state machine in this process. It runs the same commands as a cluster would,
- * so it refuses the same keys. It deletes each key when that is complete.
- */
+/** The target of a dry run: a state machine in this process. It runs the same commands as a cluster
+ *  would, so it refuses the same keys. It deletes each key as soon as the key is complete. */
 export class DryRun implements Target {
   private readonly machine = new StateMachine();
   private readonly limits: Limits;
@@ -41,7 +39,7 @@ export class DryRun implements Target {
     const args = words.map((word) => (word instanceof Uint8Array ? word : bytesOf(String(word))));
     const command = (findCommand(args[0]!) as ReplicatedCommand).parse(args, this.limits);
     if (command.kind === 'error') return command;
-    // A valid SET can't fail, and most keys are strings.
+    // SET is skipped for speed: a valid one can't fail, and most keys are strings.
     if (words[0] === 'SET') return OK;
     const record = encodeCommand(command, undefined, FEATURE_LEVEL);
     stampTime(record, Date.now());

@@ -6,7 +6,7 @@ import { decodeLine, type ExportedKey, linesOf, ownerOfLine } from '../backup/js
 import type { Found } from './found.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES, type RdbOptions } from './redis/rdb-file.ts';
 
-/** What messages call the input `-`. */
+/** The name that messages use for the input `-`. */
 export const STANDARD_INPUT = 'the input';
 
 const SAVE = 'run SAVE in Redis, and import its RDB file; or use --from';
@@ -24,7 +24,7 @@ const OTHER_FILES: readonly (readonly [RegExp, string, (name: string) => string]
     (name) => `use dkvs restore, or: dkvs export --from ${name} | dkvs import`,
   ],
 ];
-/** These patterns need this many bytes. */
+/** How many bytes from the start of a file are needed to recognize its format. */
 const START_BYTES = 262;
 
 /**
@@ -41,7 +41,7 @@ export async function* foundInFile(
   if (isRdbFile(first.start)) return yield* foundInRdb(first.all, name, options);
   // A program that has failed at the start of a pipe leaves an empty input.
   if (first.start.length === 0) return yield { warning: `${name} is empty` };
-  // A line of JSON is imported without waiting for more input.
+  // If the start looks like JSON, the import begins at once, without waiting for more input.
   const isJson = byteString(first.start).includes('{');
   const { start, all } = isJson ? first : await peek(first.all, START_BYTES);
   for (const [pattern, what, hint] of OTHER_FILES) {

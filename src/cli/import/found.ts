@@ -4,7 +4,7 @@ import type { ExportedKey } from '../backup/json-lines.ts';
 /** What an import finds in its source, in order. */
 export type Found = FoundKey | Refusal | Warning;
 
-/** Where an import reads. */
+/** The source that an import reads keys from. */
 export interface Source {
   readonly found: AsyncGenerator<Found, void>;
   readonly close: () => void;
@@ -23,11 +23,11 @@ export interface FoundKey {
 export interface Refusal {
   readonly place: string;
   readonly why: string;
-  /** The key that it is about. Some of its elements may have been found before. */
+  /** The key that is refused, if any. Some of its elements may already have been found. */
   readonly refusedKey: Uint8Array | null;
-  /** The source may have more elements of this key. */
+  /** Whether more elements of the refused key may follow in the source. */
   readonly hasMore?: boolean;
-  /** It can't be read, so it may have had elements of any collection. */
+  /** Whether this part of the source is unreadable, and so may have held elements of any collection. */
   readonly isUnreadable?: boolean;
 }
 

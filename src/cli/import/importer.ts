@@ -19,17 +19,17 @@ import type { WallClock } from './cluster-clock.ts';
 import type { FoundKey } from './found.ts';
 import type { SizeLimits } from './size-limits.ts';
 
-/** Maximum number of lines in flight, and their size. */
+/** The limits on the number and on the total size of the lines that are in flight at once. */
 const WINDOW_LINES = 256;
 const WINDOW_BYTES = 4 * 1024 * 1024;
 /** How often a command is sent if its outcome is unknown or no node was available. */
 const ATTEMPTS_MAX = 10;
-/** The end of the error of a script, which says where in the script it happened. */
+/** Matches the end of a script's error, which says where in the script the error happened. */
 const PLACE_IN_SCRIPT = / script: [0-9a-f]{40}, on .*$/;
 
 /** Runs the commands of an import: a cluster, or `DryRun`. */
 export interface Target {
-  /** @throws the errors of the client library */
+  /** Runs one command. @throws the errors of the client library */
   command(args: readonly Argument[]): Promise<RespValue>;
   /** Called when the import is done with a key. */
   completed?(key: Uint8Array): void;
@@ -40,36 +40,38 @@ export interface ImportOptions {
   readonly keepsExisting: boolean;
   /** Whether to report what can't be imported and continue, instead of stopping there. */
   readonly skips: boolean;
-  /** The time of the cluster. */
+  /** Returns the current time on the cluster's clock. */
   readonly now: WallClock;
 }
 
 export interface ImportCounts {
-  /** Keys whose write was acknowledged. */
+  /** The number of keys whose write was acknowledged. */
   set: number;
-  /** With `--nx`: keys that existed and kept their values. */
+  /** With `--nx`, the number of keys that already existed and kept their values. */
   kept: number;
-  /** With `--nx`: keys that exist, but with the old or the new value, because a reply was lost. */
+  /** With `--nx`, the number of keys that have either the old or the new value, because a reply was
+   *  lost. */
   unsure: number;
-  /** Keys that had expired. */
+  /** The number of keys that were skipped because they had expired. */
   expired: number;
-  /** Keys and other things that were left out. */
+  /** The number of keys and other items that couldn't be imported. */
   refused: number;
 }
 
 /** A collection of which some elements have been found. */
 interface OpenCollection {
-  /** Its temporary key. */
+  /** The temporary key under which the collection is built. */
   readonly unfinished: Uint8Array;
-  /** The remaining elements of a collection that was kept, has expired or was refused are ignored. */
+  /** How far the import of the collection is. `ignored` means that its remaining elements are skipped,
+   *  because the key was kept, has expired or was refused. */
   state: 'new' | 'growing' | 'ignored';
-  /** Its length after the elements that were sent. */
+  /** The length of the collection after the elements that were sent so far. */
   length: Length;
 }
 
 interface Outcome {
   readonly reply: RespValue;
-  /** An earlier attempt may have been applied. */
+  /** Whether the command was retried, so that an earlier attempt may have been applied. */
   readonly isRepeated: boolean;
 }
 
@@ -83,7 +85,7 @@ interface Outcome {
  */
 export class Importer {
   readonly counts: ImportCounts = { set: 0, kept: 0, unsure: 0, expired: 0, refused: 0 };
-  /** Pending entries of streams that couldn't be created, because their entries were deleted. */
+  /** The number of pending stream entries that couldn't be created, because the entries were deleted. */
   forgottenPending = 0;
   private readonly target: Target;
   private readonly options: ImportOptions;
@@ -93,7 +95,7 @@ export class Importer {
   private inFlightBytes = 0;
   private readonly open = new Map<string, OpenCollection>();
   private failure: unknown = null;
-  /** Called when a line is finished. */
+  /** Wakes up `take` when a line is finished, so that it can send the next one. */
   private wake = () => {};
 
   /** @param leaveOut reports a key that the target refuses, if the import skips such keys */
@@ -104,8 +106,8 @@ export class Importer {
   }
 
   /**
-   * Takes the next key; waits while too much is in flight.
-   * @throws CliError for this key or an earlier one; `abandon` should follow.
+   * Imports the next key, and waits while too much is in flight.
+   * @throws CliError for this key or an earlier one; the caller should then call `abandon`.
    */
   async take(found: FoundKey): Promise<void> {
     const name = byteString(found.key.key);
@@ -157,7 +159,7 @@ export class Importer {
 
   private async discard(open: OpenCollection | undefined): Promise<void> {
     if (open === undefined) return;
-    // If this fails, the temporary key stays until the next import of this key overwrites it.
+    // If the deletion fails, the temporary key stays until the next import of this key overwrites it.
     if (open.state === 'growing') await this.send(['DEL', open.unfinished]).catch(() => {});
     open.state = 'ignored';
   }
@@ -186,7 +188,8 @@ export class Importer {
     const { key, content, expiresAtMs } = line;
     let open = this.open.get(name);
     if (open === undefined && expiresAtMs !== null && expiresAtMs <= now()) {
-      // A command with a time that has passed would delete the key.
+      // An expired key is skipped, because writing it with a past expiry time would delete an existing
+      // key.
       this.counts.expired++;
       this.begin(name, key).state = 'ignored';
       return;
@@ -253,14 +256,14 @@ export class Importer {
     else this.count(outcome);
   }
 
-  /** @param outcome the reply is null if the key existed and was kept. */
+  /** Counts the outcome of a key's write. A null reply means that the key existed and was kept. */
   private count({ reply, isRepeated }: Outcome): void {
     if (reply.kind !== 'null') this.counts.set++;
     else if (isRepeated) this.counts.unsure++;
     else this.counts.kept++;
   }
 
-  /** @throws the error of the client */
+  /** Sends a command, with retries. @throws the last error of the client library */
   private async send(args: readonly Argument[]): Promise<Outcome> {
     let isRepeated = false;
     for (let attempt = 1; ; attempt++) {
@@ -279,8 +282,8 @@ export class Importer {
 const integerIn = (reply: RespValue): number | null =>
   reply.kind === 'integer' ? Number(reply.value) : null;
 
-/** Whether the target refuses only this value, and may take others. A lack of memory or of permissions
- *  has another code. */
+/** Whether an error concerns only this value, so that the import can continue with other keys. A lack of
+ *  memory or of permissions has another error code. */
 const isAboutValue = ({ replyCode, message }: ReplyError): boolean =>
   ['ERR', 'NOGROUP'].includes(replyCode) &&
   (PLACE_IN_SCRIPT.test(message) || message.includes('; the limit is '));

@@ -6,16 +6,14 @@ import { type FoundKey, placeOfKey, type Refusal } from './found.ts';
 interface OpenCollection {
   readonly key: Uint8Array;
   readonly type: CollectionType;
-  /** The number of elements so far. */
+  /** The number of the collection's elements that were found so far. */
   readonly count: number;
-  /** The value of `unreadable` at its last piece. */
+  /** How many parts of the source had been unreadable when the collection's last piece was found. */
   readonly unreadable: number;
 }
 
-/**
- * Follows the collections that a source has in several pieces, so that each is imported whole or not at
- * all. The pieces of different collections can alternate.
- */
+/** Tracks the collections that a source has in several pieces, so that each is imported whole or not at
+ *  all. The pieces of different collections can be interleaved. */
 export class OpenCollections {
   private readonly open = new Map<string, OpenCollection>();
   /** The keys of refused collections whose last piece is still to come. */
@@ -32,7 +30,10 @@ export class OpenCollections {
     return content.type !== 'string';
   }
 
-  /** Takes the next key or piece. @returns why it doesn't continue what came before; null if it does */
+  /**
+   * Records the next key or piece of a collection.
+   * @returns why it doesn't continue the earlier pieces of its key; null if it does
+   */
   add({ key: { key, content } }: FoundKey): string | null {
     const name = byteString(key);
     const open = this.open.get(name);
@@ -63,7 +64,7 @@ export class OpenCollections {
     else this.refused.delete(name);
   }
 
-  /** Called at the end of the source. @throws CliError */
+  /** Checks, at the end of the source, that no collection is incomplete. @throws CliError */
   end(): void {
     const [unfinished] = this.open.values();
     if (unfinished === undefined) return;

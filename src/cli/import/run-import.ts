@@ -8,7 +8,7 @@ import { type ImportCounts, Importer, type ImportOptions, type Target } from './
 import { OpenCollections } from './open-collections.ts';
 import { whyTooLong } from './size-limits.ts';
 
-/** Brings what a source has into the target. @throws CliError */
+/** Imports all keys of a source into the target. @throws CliError */
 export async function runImport(
   found: AsyncGenerator<Found, void>,
   target: Target,
@@ -50,7 +50,7 @@ export async function runImport(
 
   try {
     for (let last = 'the start'; ; ) {
-      // The next line of standard input may never come.
+      // Ctrl-C must be able to end this wait, because the next line of standard input may never come.
       const next = await interruption.before(found.next());
       if (next === null) throw new CliError(ExitCode.Other, `interrupted after ${last}`);
       if (next.done === true) break;
@@ -67,7 +67,7 @@ export async function runImport(
     if (importer.forgottenPending > 0) print(forgottenText(importer.forgottenPending));
   } catch (error) {
     await importer.abandon();
-    // A dry run has set nothing.
+    // The error says how many keys were set, except in a dry run, which sets none.
     throw target.completed === undefined ? withCounts(error, counts) : error;
   } finally {
     progress.clear();

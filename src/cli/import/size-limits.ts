@@ -12,15 +12,18 @@ const NAMES = {
 
 export type SizeLimits = Pick<Limits, keyof typeof NAMES>;
 
-/** Used if the user may not read the limits, or the target is Redis. The target then refuses what is too
- *  long. Only the longest value that Redis has by default limits the memory of the import. */
+/**
+ * The limits to assume if the user may not read the real ones, or if the target is Redis. The target then
+ * refuses what is too long. Values are capped at Redis's default maximum, to bound the import's memory.
+ */
 export const UNKNOWN_LIMITS: SizeLimits = {
   keyBytesMax: Number.POSITIVE_INFINITY,
   valueBytesMax: 512 * 1024 * 1024,
   entryBytesMax: Number.POSITIVE_INFINITY,
 };
 
-/** The limits of a node, which are the same on all nodes of most clusters; null if it doesn't tell. */
+/** Asks one node for its size limits, which usually apply to the whole cluster; null if it doesn't
+ *  tell. */
 export async function limitsOf(client: Client): Promise<SizeLimits | null> {
   const reply = await client.command(['CONFIG', 'GET', ...Object.values(NAMES)]).catch(() => null);
   const texts = reply?.kind === 'array' ? reply.items : [];
@@ -40,7 +43,7 @@ export const longKey = (bytes: number, { keyBytesMax }: SizeLimits): string =>
 export const longValue = (bytes: number, { valueBytesMax }: SizeLimits): string =>
   `a value has ${bytes} bytes; the limit is ${valueBytesMax} (--value-bytes-max)`;
 
-/** Why the cluster would refuse this; null: it fits. */
+/** Why a key is too large for the cluster's limits; null if it fits. */
 export function whyTooLong({ key, content }: ExportedKey, limits: SizeLimits): string | null {
   if (key.length === 0) return 'the key is empty';
   if (key.length > limits.keyBytesMax) return longKey(key.length, limits);

@@ -25,13 +25,13 @@ const HOST = '127.0.0.1';
 const TOKEN_BYTES = 18;
 /** The default port of the page is this much higher than the first client port: 7100. */
 const PORT_OFFSET = 99;
-/** Turns HTTP off on the nodes of a local cluster. The environment may have the setting of another
- *  node. */
+/** The flag that turns HTTP off on the nodes of a local cluster. They could otherwise inherit an HTTP
+ *  setting from the environment that is meant for another node. */
 export const NO_HTTP: readonly string[] = ['--http=off'];
 
 export interface HttpPort {
   readonly port: number;
-  /** The user has chosen the port. Otherwise, another one will do if it is in use. */
+  /** Whether the user has chosen the port. If not, another port is used when this one is taken. */
   readonly isChosen: boolean;
 }
 
@@ -71,7 +71,7 @@ const methods = {
   connect: 'reconnect',
 } as const satisfies Record<NodeAction, keyof Supervisor>;
 
-/** What the live page does to the nodes. */
+/** Gives the live page control over the nodes of a local cluster. */
 const localNodes = (supervisor: Supervisor): LocalCluster => ({
   token: randomBytes(TOKEN_BYTES).toString('base64url'),
   conditionOf: (name) => supervisor.conditionOf(name),
@@ -85,8 +85,11 @@ const localNodes = (supervisor: Supervisor): LocalCluster => ({
   command: runTypedLine,
 });
 
-/** @param client for health checks
- *  @throws CliError if the chosen port is in use */
+/**
+ * Serves the live page of a local cluster.
+ * @param client used for health checks
+ * @throws CliError if the chosen port is in use
+ */
 export async function openLocalPage(
   { isChosen, port }: HttpPort,
   supervisor: Supervisor,

@@ -46,10 +46,8 @@ export async function checkPorts(
 export const portProblem = (port: number, code: string): string =>
   `port ${port} ${code === 'EADDRINUSE' ? 'is already in use' : `can't be used (${code})`}`;
 
-/**
- * The first ports to try. They are below the range for outgoing connections, which could otherwise
- * take the port of a node that restarts.
- */
+/** The candidates for a local cluster's first port. They are below the range of ephemeral ports, because
+ *  an outgoing connection could otherwise take the port of a node that restarts. */
 const PLACES = Array.from({ length: 40 }, (_, i) => 7101 + 10 * i);
 
 /** The members of a cluster on free ports. @throws CliError if there are none. */

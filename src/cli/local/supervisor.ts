@@ -15,7 +15,7 @@ export interface NodeExit {
   readonly code: number | null;
   readonly signal: string | null;
   readonly wanted: boolean;
-  /** The last lines of its standard error. */
+  /** The last lines that the node wrote to standard error. */
   readonly lastLines: readonly string[];
 }
 
@@ -217,7 +217,8 @@ export class Supervisor {
       detached: true,
       stdio: ['pipe', 'pipe', 'pipe'],
     });
-    // A write fails if the node has ended. That is ignored here, because `onExit` reports it.
+    // Writing to a node's standard input fails if it has exited. `onExit` reports that, so it is ignored
+    // here.
     child.stdin.on('error', () => {});
     const lastLines: string[] = [];
     eachLine(child.stderr, (line) => {
@@ -244,7 +245,7 @@ export class Supervisor {
           this.options.onExit?.(name, exit);
           resolve(exit);
         };
-        // 'close' comes after the end of the output, whose last lines say why the node ended.
+        // The 'close' event is used because it follows the node's last output, which says why it ended.
         child.on('close', ended);
         child.on('error', (error) => {
           lastLines.push(error.message);

@@ -40,7 +40,7 @@ export class Child {
    */
   private readonly hasGroup = process.platform !== 'win32' && !hasTerminal();
 
-  /** @param variables are added to the environment. */
+  /** Starts the command. @param variables are added to its environment. */
   constructor(words: readonly Argument[], variables: Variables) {
     const { program, args, added } = exactProgram(words, variables);
     this.process = spawn(program, args, {
@@ -99,7 +99,7 @@ export class Child {
   }
 }
 
-/** Ctrl-C and Ctrl-\. */
+/** The signals that a terminal sends for Ctrl-C and Ctrl-\. */
 const KEY_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set(['SIGINT', 'SIGQUIT']);
 const SIGNALS: readonly NodeJS.Signals[] = [
   ...(['SIGTERM', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const),

@@ -9,8 +9,9 @@ interface Program {
 }
 
 /**
- * Node encodes arguments and variables as UTF-8. If one has other bytes, a shell produces them, and
- * then replaces itself with the program.
+ * Prepares a program for `spawn` so that it gets the exact bytes of its arguments and variables. Node can
+ * pass only UTF-8, so for any other bytes a shell produces them and then replaces itself with the
+ * program.
  */
 export function exactProgram(words: readonly Argument[], variables: Variables): Program {
   const isText = (word: Argument) => typeof word === 'string';
@@ -29,7 +30,8 @@ export function exactProgram(words: readonly Argument[], variables: Variables): 
   return { program: '/bin/sh', args: ['-c', script.join('\n')], added: {} };
 }
 
-/** Sets the variable `v` to these bytes and an x, without which the shell would drop line ends. */
+/** Shell code that sets the variable `v` to these bytes plus an x. Without the x, the shell would drop
+ *  trailing line ends. */
 function bytesInShell(word: Argument): string {
   const octal = Array.from(Buffer.from(word as string), (byte) => {
     return `\\${byte.toString(8).padStart(3, '0')}`;

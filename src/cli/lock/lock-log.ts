@@ -5,27 +5,25 @@ import { jsonText } from '../output/reply-format.ts';
 
 /** What `dkvs lock` reports. The field names and kinds are a stable contract of `--json`. */
 export type LockNews =
-  /** `reason` says who holds the lock, or why the cluster didn't answer. */
+  /** The lock isn't acquired yet. `reason` says who holds it, or why the cluster didn't answer. */
   | { readonly kind: 'waiting'; readonly reason: string }
   | { readonly kind: 'acquired'; readonly token: number; readonly waitedMs: number }
-  /** The command didn't run. */
+  /** The lock wasn't acquired, so the command didn't run. */
   | { readonly kind: 'not-acquired'; readonly reason: string }
   /** The command couldn't be started. */
   | { readonly kind: 'not-started'; readonly reason: string }
-  /** The lock may still be renewed in time. */
+  /** An attempt to renew the lock has failed. A later one may still succeed in time. */
   | { readonly kind: 'not-renewed'; readonly reason: string }
-  /** The lock was lost while the command ran. It is being stopped. */
+  /** The lock was lost while the command ran, so the command is being stopped. */
   | { readonly kind: 'lost'; readonly reason: string }
-  /** The system doesn't permit to stop the command. */
+  /** The command couldn't be stopped, because the operating system doesn't permit it. */
   | { readonly kind: 'not-stopped' }
   | { readonly kind: 'released' }
-  /** The lock frees itself after its TTL. */
+  /** The lock couldn't be released. It becomes free when its TTL ends. */
   | { readonly kind: 'not-released'; readonly reason: string };
 
-/**
- * Writes to standard error, which the command shares. With `--json`, that is a line for everything
- * that happens. Otherwise, an undisturbed run prints nothing.
- */
+/** Reports the progress of `dkvs lock` on standard error, which it shares with the command. With `--json`
+ *  it prints a line for every event. Otherwise, a run without problems prints nothing. */
 export class LockLog {
   private readonly io: Io;
   private readonly name: Uint8Array;
@@ -38,7 +36,7 @@ export class LockLog {
     this.isJson = isJson;
   }
 
-  /** Skips a repetition of the last report. */
+  /** Reports an event, unless it is the same as the last one. */
   report(news: LockNews): void {
     const text = JSON.stringify(news);
     if (text === this.last) return;

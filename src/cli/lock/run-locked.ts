@@ -10,14 +10,12 @@ import { accessHint } from '../client-errors.ts';
 import { Child, StartError } from './child.ts';
 import type { LockLog } from './lock-log.ts';
 
-/** Like those of timeout(1), these exit codes are rarely those of a command. */
+/** The exit codes of `dkvs lock` itself. Like those of timeout(1), they are rarely used by commands. */
 export const NOT_ACQUIRED = 124;
 export const LOST = 125;
 
-/**
- * The time between two attempts is random between these, however long a client has waited. So all
- * waiting clients have the same chance.
- */
+/** The bounds of the random pause between two attempts to take a lock. The pause doesn't grow with the
+ *  waiting time, so all waiting clients have the same chance. */
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 750;
 /** How often the lease is checked. If it has expired while this process was suspended, the command runs
@@ -29,7 +27,7 @@ export interface LockOptions {
   readonly name: Argument;
   readonly command: readonly Argument[];
   readonly ttlMs: number;
-  /** Infinity: waits until the lock is free. */
+  /** How long to wait for the lock; Infinity waits until it is free. */
   readonly waitMs: number;
 }
 
@@ -100,7 +98,8 @@ async function take(
     }
     if (interrupted.aborted) reason = 'interrupted';
     if (interrupted.aborted || isRefused || atMs - startMs >= waitMs) {
-      // An attempt may have taken the lock although its reply, or its token, is missing.
+      // The lock is released anyway, because an attempt may have taken it without getting its reply or
+      // token.
       await release(key, log);
       log.report({ kind: 'not-acquired', reason });
       return null;
@@ -114,7 +113,8 @@ async function take(
   }
 }
 
-/** Nodes without feature level 2 know neither expiry nor GETREV. Newer ones explain that themselves. */
+/** Adds a hint to the error of a node below feature level 2, which has neither TTLs nor GETREV. Newer
+ *  nodes explain a missing feature themselves. */
 const withHint = (reason: string): string => {
   const isOld = isUnknownCommand(reason) || isNotSupportedYet(reason);
   if (isOld) return `${reason}; locks need feature level 2: upgrade all nodes`;
@@ -148,8 +148,8 @@ function whileHeld(
     const timer = setInterval(check, CHECK_MS);
     child.ended
       .then((exitCode) => {
-        // The command may have ended after this process was suspended, before a check could notice a lost
-        // lock.
+        // The lock is checked once more, because it may have expired unnoticed while this process was
+        // suspended.
         check();
         resolve(isLost ? null : exitCode);
       }, reject)

@@ -15,7 +15,8 @@ export const loginOptions: readonly OptionSpec[] = [
   ),
 ];
 
-/** The password itself. It has no flag, because other users could read it in the list of processes. */
+/** The environment variable for the password. There is no flag for it, because other users could read
+ *  that in the list of processes. */
 const VARIABLE = 'DKVS_PASSWORD';
 
 /**

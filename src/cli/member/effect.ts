@@ -5,11 +5,11 @@ import type { MemberChange } from './member-change.ts';
 /** The members that have a vote, before or after a change. */
 interface Voters {
   readonly members: readonly { readonly name: string; readonly address: string }[];
-  /** The number of them that can fail while the cluster continues. */
+  /** How many voters can fail without stopping the cluster. */
   readonly failures: number;
 }
 
-/** What `--dry-run` shows. */
+/** The effect of a membership change, as `--dry-run` shows it. */
 export interface Effect {
   readonly now: Voters;
   /** The voters once the change is complete. */

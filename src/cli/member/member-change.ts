@@ -8,15 +8,15 @@ export interface MemberChange {
   readonly command: readonly string[];
   /** The name of the member that leaves, or null. */
   readonly leaves: string | null;
-  /** Null: no member joins. */
+  /** The member that joins, or null. */
   readonly joins: PlacedMember | null;
-  /** A member with its next address; null: none. */
+  /** The member that moves, with its new address, or null. */
   readonly moves: PlacedMember | null;
 }
 
 interface PlacedMember {
   readonly name: string;
-  /** `host:port@peerport` */
+  /** The member's address, as `host:port@peerport`. */
   readonly address: string;
   readonly place: MemberAddress;
 }

@@ -1,8 +1,8 @@
 import type { Client } from '../../client/client.ts';
 import { askAll, type MemberReport } from './node-status.ts';
 
-/** Asks the members for their status again and again, even after all nodes that the user has named were
- *  replaced. */
+/** Polls the members for their status. It follows membership changes, so it keeps working even after all
+ *  nodes that the user named have been replaced. */
 export class FollowedNodes {
   private readonly seeds: readonly string[];
   private members: readonly string[] = [];

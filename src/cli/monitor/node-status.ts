@@ -21,25 +21,27 @@ export interface MemberStatus {
   readonly lastIndex: number | null;
   /** The name of the leader, as this member knows it. */
   readonly leader: string | null;
-  /** "running", "stopping", or "joining" while a new member waits for admission. */
+  /** The node's phase: "running", "stopping", or "joining" while a new member waits for admission. */
   readonly phase: string | null;
-  /** "ok", or "full" while the disk is full. */
+  /** The state of the node's storage: "ok", or "full" while the disk is full. */
   readonly storage: string | null;
-  /** "ok"; "slow": elections take longer than usual; "stalled": it can't vote or lead. */
+  /** The speed of the disk: "ok", "slow" if elections take longer than usual, or "stalled" if the node
+   *  can't vote or lead. */
   readonly diskSpeed: string | null;
   /** How long an fsync takes at present. */
   readonly recentFsyncMs: number | null;
-  /** Its log was corrupt, and it has no vote until the leader has repaired it. */
+  /** Whether the member's log was corrupt, so that it has no vote until the leader has repaired it. */
   readonly suspect: boolean | null;
-  /** Its data differs from that of other members. */
+  /** Whether the member's data differs from that of other members. */
   readonly differs: boolean | null;
-  /** False for a new member that is still getting the data. Null if no member has said it. */
+  /** Whether the member has a vote: false for a new one that is still catching up, null if unknown. */
   readonly vote: boolean | null;
-  /** The size of the data, as its limit counts it. */
+  /** The size of the data in bytes, as it counts against the size limit. */
   readonly dataBytes: number | null;
-  /** The limit; 0: none. */
+  /** The limit on the size of the data; 0 if there is none. */
   readonly dataBytesMax: number | null;
-  /** When it has last finished to verify its files, in ms since 1970; null: not since its start. */
+  /** When the member last finished verifying its files, in ms since 1970; null if it hasn't since its
+   *  start. */
   readonly diskCheckedAtMs: number | null;
   /** The version of DKVS. For builds before 0.8.0, it is derived from their feature level. */
   readonly version: string | null;
@@ -53,10 +55,10 @@ export interface MemberFacts {
   readonly memoryBytes: number | null;
   /** By how many bytes the data can grow before the disk is too full. Older builds don't report it. */
   readonly growthBytes?: number | null;
-  /** How long the leader had to wait for its votes, if that was long. */
+  /** How long the leader waited for the votes in its election; null unless that took unusually long. */
   readonly slowVotesMs?: number | null;
   readonly peerPort: number | null;
-  /** It was started as if it were alone, although the cluster has other members. */
+  /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
 }
 
@@ -83,7 +85,7 @@ export async function askStatus(
   return typeof reply === 'string' ? null : reply;
 }
 
-/** @returns the status, or why there is none */
+/** Asks one node for its status. @returns the status, or why there is none */
 export async function ask(
   client: Client,
   address: string,
@@ -105,7 +107,7 @@ export async function ask(
 export interface MemberReport {
   readonly status: MemberStatus;
   readonly facts: MemberFacts | null;
-  /** Why it didn't answer; null if it did. */
+  /** Why the member didn't answer; null if it did. */
   readonly trouble?: string | null;
 }
 
@@ -171,7 +173,8 @@ export function leaderAmong(reports: readonly MemberReport[]): MemberStatus | nu
   return latest(reports.map(({ status }) => status).filter(({ role }) => role === 'leader'));
 }
 
-/** The error reply if no node says its status because the user may not ask for it; null otherwise. */
+/** The error reply of the nodes if none reports its status because the user lacks permission; else
+ *  null. */
 export function refusalIn(reports: readonly MemberReport[]): ReplyError | null {
   if (reports.some(({ status }) => status.role !== 'unreachable')) return null;
   const refusal = reports.find(({ trouble }) => isAccessError(trouble ?? ''))?.trouble;
@@ -202,7 +205,8 @@ export function hasTooFewVotes(reports: readonly MemberReport[]): boolean {
   return reachable.some(isSuspect) && votes < majorityOf(voters.length);
 }
 
-/** `No leader. The logs of n1 and n2 are corrupt, so only n3 has a vote; 2 are needed.` */
+/** Explains that corrupt logs prevent an election, as in `No leader. The logs of n1 and n2 are corrupt,
+ *  so only n3 has a vote; 2 are needed.` */
 function whyTooFewVotes(
   voters: readonly MemberReport[],
   reachable: readonly MemberReport[],
@@ -229,7 +233,7 @@ function whyTooFewVotes(
 const namesOf = (reports: readonly MemberReport[]): string =>
   listed(reports.map(({ status }) => status.name ?? status.address));
 
-/** `No member is named n9 (members: n1, n2, n3).` */
+/** The error text for an unknown name, as in `No member is named n9 (members: n1, n2, n3).` */
 export function whyNoMember(name: string, reports: readonly MemberReport[]): string {
   // An address without a name is one that the user gave, and no member answered there.
   const names = reports.flatMap(({ status }) => status.name ?? []);
@@ -242,7 +246,7 @@ export function latest(statuses: readonly MemberStatus[]): MemberStatus | null {
   return first;
 }
 
-/** Whether a member has answered, perhaps at another name of its address (localhost, 127.0.0.1). */
+/** Whether a member was already asked, perhaps under another name of its host (localhost, 127.0.0.1). */
 function isKnown(asked: ReadonlyMap<string, MemberReport>, address: string): boolean {
   return asked.has(address) || [...asked.values()].some(({ status }) => status.address === address);
 }
@@ -275,7 +279,7 @@ function orderly(
   );
 }
 
-/** @param asked where the node was asked, if it doesn't say its address */
+/** Parses the status of a node. @param asked the address that was asked, used if the node reports none */
 function statusIn(asked: string, fields: NodeStatus): StatusReply {
   const role = fields.text('role');
   const count = (name: string) => fields.count(name);

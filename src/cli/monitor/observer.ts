@@ -8,7 +8,7 @@ import { lagBehind } from './status-table.ts';
 
 export interface Sample {
   readonly at: Date;
-  /** The time of a monotonic clock, in ms. */
+  /** When the sample was taken, in ms of a monotonic clock. */
   readonly atMs: number;
   readonly reports: readonly MemberReport[];
 }
@@ -19,7 +19,7 @@ export type Change =
       readonly at: Date;
       readonly name: string;
       readonly term: number | null;
-      /** How long there was no leader at most, in ms; null for the first leader. */
+      /** An upper bound on how long the cluster had no leader, in ms; null for the first leader seen. */
       readonly withoutMs: number | null;
     }
   | { readonly kind: 'no-leader'; readonly at: Date; readonly previous: string | null }
@@ -132,7 +132,7 @@ export class Observer {
     const before = this.last?.reports.find(({ status }) => status.address === address);
     const from = before?.status.commitIndex ?? null;
     if (from === null || commitIndex === null || this.last === null) return null;
-    // The commit index of a node is lower after a restart.
+    // The difference is clamped to 0, because a node's commit index can be lower after a restart.
     const entries = Math.max(0, commitIndex - from);
     return Math.round((1000 * entries) / Math.max(1, atMs - this.last.atMs));
   }

@@ -25,7 +25,7 @@ export function changeText(change: Change): string {
 export const changeLine = (change: Change): string =>
   `${change.at.toISOString()}  ${changeText(change)}`;
 
-/** The whole screen for a terminal. */
+/** The lines of the whole monitor screen on a terminal. */
 export function screenLines(io: Io, view: View, changes: readonly Change[]): readonly string[] {
   const column = (head: string, textOf: (member: MonitoredMember) => string): Column => ({
     head,
@@ -45,27 +45,27 @@ export function screenLines(io: Io, view: View, changes: readonly Change[]): rea
     '',
     ...statusTable(io, view.reports, { more, columnsMax: io.stdout.columns }),
     '',
-    // Latest first, because the last lines may not fit.
+    // The latest change comes first, because the last lines may not fit on the screen.
     ...[...changes]
       .reverse()
       .map((change) => `${dim(clockText(change.at))}  ${changeText(change)}`),
   ];
 }
 
-/** One line per sample, for a pipe. */
+/** Formats a sample as one line, for output to a pipe. */
 export function sampleLine(view: View): string {
   const lags = view.members.flatMap(({ lag }) => (lag === null ? [] : [lag]));
   const lag = lags.length === 0 ? '-' : Math.max(...lags);
   return `${view.at.toISOString()}  ${headline(view)}  lag ${lag}`;
 }
 
-/** Part of the contract of `--json`. */
+/** Formats a sample for `--json`. The fields are a stable contract. */
 export function sampleJson(view: View): string {
   const { at, leader, term, entriesPerSecond, members } = view;
   return JSON.stringify({ time: at, kind: 'sample', leader, term, entriesPerSecond, members });
 }
 
-/** Part of the contract of `--json`. */
+/** Formats a change for `--json`. The fields are a stable contract. */
 export function changeJson({ at, kind, ...rest }: Change): string {
   return JSON.stringify({ time: at, kind, ...rest });
 }
@@ -87,7 +87,7 @@ function clockText(at: Date): string {
 
 const secondsText = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
-/** `512 MiB`, or `512 MiB (25%)` if there is a limit. */
+/** Formats the size of a member's data: `512 MiB`, or `512 MiB (25%)` if there is a limit. */
 function dataText({ dataBytes, dataBytesMax }: MonitoredMember): string {
   if (dataBytes === null) return '-';
   const share = dataBytesMax ? ` (${Math.floor((100 * dataBytes) / dataBytesMax)}%)` : '';

@@ -21,7 +21,8 @@ export function slownessHints(reports: readonly MemberReport[]): readonly string
   });
 }
 
-/** `n1 (700 ms) and n2 (702 ms)`; null if there are none. */
+/** Lists the members whose disks have this speed, with their fsync times, as in `n1 (700 ms) and n2 (702
+ *  ms)`. Returns null if there are none. */
 function disksThatAre(speed: string, reports: readonly MemberReport[]): string | null {
   const found = reports.map(({ status }) => status).filter(({ diskSpeed }) => diskSpeed === speed);
   if (found.length === 0) return null;

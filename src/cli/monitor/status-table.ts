@@ -5,7 +5,7 @@ import type { MemberFacts, MemberReport, MemberStatus } from './node-status.ts';
 
 export interface Column {
   readonly head: string;
-  /** @param i the place of the report in the list */
+  /** The text of this column for one member. @param i the position of the report in the list */
   readonly cell: (report: MemberReport, i: number) => string;
 }
 
@@ -70,7 +70,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
 
 const MINUTE_MS = 60_000;
 
-/** When the node has last verified all of its files. */
+/** The column that shows when each node last verified all of its files. */
 const VERIFIED: Column = {
   head: 'VERIFIED',
   cell: ({ status }) => agoText(status.diskCheckedAtMs, Date.now()),
@@ -115,7 +115,7 @@ function healthOf({ facts, status, trouble }: MemberReport): string {
   return diskSpeed === 'slow' ? 'disk slow' : 'ok';
 }
 
-/** Whether the disk lets the data grow only by a quarter, or less. */
+/** Whether the disk has so little space that the data can grow by less than a quarter. */
 function isDiskLow({ dataBytes }: MemberStatus, facts: MemberFacts | null): boolean {
   const growthBytes = facts?.growthBytes ?? Number.POSITIVE_INFINITY;
   return growthBytes === 0 || growthBytes < (dataBytes ?? 0) / 4;

@@ -11,12 +11,13 @@ import { type Change, Observer, type View } from './observer.ts';
 import { changeLine, screenLines } from './render.ts';
 import { statusTable } from './status-table.ts';
 
-/** More than any terminal has rows. */
+/** How many changes are kept for the screen: more than any terminal has rows. */
 const CHANGES_MAX = 200;
 
 /**
  * Shows the members and what changes, at every interval until Ctrl-C: for `dkvs monitor` and `dkvs status
- * --watch`. A terminal is redrawn. It keeps the last table and the changes.
+ * --watch`. On a terminal the screen is redrawn, and the last table and the changes stay visible at the
+ * end.
  * @param linesOf what to print on a pipe, and for `--json`
  * @returns the last reports
  * @throws ReplyError if the user may not see the status of any node

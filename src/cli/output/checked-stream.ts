@@ -15,7 +15,7 @@ export class CheckedStream {
   private pendingWrites = 0;
   private waiting: (() => void)[] = [];
 
-  /** @param isBestEffort ignores failures and tries every write. */
+  /** @param isBestEffort whether to ignore failures and try every write. */
   constructor(stream: Writable, { isBestEffort = false } = {}) {
     this.stream = stream;
     this.isBestEffort = isBestEffort;
@@ -34,7 +34,7 @@ export class CheckedStream {
     return code === 'EPIPE' || code === 'ECONNRESET';
   }
 
-  /** The bytes must not change until they are written. */
+  /** Writes data, which must not change until it has been written. */
   write(data: string | Uint8Array): void {
     if (this.failure !== null) return;
     this.pendingWrites++;

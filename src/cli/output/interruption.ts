@@ -19,14 +19,14 @@ export class Interruption {
     return this.controller.signal;
   }
 
-  /** Waits for a promise, one at a time. @returns null if interrupted before it resolves. */
+  /** Waits for a promise. Only one such wait may be pending. @returns null if interrupted first. */
   async before<T>(promise: Promise<T>): Promise<T | null> {
     if (this.signal.aborted) {
       promise.catch(() => {});
       return null;
     }
-    // Promise.race would leak memory: a promise that never settles keeps all reactions of the
-    // races.
+    // Promise.race would leak memory here: a promise that never settles keeps the callbacks of every
+    // race.
     return await new Promise((resolve, reject) => {
       this.wake = () => resolve(null);
       promise.then(resolve, reject);

@@ -14,7 +14,7 @@ export interface Output {
   readonly columns: number;
   /** Rows of the terminal, or 24 without one. */
   readonly rows: number;
-  /** Never throws. The bytes must not change before `flushed` has resolved. */
+  /** Writes data, and never throws. The bytes must not change before `flushed` has resolved. */
   write(data: string | Uint8Array): void;
   /**
    * Resolves when everything so far is written. A long output must await this between its pieces,
@@ -69,7 +69,7 @@ export interface ProcessIo extends Io {
 }
 
 const SAME_STOP_MS = 250;
-/** How long a process waits for stopped readers after SIGINT or SIGTERM. */
+/** How long a process still waits for its output to be read after SIGINT or SIGTERM. */
 const STOP_FLUSH_MS = 1000;
 
 export function processIo(): ProcessIo {
@@ -94,7 +94,7 @@ export function processIo(): ProcessIo {
     },
     stdout: outputOf(process.stdout, out),
     stderr: outputOf(process.stderr, err),
-    // A getter, because the first access to `process.stdin` opens it.
+    // This is a getter so that standard input stays unopened until a command needs it.
     get input() {
       return { isTty: process.stdin.isTTY === true, chunks: () => process.stdin };
     },

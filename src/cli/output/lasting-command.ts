@@ -8,9 +8,9 @@ import { report } from './report-error.ts';
 
 /** What a command does when its terminal is closed (SIGHUP). */
 export type HangUp =
-  /** It continues without a terminal. */
+  /** The command continues without a terminal. */
   | 'continue'
-  /** It stops cleanly if its output is a terminal. Otherwise, as under `nohup`, it continues. */
+  /** The command stops cleanly if its output is a terminal. Otherwise, as under `nohup`, it continues. */
   | 'stop-on-terminal';
 
 let reportLostLogLines: LossReporter = reportInWords(process.stderr);
@@ -28,7 +28,7 @@ export function lasting(command: CliCommand, hangUp: HangUp): CliCommand {
   return {
     ...command,
     run(args, io) {
-      // With the `Io` of a test, the process must stay unchanged.
+      // Only the real process is changed, not that of a test, which passes an `Io` of its own.
       if (io.env === process.env) outliveOutput(io, hangUp);
       return command.run(args, io);
     },
@@ -51,14 +51,15 @@ function outliveOutput(io: Io, hangUp: HangUp): void {
   const terminals = [0, 1, 2].filter(isatty);
   process.on('exit', () => {
     for (const output of outputs) output.finish();
-    // Node restores the terminal settings after this, and would crash if the terminal is gone.
+    // Descriptors of a closed terminal are closed, because Node would crash when it restores their
+    // settings.
     for (const fd of terminals) if (!isatty(fd)) closeSync(fd);
   });
   process.on('SIGHUP', () => {
     if (hangUp === 'stop-on-terminal' && stdout.isTTY) process.kill(process.pid, 'SIGTERM');
     else for (const output of outputs) output.reopen();
   });
-  // Node itself would lose the error if the output is full.
+  // Uncaught errors are reported here, because Node's own report is lost if the output is full.
   process.on('uncaughtException', (error) => {
     report(error, io, false);
     process.exit(ExitCode.Other);

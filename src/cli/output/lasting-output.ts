@@ -29,7 +29,7 @@ export class LastingOutput {
   private readonly queue: Buffer[] = [];
   private queuedBytes = 0;
   private dropped = 0;
-  /** Why the last attempt failed. */
+  /** Why the last attempt to write has failed. */
   private reason = '';
   private retry: NodeJS.Timeout | null = null;
   private fd: number;
@@ -44,7 +44,7 @@ export class LastingOutput {
 
   /** Writes all of `data`, now or later, or drops all of it. */
   write(data: string | Uint8Array): void {
-    // A copy, because the caller may reuse its buffer.
+    // The data is copied, because the caller may reuse its buffer.
     const bytes = Buffer.from(data as Uint8Array);
     if (bytes.length === 0) return;
     // After the first dropped write, all are dropped until the queue is empty, so that there is
@@ -102,7 +102,10 @@ export class LastingOutput {
     }
   }
 
-  /** @returns null if the queue is empty, otherwise the code of the error. */
+  /**
+   * Writes as much of the queue as possible.
+   * @returns null if it is empty now, otherwise the error code.
+   */
   private writeQueue(): string | null {
     try {
       for (let next = this.queue[0]; next !== undefined; next = this.queue[0]) {
@@ -143,7 +146,7 @@ function pathOfFile(fd: number): string | null {
  */
 function openWithoutBlocking(fd: number): number {
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = fs.constants;
-  // After `su`, the terminal belongs to another user, but this name still works.
+  // After `su`, the terminal belongs to another user, but it can still be opened as /dev/tty.
   const names = [`/proc/self/fd/${fd}`, ...(isatty(fd) ? ['/dev/tty'] : [])];
   for (const name of names) {
     try {

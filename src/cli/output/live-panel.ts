@@ -1,9 +1,7 @@
 import type { Io } from './io.ts';
 
-/**
- * Shows the current state of several things, one line each. On a terminal the lines are redrawn in
- * place, below all other output. Otherwise a line is printed only when its news changes.
- */
+/** Shows the current state of several things, one line each. On a terminal the lines are redrawn in
+ *  place, below all other output. On other outputs, a line is printed only when the state changes. */
 export class LivePanel {
   private readonly io: Io;
   private shown: readonly string[] = [];
@@ -13,7 +11,8 @@ export class LivePanel {
     this.io = io;
   }
 
-  /** @param rows `line` is for terminals. `news` is printed elsewhere, whenever it changes. */
+  /** Updates the panel. A terminal shows the `line` of each row. Other outputs get its `news` text,
+   *  whenever that changes. */
   show(rows: readonly { name: string; news: string; line: string }[]): void {
     if (this.io.stdout.isTty) {
       this.redraw(rows.map(({ line }) => line));

@@ -2,8 +2,8 @@ import type { Io } from './io.ts';
 
 interface Intervals {
   readonly terminalMs?: number;
-  /** How often to print a line if standard error isn't a terminal. By default, nothing is printed
-   *  then. */
+  /** How often to print a line if standard error isn't a terminal. Without this, no progress is printed
+   *  there. */
   readonly plainMs?: number;
 }
 

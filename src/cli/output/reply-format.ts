@@ -160,7 +160,7 @@ function csvFields(value: RespValue): readonly Uint8Array[] {
 }
 
 function csvText(bytes: Uint8Array): Uint8Array {
-  // Latin-1 keeps bytes that aren't valid UTF-8.
+  // The bytes are read as Latin-1, which preserves those that aren't valid UTF-8.
   const text = Buffer.from(bytes).toString('latin1').replaceAll('"', '""');
   return Buffer.from(`"${text}"`, 'latin1');
 }

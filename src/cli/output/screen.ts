@@ -26,7 +26,7 @@ export class Screen {
     this.draw();
   }
 
-  /** @param lastLines remain on the terminal. */
+  /** Leaves the alternate screen. @param lastLines are printed afterwards, and stay on the terminal. */
   close(lastLines: readonly string[]): void {
     this.release();
     this.io.stdout.write(LEAVE + linesText(lastLines));
@@ -35,7 +35,8 @@ export class Screen {
   private draw(): void {
     const { columns, rows } = this.io.stdout;
     const shown = this.lines.slice(0, rows).map((line) => `${cut(line, columns)}\x1b[K`);
-    // Several writes would flicker, and a line end after the last row would scroll.
+    // The screen is drawn in one write to avoid flicker, and without a final line end, which would
+    // scroll.
     this.io.stdout.write(`\x1b[H${shown.join('\r\n')}\x1b[J`);
   }
 }

@@ -3,10 +3,10 @@ import { SourceMap } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
 /**
- * A stack with the lines of the source, such as `src/raft/raft.ts:120:5`, instead of those of the bundle.
+ * Maps a stack trace from lines of the bundle to lines of the source, such as `src/raft/raft.ts:120:5`.
  *
- * Reading the map can take longer than an election timeout. So this is only for the report of a bug, not
- * a hook for all stacks: Node.js makes one whenever a write finds its connection reset.
+ * Reading the source map can take longer than an election timeout, so this is used only to report bugs.
+ * It must not be a hook for all stacks: Node.js makes one whenever a write finds its connection reset.
  */
 export function withSourceLines(stack: string): string {
   const bundle = fileURLToPath(import.meta.url);
@@ -21,7 +21,7 @@ export function withSourceLines(stack: string): string {
   return start + named.join('');
 }
 
-/** Null if it can't be read: the stack then has the lines of the bundle. */
+/** Reads a source map. Returns null if that fails; the stack then keeps the lines of the bundle. */
 function readMap(file: string): SourceMap | null {
   try {
     return new SourceMap(JSON.parse(readFileSync(file, 'utf8')));
@@ -33,7 +33,7 @@ function readMap(file: string): SourceMap | null {
 function sourceOf(map: SourceMap, line: number, column: number): string | null {
   const entry = map.findEntry(line - 1, column - 1);
   if (!('originalSource' in entry)) return null;
-  // The map names files from its own folder.
+  // The source map's paths are relative to its own folder, so their leading `../` is removed.
   const file = entry.originalSource.replace(/^(\.\.\/)+/, '');
   return `${file}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
 }

@@ -13,9 +13,9 @@ import type { Session } from './session.ts';
 const NEWLINE = new Uint8Array([0x0a]);
 
 /**
- * Runs commands from a pipe or a file, one per line, in order. A command that fails doesn't stop
- * the rest.
- * @returns the exit code of the first failure. A missing key isn't one: its reply is an empty line.
+ * Runs commands from a pipe or a file, one per line, in order. A command that fails doesn't stop the
+ * rest.
+ * @returns the exit code of the first failure. A missing key isn't a failure: its reply is an empty line.
  */
 export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
   let code: ExitCode = ExitCode.Ok;
@@ -23,7 +23,8 @@ export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
   try {
     const lines = textLines(io.input.chunks());
     for (;;) {
-      // The next line may never come, and the reader of the replies may stop reading.
+      // Ctrl-C must be able to end these waits: the next line may never come, and the output may never be
+      // read.
       const next = await interruption.before(lines.next());
       if (next === null) return code === ExitCode.Ok ? ExitCode.Other : code;
       if (next.done === true) return code;

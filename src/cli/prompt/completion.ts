@@ -4,9 +4,7 @@ import { commands } from '../../protocol/commands/command-table.ts';
 import { syntaxParts } from '../syntax-parts.ts';
 import { lastWordOf, typedWord } from './quoting.ts';
 
-/**
- * The possible completions of a word, each as typed and with a space after it, and the word itself.
- */
+/** The word that is being typed, and its possible completions, each followed by a space. */
 export interface Completion {
   readonly candidates: readonly string[];
   readonly typed: string;
@@ -15,7 +13,8 @@ export interface Completion {
 export interface CompletionSource {
   /** The names of the prompt's own commands, each with its leading dot. */
   readonly dotCommands: readonly string[];
-  /** Some keys that start with these bytes. It must answer quickly, if necessary with an empty list. */
+  /** Finds some keys that start with these bytes. It must answer quickly, if necessary with an empty
+   *  list. */
   readonly keys: (prefix: Uint8Array) => Promise<readonly Uint8Array[]>;
 }
 
@@ -42,7 +41,7 @@ export async function complete(text: string, source: CompletionSource): Promise<
     const keys = await source.keys(word.bytes);
     return { candidates: keys.map((key) => `${typedKey(key, typed)} `), typed };
   }
-  // For an empty word, the hint shows the options already.
+  // No options are offered for an empty word, because the hint already shows them.
   const options = typed === '' ? [] : optionWords(spec, before.length);
   return { candidates: matching(options, typed), typed };
 }
@@ -69,7 +68,7 @@ export function specOf(words: readonly string[]): CommandInfo | null {
   return find(`${first}|${second}`) ?? find(first);
 }
 
-/** The first words of all commands, each once: CLIENT for CLIENT LIST. */
+/** The distinct first words of all commands, such as CLIENT for CLIENT LIST. */
 export const commandNames: readonly string[] = [
   ...new Set(commands.map(({ name }) => name.split('|')[0]!)),
 ];
@@ -95,7 +94,7 @@ function isKey({ keys: { first, last, step } }: CommandInfo, position: number): 
   return last < 0 || position <= last;
 }
 
-/** A key as it must be typed, in quotes if the user began with one. */
+/** Formats a key as it must be typed, in quotes if the user began the word with a quote. */
 function typedKey(key: Uint8Array, typed: string): string {
   const word = typedWord(key);
   return typed.startsWith('"') && !word.startsWith('"') ? `"${word}"` : word;
@@ -112,7 +111,7 @@ function optionWords({ name, syntax }: CommandInfo, position: number): readonly 
   return [...new Set(words.filter((word) => /^[A-Z][A-Z-]*$/.test(word)))];
 }
 
-/** The number of parts before the first optional one. */
+/** The number of parts of a command's syntax before the first optional one. */
 function fixedCount(parts: readonly string[]): number {
   const optional = parts.findIndex((part) => part.startsWith('['));
   return optional < 0 ? parts.length : optional;

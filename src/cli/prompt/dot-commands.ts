@@ -14,7 +14,7 @@ import { type OutputFormat, outputFormats, table } from '../output/reply-format.
 import { commandNames, specOf } from './completion.ts';
 import type { Session } from './session.ts';
 
-/** Throws a CliError. */
+/** Runs one dot command. It throws a CliError if it fails. */
 type Run = (session: Session, args: readonly string[], io: Io) => Promise<void> | void;
 
 const toFormat = (format: OutputFormat): Run => {
@@ -47,7 +47,7 @@ const LEAVING: ReadonlySet<string> = new Set(['.quit', '.exit', 'quit', 'exit'])
 
 export const isLeaving = (word: string): boolean => LEAVING.has(word.toLowerCase());
 
-/** Whether this is for the prompt and not for the cluster. */
+/** Whether a word names a command of the prompt itself, and not one for the cluster. */
 export const isDotCommand = (word: string): boolean => {
   return word.startsWith('.') || ['help', '?'].includes(word.toLowerCase());
 };
@@ -171,11 +171,12 @@ function connectTo(session: Session, args: readonly string[], io: Io): void {
 }
 
 function clear(_session: Session, _args: readonly string[], io: Io): void {
-  // Also clears the scrollback, as `clear` does.
+  // The scrollback is cleared too, as the `clear` program does.
   if (io.stdout.isTty) io.stdout.write('\x1b[H\x1b[2J\x1b[3J');
 }
 
-/** On a pipe, standard output holds replies only. */
+/** Prints a message. If standard output is a pipe, it holds only replies, so the message goes to
+ *  stderr. */
 function say(io: Io, text: string): void {
   (io.stdout.isTty ? io.stdout : io.stderr).write(`${text}\n`);
 }

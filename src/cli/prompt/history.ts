@@ -15,10 +15,10 @@ import { hasTypedBytes } from './typed-bytes.ts';
 
 const ENTRIES_MAX = 1000;
 const FILE_BYTES_MAX = 256 * 1024;
-/** Longer lines are mostly pasted values, which aren't worth keeping. */
+/** The longest line that the history keeps. Longer ones are mostly pasted values. */
 const ENTRY_CHARS_MAX = 4096;
 
-/** The history file without DKVS_HISTORY_FILE; null if there is no home directory. */
+/** The history file to use if DKVS_HISTORY_FILE isn't set; null if there is no home directory. */
 export function defaultHistoryFile(
   env: Readonly<Record<string, string | undefined>>,
 ): string | null {
@@ -35,12 +35,12 @@ export function defaultHistoryFile(
  * The prompt works without the file: if it can't be read or written, the user is told once.
  */
 export class History {
-  /** Latest first, as readline expects. */
+  /** The commands in the history, latest first, as readline expects. */
   readonly entries: string[] = [];
   private file: string | null;
   private readonly onTrouble: (message: string) => void;
 
-  /** @param file null: in memory only. */
+  /** @param file the history file; null keeps the history only in memory. */
   constructor(file: string | null, onTrouble: (message: string) => void) {
     this.file = file;
     this.onTrouble = onTrouble;
@@ -81,7 +81,7 @@ export class History {
       mkdirSync(dirname(this.file), { recursive: true, mode: 0o700 });
       const handle = openSync(this.file, 'a', 0o600);
       try {
-        // An existing file may be readable by others.
+        // An existing history file may be readable by other users, so its mode is corrected.
         if ((fstatSync(handle).mode & 0o077) !== 0) chmodSync(this.file, 0o600);
         writeSync(handle, line);
         if (fstatSync(handle).size >= FILE_BYTES_MAX) renameSync(this.file, `${this.file}.1`);
@@ -107,7 +107,7 @@ function isKept(text: string): boolean {
   );
 }
 
-/** The command on one line of UTF-8, with other bytes escaped; null if that isn't possible. */
+/** Formats a command as one line of UTF-8, with all other bytes escaped; null if that isn't possible. */
 function oneLine(text: string): string | null {
   if (!text.includes('\n') && !hasTypedBytes(text))
     return missingOf(text) === 'backslash' ? null : text;

@@ -2,7 +2,7 @@ import type { Client } from '../../api/client.ts';
 import type { Argument } from '../../client/client.ts';
 import { keysWith } from '../../client/database/key-scan.ts';
 
-/** A longer list would not help the user. */
+/** The most keys that a completion offers. A longer list would not help the user. */
 const KEYS_MAX = 100;
 const LOOK_MS = 300;
 

@@ -3,7 +3,7 @@ import { FollowedNodes } from '../monitor/followed-nodes.ts';
 import { latest, leaderAmong, type MemberStatus, refusalIn } from '../monitor/node-status.ts';
 
 const IDLE_MS = 500;
-/** The time for the answers of all nodes. */
+/** The time limit for one poll of all nodes. */
 const TIMEOUT_MS = 2000;
 
 /**
@@ -11,9 +11,10 @@ const TIMEOUT_MS = 2000;
  * once when `ask` is called. No command waits for it.
  */
 export class LeaderWatch {
-  /** The leader; without one, the node with the latest term; null when no node answered. */
+  /** The status of the leader or, without one, of the node with the latest term; null if no node
+   *  answered. */
   seen: MemberStatus | null = null;
-  /** The code of the error if the user may not ask for the status: NOAUTH. */
+  /** The error code, such as NOAUTH, if the user may not ask for the status; otherwise null. */
   refusal: string | null = null;
   /** Whether the first poll is finished. */
   hasAsked = false;

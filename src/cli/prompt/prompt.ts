@@ -56,7 +56,7 @@ export class Prompt {
     );
     this.leaderWatch = new LeaderWatch(session.client, session.nodes, () => this.refreshPrompt());
     emitKeypressEvents(this.input);
-    // One listener runs before readline's own, one after it: no hint is shown while a key acts.
+    // The hint is hidden before readline handles a key, and shown again by a second listener afterwards.
     this.input.on('keypress', () => this.hideHint());
     this.readline = createInterface({
       input: this.input,
@@ -105,7 +105,7 @@ export class Prompt {
     readline.on('line', (line) => this.takeLine(line));
     readline.on('SIGINT', () => this.cancelLine());
     readline.on('close', () => {
-      // Ctrl-D leaves the cursor on the line of the prompt.
+      // Ctrl-D leaves the cursor on the line of the prompt, so a line end is printed.
       if (!this.isClosed) this.write('\n');
       left();
     });
@@ -140,7 +140,7 @@ export class Prompt {
     void this.perform(text);
   }
 
-  /** Ctrl-C: the line stays visible but isn't run. */
+  /** Handles Ctrl-C while typing: the line stays visible but isn't run. */
   private cancelLine(): void {
     const { readline } = this;
     const isEmpty = readline.line === '' && this.unfinished === null;
@@ -174,7 +174,7 @@ export class Prompt {
     this.input.release();
   }
 
-  /** @returns whether the prompt should end. */
+  /** Runs a complete command. @returns whether the prompt should end. */
   private async runText(text: string, signal: AbortSignal): Promise<boolean> {
     const words = wordsOf(text);
     if (words === null) {
@@ -242,7 +242,7 @@ export class Prompt {
     const painted = (style: 'green' | 'yellow' | 'red', text: string) =>
       paint(this.io, this.io.stdout, style, text);
     if (seen === null) {
-      // A user without permission for STATUS can work all the same.
+      // A user without permission for STATUS can still run commands, so the prompt shows no error.
       const isSilent = !hasAsked || refusal === 'NOPERM';
       return isSilent ? 'dkvs> ' : `${painted('red', refusal ?? 'unreachable')}> `;
     }
@@ -299,7 +299,7 @@ export class Prompt {
     this.isCompleting = false;
     // A word that began on an earlier line can't be completed.
     done(null, typed.length > text.length ? [[], text] : [[...candidates], typed]);
-    // This is deferred, so that readline inserts the completion first.
+    // The prompt and the hint are redrawn later, so that readline inserts the completion first.
     setImmediate(() => {
       this.refreshPrompt();
       this.showHint();

@@ -11,9 +11,9 @@ export type Missing = 'nothing' | 'quote' | 'backslash';
 /** The last word of a text. It can be empty or have an open quote. */
 export interface LastWord {
   readonly before: readonly Uint8Array[];
-  /** As typed, including an opening quote. */
+  /** The word as it was typed, including an opening quote. */
   readonly typed: string;
-  /** Its value so far. */
+  /** The bytes that the word stands for so far. */
   readonly bytes: Uint8Array;
 }
 
@@ -38,7 +38,7 @@ export function wordsOf(text: string): readonly Uint8Array[] | null {
   return splitInline(typedBytes(text));
 }
 
-/** Null if the quotes before it are unbalanced. */
+/** Finds the last word of a text. Returns null if the quotes before that word are unbalanced. */
 export function lastWordOf(text: string): LastWord | null {
   const { openQuote, lastStart } = scan(text);
   const before = wordsOf(text.slice(0, lastStart));
@@ -73,7 +73,8 @@ function scan(text: string): { readonly openQuote: '' | '"' | "'"; readonly last
   return { openQuote, lastStart };
 }
 
-/** Between double quotes, an even number of final backslashes is a series of escaped ones. */
+/** Whether the last backslash of a text is itself escaped, and so doesn't continue the line. That is the
+ *  case between double quotes, if the number of final backslashes is even. */
 function endsInEscape(text: string, openQuote: string): boolean {
   const count = text.length - text.replace(/\\+$/, '').length;
   return openQuote === '"' && count % 2 === 0;

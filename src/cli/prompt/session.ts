@@ -21,12 +21,12 @@ export class Session {
   readonly timeoutMs: number;
   private security: Security;
   format: OutputFormat;
-  /** How reads are answered; undefined: as the nodes are set up. */
+  /** The read level of this prompt; undefined uses the default of the nodes. */
   reads: ReadLevel | undefined;
   private transaction = new TypedTransaction();
   isTimed = false;
 
-  /** @throws UsageError unless `nodes` are all `host:port`. */
+  /** Creates the client of the prompt. @throws UsageError unless `nodes` are all `host:port`. */
   constructor(
     nodes: readonly string[],
     timeoutMs: number,
@@ -86,7 +86,7 @@ export class Session {
     return { kind: 'array', items: [level, ...reply.items.slice(1)] };
   }
 
-  /** AUTH [user] password. All later connections log in as this user. */
+  /** Handles `AUTH [user] password`. All later connections log in as this user. */
   private async logIn(request: readonly Argument[], options: CommandOptions): Promise<RespValue> {
     const [, first = '', second] = request;
     const user = second === undefined ? DEFAULT_USER : argumentText(first);

@@ -22,14 +22,14 @@ export class TypeAhead extends Readable {
   private isFeeding = false;
   private endsInReturn = false;
 
-  /** @param onInterrupt Ctrl-C, while the input is held. */
+  /** @param onInterrupt called if the user presses Ctrl-C while input is held back. */
   constructor(onInterrupt: () => void, setRaw: (isRaw: boolean) => void) {
     super({ read: () => {} });
     this.onInterrupt = onInterrupt;
     this.setRaw = setRaw;
   }
 
-  /** Called by readline. */
+  /** Passes readline's request for raw mode on to the terminal. */
   setRawMode(isRaw: boolean): this {
     this.setRaw(isRaw);
     return this;
@@ -49,7 +49,7 @@ export class TypeAhead extends Readable {
     this.feed();
   }
 
-  /** The terminal was closed. */
+  /** Ends the input, because the terminal was closed. */
   end(): void {
     this.isEnded = true;
     this.feed();
@@ -75,7 +75,7 @@ export class TypeAhead extends Readable {
 
   override resume(): this {
     this.isStopped = false;
-    // This is deferred, so that readline inserts the completion first.
+    // Input is passed on later, so that readline inserts the completion first.
     setImmediate(() => this.feed());
     return this;
   }
@@ -93,7 +93,7 @@ export class TypeAhead extends Readable {
     if (this.isEnded && !this.isHeld && this.waiting.length === 0) this.emit('end');
   }
 
-  /** CR LF is one line end, and can arrive in two pieces. */
+  /** Passes input to readline. CR LF counts as one line end, even if it arrives in two pieces. */
   private emitPiece(bytes: Uint8Array): void {
     const isRest = this.endsInReturn && bytes[0] === LF;
     const text = isRest ? bytes.subarray(1) : bytes;
@@ -103,7 +103,7 @@ export class TypeAhead extends Readable {
   }
 }
 
-/** The length up to and including the first byte that does more than edit the line. */
+/** The length of the input up to and including its first line end or tab. */
 function endOfPiece(bytes: Uint8Array): number {
   const at = bytes.findIndex((byte) => byte === CR || byte === LF || byte === TAB);
   return at < 0 ? bytes.length : at + 1;

@@ -14,15 +14,18 @@ const QUEUED: RespValue = { kind: 'simple', text: 'QUEUED' };
  * are queued here, and EXEC sends them as one.
  */
 export class TypedTransaction {
-  /** Null before MULTI. */
+  /** The commands queued since MULTI; null outside a transaction. */
   private queue: (readonly Argument[])[] | null = null;
   private guards: Guard[] = [];
-  /** A WATCH was refused, so nothing that it should have guarded may run. */
+  /** Whether a WATCH was refused. The transaction that it should have guarded must then not run. */
   private hasLostWatch = false;
   private isAborted = false;
 
-  /** @returns null if the command has nothing to do with a transaction
-   *  @throws as `Client.command` does */
+  /**
+   * Handles a command that belongs to a transaction.
+   * @returns the reply; null if the command has nothing to do with a transaction
+   * @throws as `Client.command` does
+   */
   async take(
     client: Client,
     request: readonly Argument[],

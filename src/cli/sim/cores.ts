@@ -27,7 +27,7 @@ export function checkCoreSettings(settings: Settings): void {
 
 export class CoreReport extends Tally<CoreRunResult> {
   constructor() {
-    // Runs are short, and some situations need a rare combination of events.
+    // Coverage is required only from 1000 runs on, because runs are short and some situations are rare.
     super(CORE_MUST_HAPPEN, 1000);
   }
 

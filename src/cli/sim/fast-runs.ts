@@ -2,9 +2,9 @@ import { setFlagsFromString } from 'node:v8';
 import { installNodeNative } from '../../host/native.ts';
 
 /**
- * Limits inlining by V8. A run executes most of the program, and no part of it for long, so
- * compiling inlined code costs more than the calls that it saves (bench/results/experiments.md).
- * Another version of V8 may ignore these flags.
+ * These flags limit inlining by V8. A simulated run executes most of the program, but no part for long,
+ * so inlining costs more compile time than it saves (bench/results/experiments.md). Another version of V8
+ * may ignore the flags.
  */
 const COMPILER_FLAGS = [
   '--max-inlined-bytecode-size=100',

@@ -4,7 +4,7 @@ import type { SeedResult, Tally } from './tally.ts';
 export interface SimMode<Result extends SeedResult> {
   readonly worker: URL;
   settingsOf(seed: number): Result['settings'];
-  /** @param print receives every event of the run as a line, or is null. */
+  /** Runs one seed. @param print receives every event of the run as a line, or is null. */
   run(settings: Result['settings'], print: ((line: string) => void) | null): Result;
   tally(): Tally<Result>;
   commandOf(settings: Result['settings']): string;

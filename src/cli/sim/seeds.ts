@@ -13,7 +13,7 @@ const SEED_MAX = Number.MAX_SAFE_INTEGER;
 const DRAWN_SEED_MAX = 1_000_000_000;
 const FAILURES_MAX = 20;
 
-/** Exit codes in addition to those of every command. */
+/** The exit codes that `dkvs sim` has in addition to those of every command. */
 export const SimExitCode = { Correctness: 10, Liveness: 11, Crash: 12, Coverage: 13 } as const;
 
 /** Runs the seeds that the settings select. @returns the exit code. */
@@ -49,7 +49,7 @@ function runOne<Result extends SeedResult>(
   return exitCodeOf(result.failure);
 }
 
-/** Returns the next seed: from A to B, or new ones until the time is over. */
+/** Makes a function that returns the next seed, or null once the seed range or the time is used up. */
 function source(settings: Settings): () => number | null {
   const endMs = settings.has('minutes')
     ? performance.now() + settings.count('minutes', 1, 100_000) * 60_000
@@ -98,7 +98,7 @@ async function runMany<Result extends SeedResult>(
     first = false;
     return run;
   };
-  // Reports invalid settings before the first thread starts.
+  // This call throws for invalid settings, so that they are reported before the first thread starts.
   mode.settingsOf(0);
   const progress = new ProgressLine(io, { terminalMs: 1000, plainMs: 15_000 });
   const done = (result: Result) => {

@@ -6,7 +6,7 @@ import { membershipOf } from '../../raft/membership.ts';
 import type { LogOutline } from '../../storage/log/log-outline.ts';
 import { type MemberData, termAt } from './member-data.ts';
 
-/** Which log to read, and how far. */
+/** The choice of which member's log to recover from, and up to which entry. */
 export interface Choice {
   /** The member whose snapshot and log are used. */
   readonly member: MemberData;
@@ -14,10 +14,11 @@ export interface Choice {
   readonly last: LogPoint;
   /** The latest configuration in the chosen log. */
   readonly configuration: Configuration;
-  /** The voters of that configuration, and how many of them have their whole log here. */
+  /** The number of voters in the chosen configuration, and how many of their logs are available in
+   *  full. */
   readonly voters: number;
   readonly wholeVoters: number;
-  /** Whether this contains every acknowledged write for certain. */
+  /** Whether the chosen log is certain to contain every acknowledged write. */
   readonly isComplete: boolean;
 }
 
@@ -49,8 +50,8 @@ export function choose(members: readonly MemberData[]): Choice {
     .reduce((best, each) => (isMoreUpToDate(each.log, best.log) ? each : best));
   const { configurations, log } = member;
   const whole = members.filter(({ defect }) => defect === '');
-  // A leader decides by the latest configuration in its log. So entries may have been committed by any
-  // that was in force after the last entry that is known to be committed.
+  // A leader commits by the latest configuration in its log. So every configuration that was in force
+  // since the last known commit may have committed entries, and each must be considered.
   const since = configurations.findLastIndex(({ from }) => from <= known.index);
   const acknowledged = configurations.slice(Math.max(0, since)).map(({ configuration }) => {
     return Math.min(
@@ -88,13 +89,13 @@ function acknowledgedBy(
   { log }: MemberData,
 ): Index {
   const known = among(voters, whole);
-  // If fewer whole logs than this have an entry, no majority can have it.
+  // An entry can be on a majority only if at least this many of the available complete logs have it.
   const needed = majorityOf(voters.length) - (voters.length - known.length);
   if (needed <= 0) return log.lastIndex;
   return known.map((each) => commonIndex(each.log, log)).sort((a, b) => b - a)[needed - 1]!;
 }
 
-/** §5.4.1 */
+/** Whether the first log is more up to date than the other, by Raft's election rule (§5.4.1). */
 function isMoreUpToDate(log: LogOutline, other: LogOutline): boolean {
   if (log.lastTerm !== other.lastTerm) return log.lastTerm > other.lastTerm;
   return log.lastIndex > other.lastIndex;

@@ -60,16 +60,16 @@ export async function readStoppedMembers(
 }
 
 /**
- * Why this is an old copy of a member's data, which may lack what the member has acknowledged since; ''
- * if nothing shows it. Members remember the directories and starts of each other
- * (docs/internals/admission.md).
+ * Explains why a directory is an old copy of a member's data, which may lack writes acknowledged since.
+ * Returns '' if there is no sign of that. The evidence is what members remember of each other's
+ * directories and starts (docs/internals/admission.md).
  */
 function oldCopy({ directory, sequence, state }: MemberData, all: readonly MemberData[]): string {
   const { disowned, name, nodeId } = state;
   const newer = all.find((other) => {
     const isTwin = other.state.nodeId === nodeId && other.directory !== directory;
     if (!isTwin || other.sequence < sequence) return false;
-    // If two copies are equal, only one of them counts.
+    // If two copies of a directory are equal, their paths decide which one counts.
     return other.sequence > sequence || other.directory < directory;
   });
   if (newer !== undefined) return `an older copy of ${newer.directory}`;

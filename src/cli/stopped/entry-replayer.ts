@@ -7,13 +7,13 @@ import { sessionOf } from '../../kv/commands/command.ts';
 import { operationOf, printedName } from '../../kv/entry-operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 
-/** The index of a running entry is printed once it has used this fraction of the free heap. */
+/** A warning names the entry that is being applied once it has used this fraction of the free heap. */
 const HEAP_SHARE = 1 / 4;
 
 /**
  * Applies the entries of a stopped member, except those that the operator wants left out. An entry that
- * has stopped the nodes may end this process too, so it is named: when it throws, and before it fills the
- * heap.
+ * has crashed the nodes may crash this process too, so its index is reported when it throws, and before
+ * it fills the heap.
  */
 export class EntryReplayer {
   /** Descriptions of the skipped entries, for the operator. */

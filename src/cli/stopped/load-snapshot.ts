@@ -18,8 +18,8 @@ export interface Loaded {
 }
 
 /**
- * A machine with the newest state that loads, and that the member's log continues.
- * @param maySalvage if none loads, the newest is used without its malformed keys
+ * Loads the newest usable snapshot that the member's log continues from into a state machine.
+ * @param maySalvage if no snapshot loads, whether to use the newest one without its malformed keys
  * @throws DiskError, CliError
  */
 export function loadSnapshot(
@@ -61,7 +61,7 @@ function restoreState(read: ReadStream, hashKey: HashKey): RestoredState {
   }
 }
 
-/** @returns what is malformed, if anything is */
+/** Runs a function that loads a snapshot. @returns its result, or a description of what is malformed */
 function attempt<T extends object>(load: () => T): T | string {
   try {
     return load();

@@ -20,20 +20,22 @@ export interface MemberData {
   readonly directory: string;
   readonly disk: Disk;
   readonly state: DurableState;
-  /** Grows with every update of the hard state, so it tells which of two copies is newer. */
+  /** The sequence number of the hard state. It grows with every update, so it tells which copy is
+   *  newer. */
   readonly sequence: number;
   /** The configuration that applies after the snapshot, then those in the log. Empty if the member has
    *  never heard from a leader. */
   readonly configurations: readonly ConfigurationSince[];
   /** The snapshot that the log continues; null if the log starts with entry 1. */
   readonly snapshot: Snapshot | null;
-  /** Where else a replay can begin, newest first; null: at entry 1. */
+  /** The other snapshots from which a replay can begin, newest first. Null stands for a replay from entry
+   *  1. */
   readonly earlierStarts: readonly (Snapshot | null)[];
   /** The usable entries after the snapshot, without a gap. */
   readonly log: LogOutline;
   /** The last entry that is known to be committed. */
   readonly committed: LogPoint;
-  /** Why entries of this member may be missing here, as in `corrupt: …`; '' if none can be. */
+  /** Why the directory may lack entries of its member, as in `corrupt: …`; '' if it is complete. */
   readonly defect: string;
 }
 
@@ -97,7 +99,8 @@ class MemberReader {
         this.append(item.entry);
         break;
       case 'bad-entry': {
-        // Its term is unknown, but doesn't matter, because the log is truncated before this entry.
+        // The term of a corrupt entry is unknown. Any will do, because the log is truncated before this
+        // entry.
         this.log.append(this.log.lastTerm);
         const what = `the entry at byte ${item.offset} of ${item.file} is corrupt`;
         this.corrupt.push({ index: this.log.lastIndex, what });
@@ -118,7 +121,7 @@ class MemberReader {
     }
   }
 
-  /** @returns the data, or why nothing is usable. */
+  /** Finishes reading the directory. @returns the member's data, or why nothing is usable. */
   end(): Omit<MemberData, 'directory' | 'disk'> | string {
     const { log, state } = this;
     let { defect } = this;
@@ -127,7 +130,7 @@ class MemberReader {
     const snapshot = this.snapshots.findLast((each) => log.has(each)) ?? this.snapshots.at(-1);
     if (snapshot === undefined && log.base.index > 0) return defect;
     if (snapshot !== undefined && !log.has(snapshot)) {
-      // A crash interrupted the installation of the snapshot, or the log is corrupt before it.
+      // The log doesn't reach the snapshot: a crash interrupted its installation, or the log is corrupt.
       log.reset(snapshot);
     }
     const corrupt = this.corrupt.find((entry) => entry.index > (snapshot?.index ?? 0));
@@ -177,7 +180,8 @@ class MemberReader {
   }
 }
 
-/** Empty if a newer version of DKVS wrote it. */
+/** Decodes a configuration entry into a list of one. The list is empty if a newer version of DKVS wrote
+ *  it. */
 function configurationSince(from: Index, payload: Uint8Array): readonly ConfigurationSince[] {
   const configuration = decodeConfiguration(payload);
   return configuration === null ? [] : [{ from, configuration }];

@@ -15,14 +15,14 @@ import { checkIsStopped, readStoppedMembers } from './directories.ts';
 import type { MemberData } from './member-data.ts';
 import { type Rescue, replay } from './replay.ts';
 
-/** Maximum work before a pause, so that Ctrl-C is handled. */
+/** The longest time to work without a pause in which Ctrl-C can be handled. */
 const STRETCH_MS = 50;
 const ID_MAX = 2 ** 48 - 1;
 
 export interface StoppedBackup extends WholeSnapshot {
   readonly members: readonly MemberData[];
   readonly choice: Choice;
-  /** The entries and keys that a rescue has left out, in words. */
+  /** Descriptions of the entries and keys that the recovery has left out. */
   readonly leftOut: readonly string[];
 }
 

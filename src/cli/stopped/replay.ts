@@ -11,14 +11,14 @@ import { EntryReplayer } from './entry-replayer.ts';
 import { loadSnapshot } from './load-snapshot.ts';
 import { type MemberData, termAt } from './member-data.ts';
 
-/** What a recovery may leave out to save the other data: these entries, and keys that no snapshot can
- *  load. */
+/** Lets a recovery leave out the listed entries, and keys that no snapshot can load, to save the other
+ *  data. */
 export interface Rescue {
   readonly skipped: readonly Index[];
 }
 
 export interface ReplayOptions {
-  /** Awaited at intervals. */
+  /** The replay awaits this at intervals, so that signals are handled. */
   pause(): Promise<void>;
   warn(line: string): void;
   readonly rescue: Rescue | null;

@@ -12,10 +12,8 @@ const RISK =
   'has them. Accept a suspect only if too few intact members are left for a majority. Choose the ' +
   'suspects with the highest last entry, and no more of them than the majority needs.';
 
-/**
- * Makes a suspect a full member again without the other members, because the operator accepts the
- * loss (docs/internals/suspect-mode.md).
- */
+/** Gives a suspect (a node whose log was corrupt) its vote back without a repair by the other members,
+ *  because the operator accepts the loss of data (docs/internals/suspect-mode.md). */
 export async function runAccept(directory: string, dataLoss: boolean, io: Io): Promise<number> {
   if (!dataLoss) {
     throw usageError(

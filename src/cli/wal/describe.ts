@@ -119,7 +119,7 @@ function memberList({ members }: Configuration): readonly string[] {
   return members.map((member) => `${member.name}=${formatAddress(member)}@${member.peerPort}`);
 }
 
-/** The leader's time and the session, if the entry has them. */
+/** Describes an entry's timestamp and session, if it has them. */
 function describeEnvelope(payload: Uint8Array): string {
   const timeMs = timeOf(payload, 0);
   const session = sessionOf(payload, 0);
@@ -185,7 +185,7 @@ const compares = (condition: string): boolean => condition.startsWith('if');
 type List = Extract<CommandField['value'], readonly unknown[]>;
 const isList = (value: CommandField['value']): value is List => Array.isArray(value);
 
-/** Keys and values as the client sent them; other fields as name=value. */
+/** Formats a field of a command: keys and values as the client sent them, other fields as name=value. */
 function describeField({ name, value }: CommandField): readonly string[] {
   if (value instanceof Uint8Array) return [name === 'key' ? showKey(value) : showValue(value)];
   if (!isList(value)) return [`${name}=${value}`];
@@ -194,7 +194,8 @@ function describeField({ name, value }: CommandField): readonly string[] {
   });
 }
 
-/** The same item as one line of JSON: a stable contract. Bytes look as in other `--json` output. */
+/** Formats an item of a data directory as one line of JSON, which is a stable contract. Bytes look as in
+ *  other `--json` output. */
 export const describeJson = (item: InspectItem): string => jsonText(factsOf(item));
 
 function factsOf(item: InspectItem): object {
@@ -270,7 +271,7 @@ const typeNames: Record<EntryType, string> = {
   [EntryType.FeatureLevel]: 'feature-level',
 };
 
-/** Null if a newer version of DKVS wrote the configuration. */
+/** Lists the members in a configuration; null if a newer version of DKVS wrote it. */
 function membersIn(bytes: Uint8Array): readonly string[] | null {
   const configuration = decodeConfiguration(bytes);
   return configuration === null ? null : memberList(configuration);

@@ -4,7 +4,10 @@ import { NodeDisk } from '../../host/disk.ts';
 import { type CliError, usageError } from '../../host/exit.ts';
 import { segmentIdOf } from '../../storage/log/segment.ts';
 
-/** @throws CliError if it isn't a data directory; DiskError if it can't be read. */
+/**
+ * Opens a data directory for reading.
+ * @throws CliError if it isn't one; DiskError if it can't be read.
+ */
 export function openToRead(directory: string): NodeDisk {
   if (!existsSync(directory)) throw usageError(`${directory} doesn't exist`);
   if (!statSync(directory).isDirectory()) throw usageError(`${directory} is not a directory`);
@@ -31,7 +34,7 @@ export function isMemberDirectory(path: string): boolean {
   return namesIn(path).some(isOfDataDirectory);
 }
 
-/** Empty if the path isn't a readable directory. */
+/** The names of the files in a directory; empty if the path isn't a readable directory. */
 function namesIn(path: string): readonly string[] {
   try {
     return readdirSync(path).sort();

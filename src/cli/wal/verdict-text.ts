@@ -15,7 +15,7 @@ export function reportLines(
   return [...summary(directory, runningPid, report), ...conclusion(report, io)];
 }
 
-/** Shown for the directory of a running node. */
+/** The note that is shown if a node is running on the directory. */
 export function runningNote(pid: number): string {
   return `process ${pid} is using it, so the end of the log may be changing`;
 }

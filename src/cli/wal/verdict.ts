@@ -23,11 +23,11 @@ export type Verdict = 'ok' | 'fallback' | 'torn' | 'rot' | 'refused' | 'damaged'
 
 type Found<Kind extends InspectItem['kind']> = Extract<InspectItem, { readonly kind: Kind }>;
 
-/** What is in the directory. */
+/** A summary of what a data directory contains. */
 class Contents {
   /** The name of the node; null if neither slot of its hard state can be read. */
   node: string | null = null;
-  /** The log was corrupt at an earlier start, and the leader hasn't repaired it yet. */
+  /** Whether the log was corrupt at an earlier start, and the leader hasn't repaired it yet. */
   suspect = false;
   snapshots = 0;
   readonly badSnapshots: Found<'bad-snapshot'>[] = [];
@@ -35,7 +35,7 @@ class Contents {
   install: Found<'install'> | null = null;
   segments = 0;
   batches = 0;
-  /** All entries in the files, including those that a later leader replaced. */
+  /** The number of entries in the files, including those that a later leader replaced. */
   entriesWritten = 0;
   /** How often the log was truncated. */
   cuts = 0;

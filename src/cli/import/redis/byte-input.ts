@@ -13,7 +13,7 @@ export type Reading<T> = Generator<typeof MORE, T, void>;
 /** A decoder that yields several values. */
 export type ReadingEach<T> = Generator<T | typeof MORE, void, void>;
 
-/** The input can't be decoded. The message doesn't say where. */
+/** Thrown when the input can't be decoded. The message doesn't include the position in the input. */
 export class MalformedInput extends Error {
   override readonly name = 'MalformedInput';
 }
@@ -24,15 +24,15 @@ export function checkCount(what: string, items: string, found: number, stated: n
   throw new MalformedInput(`${what} has ${found} ${items}, but says that it has ${stated}`);
 }
 
-/** Bytes that arrive in chunks. */
+/** A reader for bytes that arrive in chunks. */
 export class ByteInput {
   private chunk: Uint8Array = EMPTY_BYTES;
-  /** The next byte is chunk[at]. */
+  /** The position of the next byte in the current chunk. */
   private at = 0;
   private hasEnded = false;
-  /** The bytes in earlier chunks. */
+  /** The number of bytes in earlier chunks. */
   private before = 0;
-  /** Everything up to chunk[summedTo] is in the checksum. */
+  /** The position in the current chunk up to which the bytes are included in the checksum. */
   private summedTo = 0;
   private readonly crc = new Crc64();
 
@@ -57,8 +57,8 @@ export class ByteInput {
     return this.chunk[this.at++]!;
   }
 
-  /** Memory grows only with the bytes that arrive, whatever the length claims. The result may share its
-   *  memory with others. */
+  /** Reads this many bytes. Memory grows only with the bytes that really arrive, so a corrupt length is
+   *  harmless. The result may share its memory with other results. */
   *take(length: number): Reading<Uint8Array> {
     if (length <= this.chunk.length - this.at) return this.pass(length);
     const parts: Uint8Array[] = [];
@@ -74,7 +74,7 @@ export class ByteInput {
       while (this.at === this.chunk.length) yield this.more();
   }
 
-  /** Reads `items` from these chunks. */
+  /** Runs a decoder, feeds it chunks whenever it needs more bytes, and yields what it decodes. */
   async *each<T>(
     items: ReadingEach<T>,
     chunks: AsyncIterable<Uint8Array>,
@@ -91,13 +91,13 @@ export class ByteInput {
     this.before += this.chunk.length;
     this.hasEnded = done === true;
     const chunk = done === true ? EMPTY_BYTES : value;
-    // Parts of a Buffer would be Buffers, which take longer to create.
+    // The chunk is viewed as a plain Uint8Array, because slices of a Buffer take longer to create.
     this.chunk = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     this.at = 0;
     this.summedTo = 0;
   }
 
-  /** The next bytes, up to this many. */
+  /** Consumes up to this many bytes of the current chunk, and returns them. */
   private pass(length: number): Uint8Array {
     const part = this.chunk.subarray(this.at, this.at + length);
     this.at += part.length;

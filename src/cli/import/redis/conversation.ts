@@ -4,7 +4,7 @@ import { encodeRequests, type RequestWords } from '../../../protocol/resp/reques
 import { ByteInput, type Reading } from './byte-input.ts';
 import { readReply, ServerError, type ServerReply } from './replies.ts';
 
-/** The requests to one server, and its replies. */
+/** Sends requests to one Redis server, and reads its replies. */
 export class Conversation {
   readonly input = new ByteInput();
   private readonly write: (bytes: Uint8Array) => void;
@@ -17,7 +17,7 @@ export class Conversation {
     if (requests.length > 0) this.write(encodeRequests(requests));
   }
 
-  /** @returns a reply for each request, which may be an error */
+  /** Sends several requests at once. @returns a reply for each request, which may be an error */
   *askAll(requests: readonly RequestWords[]): Reading<ServerReply[]> {
     this.send(requests);
     const replies: ServerReply[] = [];
@@ -30,7 +30,7 @@ export class Conversation {
   }
 }
 
-/** @throws CliError if the reply is an error */
+/** Returns a reply that isn't an error. @throws CliError if it is one */
 export function accepted(reply: ServerReply): ServerReply {
   if (!(reply instanceof ServerError)) return reply;
   throw new CliError(ExitCode.Other, `the Redis server refused: ${reply.text}`);
@@ -44,7 +44,7 @@ export const isDenied = (reply: ServerReply): boolean =>
 export const textIn = (reply: ServerReply | undefined): string =>
   reply instanceof Uint8Array ? byteString(reply) : '';
 
-/** The text under a name in a reply with names and values. */
+/** Looks up a field in a reply that consists of names and values, and returns its text. */
 export function fieldIn(reply: ServerReply, name: string): string {
   if (!Array.isArray(reply)) return '';
   const at = reply.findIndex((item, i) => i % 2 === 0 && textIn(item) === name);

@@ -1,6 +1,6 @@
 import { writeU32 } from '../../../base/bytes.ts';
 
-/** The polynomial of Jones, reflected, as two halves. */
+/** The CRC-64 polynomial that Redis uses (Jones), bit-reversed and split into two 32-bit halves. */
 const POLYNOMIAL_HIGH = 0x95ac9329;
 const POLYNOMIAL_LOW = 0xac4bc9b5;
 

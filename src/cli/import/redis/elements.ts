@@ -17,7 +17,7 @@ export interface Format {
 
 /** Redis limits a packed collection to 1 GiB, and by default to 64 KiB. */
 const PACKED_BYTES_MAX = 64 * 1024 * 1024;
-/** The time of a field that doesn't expire, in Valkey: -1 without its sign. */
+/** The expiry time that Valkey stores for a field without a TTL: -1, read as an unsigned number. */
 const NEVER_VALKEY = 2 ** 64;
 
 const textsPerElement = { hash: 2, set: 1, zset: 2, list: 1 } as const;
@@ -87,7 +87,7 @@ function* readTimedField(reader: RdbReader): Reading<Element> {
   return { texts, expiresAtMs: expiresAtMs === NEVER_VALKEY ? 0 : expiresAtMs };
 }
 
-/** A list of nodes, each of which has several elements. */
+/** Makes the format of a list that is stored as a sequence of nodes, each with several elements. */
 const nodes = (readNode: (reader: RdbReader) => Reading<Iterable<Uint8Array>>): Format => ({
   type: 'list',
   *read(reader) {
@@ -96,7 +96,7 @@ const nodes = (readNode: (reader: RdbReader) => Reading<Iterable<Uint8Array>>): 
   },
 });
 
-/** The kinds of nodes from Redis 7 on. A long element has a node of its own. */
+/** The kinds of list nodes from Redis 7 on. A long element has a plain node of its own. */
 const NODE_PLAIN = 1;
 const NODE_PACKED = 2;
 
@@ -107,7 +107,7 @@ function* readListpackNode(reader: RdbReader): Reading<Iterable<Uint8Array>> {
   throw new MalformedInput('a list is corrupt');
 }
 
-/** Redis 7.4 and later: each field has its time as a third text. */
+/** The packed format of hashes with field TTLs (Redis 7.4 and later): field, value and expiry time. */
 const packedTimedFields: Format = {
   type: 'hash',
   *read(reader) {
@@ -118,7 +118,8 @@ const packedTimedFields: Format = {
   },
 };
 
-/** Large hashes whose fields have expiry times. A time is relative to the first one, plus 1. */
+/** The format of large hashes with field TTLs. Each expiry time is stored as its distance from a base
+ *  time, plus 1, so that 0 can mean no TTL. */
 const timedFields: Format = {
   type: 'hash',
   *read(reader) {

@@ -12,14 +12,14 @@ import type { ServerAddress } from './server-address.ts';
 import { ServerKeys } from './server-keys.ts';
 import { checkSlots, leftBehind, type Survey, survey } from './server-survey.ts';
 
-/** A server that says nothing for this long has failed. Reading a large value takes it some seconds. */
+/** A server that sends nothing for this long counts as failed. Dumping a large value can take seconds. */
 const SILENCE_MS = 60_000;
 
 /** The keys of a running server, or of all masters of a Redis Cluster.
  *  @param now the time of the cluster that gets the keys */
 export function foundOnServer(address: ServerAddress, limits: SizeLimits, now: WallClock): Source {
   let socket: Socket | null = null;
-  /** What the server at `address` has said about itself. */
+  /** The survey of the server at the address that the user gave. */
   let first: Survey | undefined;
 
   function* read(talk: Conversation, one: ServerAddress): ReadingEach<Found> {
@@ -28,7 +28,8 @@ export function foundOnServer(address: ServerAddress, limits: SizeLimits, now: W
     const isFirst = first === undefined;
     first ??= found;
     const { cluster } = first;
-    // A replica has only the keys of one master, and may lag, so all masters are read instead.
+    // A replica in a Redis Cluster has only one master's keys, and may lag, so all masters are read
+    // instead.
     if (isFirst && cluster?.isMaster === false) return;
     yield* leftBehind(talk, found, one.database);
     // A server with only one database may refuse SELECT.
@@ -83,7 +84,10 @@ function* logIn(talk: Conversation, { user, password }: ServerAddress): Reading<
   accepted(yield* talk.ask('AUTH', ...(user === '' ? [] : [user]), password));
 }
 
-/** @param isSilent the server hasn't sent a byte */
+/**
+ * Turns a failure to read a server into an error for the user.
+ * @param isSilent whether the server hasn't sent a single byte
+ */
 function explained(error: unknown, server: ServerAddress, isSilent: boolean): unknown {
   if (error instanceof CliError) return error;
   const name = `the Redis server ${formatAddress(server)}`;
@@ -98,7 +102,7 @@ function explained(error: unknown, server: ServerAddress, isSilent: boolean): un
   return new CliError(ExitCode.Unavailable, `can't read from ${name}: ${reason}`, hint);
 }
 
-/** What to do if a connection ends before the first reply. */
+/** The hint for a connection that ends before the first reply. */
 function hintFor(failure: NodeJS.ErrnoException, isTls: boolean): string {
   const { code = 'ECONNRESET', message } = failure;
   const hasHungUp = code === 'ECONNRESET' || code === 'EPIPE';

@@ -10,8 +10,10 @@ export interface ValueOwner {
   readonly expiresAtMs: number | null;
 }
 
-/** Reads the value of a key to its end, and says what of it can be imported.
- *  @param code the number of its format */
+/**
+ * Reads the value of a key to its end, and yields what can be imported, or why it can't.
+ * @param code the type number of the value's format
+ */
 export function* foundValue(
   reader: RdbReader,
   code: number,
@@ -20,7 +22,7 @@ export function* foundValue(
   limits: SizeLimits,
 ): ReadingEach<Found> {
   const place = placeOfKey(key);
-  // DKVS stores a later time as this one, which is in the year 287,396.
+  // Expiry times are capped at the latest one that DKVS can store, which is in the year 287,396.
   const expiresAtMs = owner.expiresAtMs && Math.min(owner.expiresAtMs, Number.MAX_SAFE_INTEGER);
   let isRefused = false;
   reader.tooLongBytes = 0;

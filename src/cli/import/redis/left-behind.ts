@@ -2,11 +2,14 @@ import { bytesOf } from '../../../base/bytes.ts';
 import { quoteStart } from '../../../host/quoting.ts';
 import type { Refusal, Warning } from '../found.ts';
 
-/* What files and servers of Redis have besides the keys of one database. */
+/* Reports what an import from Redis leaves behind: functions, and the keys of other databases. */
 
 const NAME_CHARS_MAX = 100;
 
-/** @param name of the library, as a byte string */
+/**
+ * Reports a library of Redis functions as unsupported.
+ * @param name the library's name, as a byte string
+ */
 export const refusedFunctions = (name: string): Refusal => ({
   place: `function library ${quoteStart(bytesOf(name), NAME_CHARS_MAX)}`,
   why: 'functions are not supported; use scripts with EVAL',
@@ -14,9 +17,9 @@ export const refusedFunctions = (name: string): Refusal => ({
 });
 
 /**
- * Reports a database that has keys and isn't imported. It stops the import unless the user has chosen
- * one.
- * @param choice how the user can choose this one
+ * Reports a database that has keys but isn't imported. That stops the import, unless the user has chosen
+ * a database explicitly.
+ * @param choice the option or address with which the user can import this database
  */
 export function otherDatabase(
   database: number,

@@ -3,8 +3,8 @@ import { formatInt64, readInt64 } from '../../../base/int64.ts';
 import { checkCount, MalformedInput } from './byte-input.ts';
 
 /*
- * The formats in which Redis packs a small collection into one value. Each function returns the texts in
- * order; a number becomes its digits. All throw a MalformedInput.
+ * Decoders for the formats in which Redis packs a small collection into one value. Each returns the
+ * elements as texts in order, with numbers as their digits, and throws MalformedInput for corrupt data.
  */
 
 const END = 0xff;
@@ -32,7 +32,10 @@ class Cursor {
     return this.bytes[this.at] === END;
   }
 
-  /** Called at the end. @param stated the number of elements in the header; null: it has none */
+  /**
+   * Checks the end of a packed value.
+   * @param stated the number of elements according to the header; null if the header has no count
+   */
   checkEnd(found: number, stated: number | null): void {
     if (stated !== null) checkCount('a packed collection', 'elements', found, stated);
     if (this.at !== this.bytes.length - 1) throw corrupt();
@@ -59,7 +62,7 @@ class Cursor {
     return readU32(this.bytes, this.pass(4));
   }
 
-  /** A signed number, little-endian. */
+  /** Reads a signed little-endian number, and returns its decimal digits. */
   digits(length: number): Uint8Array {
     const from = this.pass(length);
     if (length === 8) return bytesOf(formatInt64(readInt64(this.bytes, from)));
@@ -71,7 +74,7 @@ class Cursor {
 
 const corrupt = () => new MalformedInput('a packed collection is corrupt');
 
-/** @param value of this many bits, in two's complement */
+/** The decimal digits of a signed number. @param value the number in two's complement with `bits` bits */
 const signed = (value: number, bits: number): Uint8Array =>
   bytesOf(String(value >= 2 ** (bits - 1) ? value - 2 ** bits : value));
 
@@ -108,9 +111,9 @@ function listpackText(cursor: Cursor): Uint8Array {
 }
 
 /**
- * Skips the length that follows each entry. It has 7 bits in each byte, the highest ones first. Its size
- * doesn't follow from its value: until May 2026, Redis and Valkey put a zero before 16,383, 2,097,151 and
- * 268,435,455.
+ * Skips the length that follows each entry of a listpack. It has 7 bits in each byte, the highest ones
+ * first. Its size can't be computed from its value, because until May 2026, Redis and Valkey wrote a
+ * leading zero byte for the lengths 16,383, 2,097,151 and 268,435,455.
  */
 function skipBackLength(cursor: Cursor, entryBytes: number): void {
   let length = cursor.byte();

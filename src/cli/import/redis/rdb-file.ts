@@ -14,10 +14,10 @@ import {
   skipModuleParts,
 } from './unsupported-values.ts';
 
-/** How a file starts: `REDIS0011` or `VALKEY080`. */
+/** Matches the start of an RDB file, such as `REDIS0011` or `VALKEY080`. */
 const MAGIC = /^(REDIS|VALKEY)\d{3,4}$/;
 export const MAGIC_BYTES = 9;
-/** Older files have no checksum. */
+/** The first version of the RDB format that has a checksum. */
 const VERSION_WITH_CHECKSUM = 5;
 const CHECKSUM_BYTES = 8;
 
@@ -40,12 +40,12 @@ const Mark = {
 
 const FUNCTIONS_NAME = /^#!\S+\s.*?name=(\S+)/;
 
-/** A server that sends its data without a file ends it with a mark, which `redis-cli --rdb -` passes
- *  on. */
+/** Matches the marker that ends a diskless transfer, which `redis-cli --rdb -` leaves after the RDB
+ *  data. */
 const END_OF_TRANSFER = /^[0-9a-f]{40}$/;
 const END_OF_TRANSFER_BYTES = 40;
 
-/** Redis gives this name to the snapshot in an append-only directory. */
+/** Matches the name that Redis gives to the snapshot in an append-only directory. */
 const BASE_NAME = /\.\d+\.base\.rdb(\.gz)?$/;
 const INSTEAD = 'import the file of a new SAVE instead, or use --from';
 const laterChanges = (why: string): Refusal => ({ place: 'later changes', why, refusedKey: null });
@@ -96,11 +96,11 @@ class RdbFile {
   private wanted: number | null;
   /** The databases in which keys were found. */
   private readonly databases = new Set<number>();
-  /** What has been said about the whole file. */
+  /** The warnings and refusals that were already reported, so that each is reported only once. */
   private readonly said = new Set<Found>();
   private database = 0;
   private isValkey = false;
-  /** When the next key expires. */
+  /** The expiry time of the next key in the file; null if it has none. */
   private expiresAtMs: number | null = null;
 
   constructor(input: ByteInput, { database, limits }: RdbOptions) {
@@ -142,7 +142,7 @@ class RdbFile {
     this.said.add(found);
   }
 
-  /** @param code the number of its value's format */
+  /** Reads one key with its value. @param code the type number of the value's format */
   private *key(code: number): ReadingEach<Found> {
     const { reader, database, expiresAtMs, isValkey, limits } = this;
     this.expiresAtMs = null;
@@ -163,7 +163,7 @@ class RdbFile {
       if ((isWanted && isRead) || found === MORE) yield found;
   }
 
-  /** Reads something that isn't a key. @returns what there is to say about it */
+  /** Reads a record that isn't a key. @returns a refusal or warning about it, if there is one */
   private *read(mark: number): Reading<Refusal | Warning | null> {
     const { reader, input } = this;
     switch (mark) {
@@ -214,7 +214,7 @@ class RdbFile {
   private *check(): Reading<void> {
     const { checksum } = this.input;
     const stored = yield* this.input.take(CHECKSUM_BYTES);
-    // Redis can be configured to write no checksum.
+    // A checksum of all zeros means that Redis was configured to write none.
     if (stored.every((byte) => byte === 0)) return;
     if (stored.some((byte, at) => byte !== checksum[at])) {
       throw new MalformedInput('its checksum is wrong, so some of its keys may be, too');

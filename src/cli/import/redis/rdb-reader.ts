@@ -3,7 +3,7 @@ import { readDouble } from '../../../base/double.ts';
 import { type ByteInput, MalformedInput, type Reading } from './byte-input.ts';
 import { decompressLzf, isPossibleLzf } from './lzf.ts';
 
-/** The first two bits of a length. */
+/** The first two bits of a length, which select how it is encoded. */
 const SHORT = 0;
 const MEDIUM = 1;
 const LONG = 2;
@@ -12,25 +12,26 @@ const LONG_64 = 0x81;
 /** Special encodings of a string, which the rest of its first byte selects. */
 const COMPRESSED = 3;
 
-/** Reads the parts that all values of Redis consist of. */
+/** Reads the basic parts of the RDB format: lengths, strings and times. */
 export class RdbReader {
   readonly input: ByteInput;
-  /** The length of a text that was too long to keep, since this was last set to 0. */
+  /** The length of a string that was skipped as too long; 0 if none was since the caller last reset
+   *  this. */
   tooLongBytes = 0;
   private readonly textBytesMax: number;
 
-  /** @param textBytesMax longer texts are skipped */
+  /** @param textBytesMax strings longer than this are skipped */
   constructor(input: ByteInput, textBytesMax: number) {
     this.input = input;
     this.textBytesMax = textBytesMax;
   }
 
-  /** A length, a count, or a small number. */
+  /** Reads a length, a count, or a small number. */
   *length(): Reading<number> {
     return Number(yield* this.wideLength());
   }
 
-  /** A number of up to 64 bits. */
+  /** Reads a number of up to 64 bits. */
   *wideLength(): Reading<number | bigint> {
     return yield* this.lengthAfter(yield* this.input.byte());
   }
@@ -51,7 +52,7 @@ export class RdbReader {
     throw new MalformedInput('a length is corrupt');
   }
 
-  /** A key, value or element. One that is too long is empty, and sets `tooLongBytes`. */
+  /** Reads a key, value or element. If it is too long, the result is empty and `tooLongBytes` is set. */
   *text(bytesMax = this.textBytesMax): Reading<Uint8Array> {
     const first = yield* this.input.byte();
     if (first >> 6 > LONG) return yield* this.specialText(first & 0x3f, bytesMax);
@@ -87,7 +88,7 @@ export class RdbReader {
     this.tooLongBytes = before;
   }
 
-  /** A time in ms since 1970. */
+  /** Reads a time, in ms since 1970. */
   *time(): Reading<number> {
     const bytes = yield* this.input.take(8);
     return readU64(bytes, 0);

@@ -6,7 +6,7 @@ import { type ByteInput, MalformedInput, type Reading } from './byte-input.ts';
 const LF = 0x0a;
 const LINE_BYTES_MAX = 64 * 1024;
 
-/** A text is bytes, but a status is a string. */
+/** A reply of the server. A bulk string is represented as bytes, and a status reply as a string. */
 export type ServerReply = string | number | null | Uint8Array | ServerError | ServerReply[];
 
 export class ServerError {

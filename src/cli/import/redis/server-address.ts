@@ -11,18 +11,18 @@ import { readPemFiles } from '../../../host/tls/pem-files.ts';
 export interface ServerAddress {
   readonly host: string;
   readonly port: number;
-  /** Null: without TLS. */
+  /** The TLS settings; null for a connection without TLS. */
   readonly tls: SecureContext | null;
-  /** Empty: the default user. */
+  /** The user name; empty for the default user. */
   readonly user: string;
-  /** Empty: no login. */
+  /** The password; empty if there is no login. */
   readonly password: Uint8Array | string;
-  /** Null: the address names none, so it is 0. */
+  /** The database number in the address; null if it has none, which means database 0. */
   readonly database: number | null;
 }
 
 const FORM = 'redis://USER:PASSWORD@HOST:PORT/DATABASE';
-/** Where redis-cli finds the password. */
+/** The environment variable from which redis-cli reads the password. */
 const VARIABLE = 'REDISCLI_AUTH';
 const USUAL_PORT = 6379;
 
@@ -36,7 +36,10 @@ export const serverOptions: readonly OptionSpec[] = [
   option('from-tls-key FILE', 'private key of --from-tls-cert'),
 ].map((spec) => ({ ...spec, flagOnly: true }));
 
-/** @throws CliError. It doesn't show the address, which can contain a password. */
+/**
+ * Parses the address of a server.
+ * @throws CliError, which doesn't show the address, because that can contain a password.
+ */
 export async function serverAddressOf(
   settings: Settings,
   env: Environment,

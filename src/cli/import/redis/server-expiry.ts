@@ -2,7 +2,8 @@ import type { WallClock } from '../cluster-clock.ts';
 import type { Reading } from './byte-input.ts';
 import { type Conversation, textIn } from './conversation.ts';
 
-/** Two clocks that differ by less, apart from the time of the question, count as the same. */
+/** The clocks of server and cluster count as equal if they differ by less than this plus the round
+ *  trip. */
 const SAME_CLOCK_MS = 1000;
 
 /**
@@ -19,14 +20,19 @@ export function* clockDifferenceMs(talk: Conversation, now: WallClock): Reading<
   return agrees ? 0 : Math.round((askedMs + answeredMs) / 2 - serverMs);
 }
 
-/** A command that tells when a key expires, and the time of the cluster that its reply is relative to. */
+/** How to ask a server when a key expires: the command, and the cluster time that its reply is relative
+ *  to. */
 export interface ExpiryQuestion {
   readonly command: 'PEXPIRETIME' | 'PTTL';
-  /** Called when the command is sent. Its reply may be read much later. */
+  /** The cluster time to add to the reply. Call it when sending the command, as the reply may be read
+   *  much later. */
   originMs(): number;
 }
 
-/** Before Redis 7, a server tells only the time that is left. @param key one that the server has */
+/**
+ * Finds out how to ask this server for expiry times. Before Redis 7, it reports only the remaining TTL.
+ * @param key any key that the server has
+ */
 export function* expiryQuestion(
   talk: Conversation,
   key: Uint8Array,

@@ -13,8 +13,8 @@ import { UnknownFormat } from './values.ts';
 
 /** How many keys the server looks at for one SCAN. */
 const SCAN_COUNT = 500;
-/** The server keeps the replies that aren't read yet in its memory, so fewer large values are asked for
- *  at once. */
+/** The total size of the values that are requested at once. It is limited, because the server keeps
+ *  unread replies in its memory. */
 const ASKED_BYTES_MAX = 4 * 1024 * 1024;
 /** The assumed size of a value if the server doesn't report it. */
 const USUAL_BYTES = 64 * 1024;
@@ -37,7 +37,7 @@ export class ServerKeys {
   private readonly now: WallClock;
   private differenceMs = 0;
 
-  /** @param now the time of the cluster that gets the keys */
+  /** @param now returns the time on the clock of the cluster that gets the keys */
   constructor(talk: Conversation, isValkey: boolean, limits: SizeLimits, now: WallClock) {
     this.talk = talk;
     this.reader = new RdbReader(talk.input, limits.valueBytesMax);
@@ -69,7 +69,7 @@ export class ServerKeys {
     });
   }
 
-  /** Asks for as many values as fit, and then reads them. */
+  /** Requests a batch of values, up to the size limit, and then reads the replies. */
   private *read(
     keys: readonly ScannedKey[],
     { command, originMs }: ExpiryQuestion,
@@ -87,7 +87,10 @@ export class ServerKeys {
     }
   }
 
-  /** @param originMs the expiry time in the reply is relative to this time */
+  /**
+   * Reads the replies with one key's TTL and value.
+   * @param originMs the time that the expiry time in the reply is relative to
+   */
   private *value(key: Uint8Array, originMs: number): ReadingEach<Found> {
     const { input } = this.talk;
     for (let i = 0; i < 3; i++) accepted(yield* readReply(input));
@@ -112,7 +115,10 @@ export class ServerKeys {
     yield* input.skip(end - input.position + '\r\n'.length);
   }
 
-  /** @returns false if the value has an unknown format, and wasn't read to its end */
+  /**
+   * Decodes the result of DUMP.
+   * @returns false if the value has an unknown format, and so wasn't read to its end
+   */
   private *payload(
     key: Uint8Array,
     expiresAtMs: number | null,
@@ -135,7 +141,7 @@ export class ServerKeys {
   }
 }
 
-/** Moves the expiry times of the fields of a hash. */
+/** Shifts the expiry times of a hash's fields by the difference between two clocks. */
 function withFieldsMoved(found: Found, byMs: number): Found {
   if (byMs === 0 || !('key' in found) || found.key.content.type !== 'hash') return found;
   const { content } = found.key;

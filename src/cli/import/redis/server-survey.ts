@@ -8,8 +8,8 @@ import { ServerError, type ServerReply } from './replies.ts';
 
 /*
  * Finds out what a server has besides the keys that SCAN shows: other masters, other databases and
- * functions. Permissions and hosted services can take any of the commands away, and INFO most often. So
- * each question has a second way to its answer, and a question without an answer is reported.
+ * functions. Permissions or a hosted service may forbid any of the commands for that, most often INFO. So
+ * each lookup has a fallback, and the user is told if both fail.
  */
 
 /** Without INFO, databases are tried up to this number. */
@@ -22,7 +22,7 @@ export interface Survey {
   /** The reply to INFO; empty if the server refuses it. */
   readonly information: string;
   readonly isValkey: boolean;
-  /** Null unless the server is in a Redis Cluster. */
+  /** The layout of the Redis Cluster; null if the server isn't in one. */
   readonly cluster: ClusterSurvey | null;
 }
 
@@ -31,13 +31,13 @@ interface ClusterSurvey {
   readonly slots: string;
   /** Whether this server is known to be one of the masters. */
   readonly isMaster: boolean;
-  /** An address without a host has that of this server. */
+  /** The addresses of the other masters. An empty host means the host of this server. */
   readonly otherMasters: readonly Address[];
 }
 
 type SlotRange = [first: number, last: number, master: [Uint8Array | null, number, Uint8Array]];
 
-/** @throws CliError */
+/** Asks a server about itself and its cluster. @throws CliError */
 export function* survey(talk: Conversation): Reading<Survey> {
   const reply = yield* talk.ask('INFO');
   if (reply instanceof ServerError && REFUSES_ALL.test(reply.text)) accepted(reply);
@@ -53,7 +53,10 @@ export function* survey(talk: Conversation): Reading<Survey> {
   return { information, isValkey, cluster };
 }
 
-/** @param isKnown the server has said that it is in a cluster */
+/**
+ * Asks a server for the masters and slots of its Redis Cluster.
+ * @param isKnown whether the server has already said that it is in a cluster
+ */
 function* surveyCluster(talk: Conversation, isKnown: boolean): Reading<ClusterSurvey | null> {
   const reply = yield* talk.ask('CLUSTER', 'SLOTS');
   if (reply instanceof ServerError) {
@@ -78,8 +81,11 @@ const slotsIn = (reply: ServerReply): string =>
     .sort()
     .join();
 
-/** A key that moves from a master that is still to be read to one that has been read would be missed.
- *  @param slots those of the cluster when the import began */
+/**
+ * Checks that no slot has moved during the import. A key that moved from an unread master to one that was
+ * already read would be missed.
+ * @param slots the cluster's slots when the import began
+ */
 export function* checkSlots(talk: Conversation, slots: string): Reading<void> {
   if (slotsIn(accepted(yield* talk.ask('CLUSTER', 'SLOTS'))) === slots) return;
   throw new CliError(
@@ -89,8 +95,10 @@ export function* checkSlots(talk: Conversation, slots: string): Reading<void> {
   );
 }
 
-/** Reports what an import of one database leaves behind. It may select another database.
- *  @param chosen the database that the user has named; null: none */
+/**
+ * Reports what an import of one database leaves behind. It may switch the connection to another database.
+ * @param chosen the database that the user has named; null if there is none
+ */
 export function* leftBehind(
   talk: Conversation,
   { information, cluster }: Survey,
@@ -120,7 +128,7 @@ export function* leftBehind(
     yield refusedFunctions(fieldIn(library, 'library_name'));
 }
 
-/** @returns null if the server doesn't tell */
+/** Finds the databases that have keys. @returns null if the server doesn't tell */
 function* databasesWithKeys(talk: Conversation, information: string): Reading<number[] | null> {
   if (information.includes('# Keyspace')) {
     return Array.from(information.matchAll(/^db(\d+):keys=[1-9]/gm), ([, number]) =>

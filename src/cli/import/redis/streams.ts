@@ -14,14 +14,15 @@ import { listpackTexts } from './packed.ts';
 import type { RdbReader } from './rdb-reader.ts';
 
 const ID_BYTES = 16;
-/** Flags of an entry. */
+/** The flags of a stream entry in the RDB format. */
 const DELETED = 1;
 const SAME_FIELDS = 2;
 
-/** Gets the pending entries that were released with XNACK. Redis shows them under this name, too. */
+/** The name of the consumer that gets the pending entries released with XNACK. Redis shows them under the
+ *  same name. */
 const NO_CONSUMER = '';
 
-/** The versions of the format, by their numbers. */
+/** The version of the stream format, by the type number in an RDB file. */
 const VERSIONS: ReadonlyMap<number, number> = new Map([
   [15, 1],
   [19, 2],
@@ -43,7 +44,7 @@ export function streamFormatOf(code: number): Format | undefined {
     : { type: 'stream', read: (reader) => readStream(reader, version) };
 }
 
-/** A command that creates part of a stream, without its key, as in an export. */
+/** Makes a command that creates part of a stream. As in an export, the key is left out. */
 const command = (...words: readonly (string | Uint8Array)[]): Element => ({
   texts: words.map((word) => (typeof word === 'string' ? bytesOf(word) : word)),
   expiresAtMs: 0,
@@ -80,7 +81,7 @@ function* readId(reader: RdbReader): Reading<StreamId> {
   return idOf(yield* reader.wideLength(), yield* reader.wideLength());
 }
 
-/** Reads a counter of 64 bits. Commands take none above INT64_MAX. */
+/** Reads a 64-bit counter of a stream, capped at INT64_MAX because commands accept nothing higher. */
 function* readCounter(reader: RdbReader): Reading<number | bigint> {
   const count = yield* reader.wideLength();
   if (count > INT64_MAX) return INT64_MAX;
@@ -93,8 +94,8 @@ function idIn(bytes: Uint8Array): StreamId {
   return idOf(view.getBigUint64(0), view.getBigUint64(8));
 }
 
-/** The entries in a node of a stream. Most have the fields of the first one, which are stored once, and
- *  IDs relative to it. A node that was too long has no texts. */
+/** Decodes the entries in one node of a stream. Most share the field names of the first entry, which are
+ *  stored once, and their IDs are relative to it. `texts` is empty if the node was too long to read. */
 function* entriesIn(texts: Iterable<Uint8Array>, firstId: StreamId): Generator<Element, void> {
   const iterator = texts[Symbol.iterator]();
   const first = iterator.next();
@@ -158,12 +159,12 @@ function* readGroup(reader: RdbReader, version: number): ReadingEach<Element> {
     yield command('XGROUP', 'CREATECONSUMER', group, consumer);
     yield* readPendingOf(consumer);
   }
-  // Their delivery time is 0, so any consumer can claim them at once.
+  // Entries released with XNACK have a delivery time of 0, so any consumer can claim them at once.
   if (version >= WITH_RELEASED) yield* readPendingOf(NO_CONSUMER);
   checkCount('a group of a stream', 'pending entries', stated - deliveries.size, stated);
 }
 
-/** What Redis 8.6 and later remember to recognize repeated entries. */
+/** Skips the data with which Redis 8.6 and later detect duplicate entries from a producer. */
 function* skipProducers(reader: RdbReader): Reading<void> {
   yield* reader.skipLengths(2);
   for (let left = yield* reader.length(); left > 0; left--) {

@@ -7,7 +7,7 @@ const MODULE_NAME_LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxy
 const MODULE_NAME_LENGTH = 9;
 const MODULE_VERSION_BITS = 10;
 
-/** What follows in the value of a module. */
+/** The opcodes that give the type of the next part in the value of a Redis module. */
 const ModulePart = { End: 0, Signed: 1, Unsigned: 2, Float: 3, Double: 4, Text: 5 } as const;
 
 /** The name of a module's type, such as `ReJSON-RL`. */
@@ -33,7 +33,7 @@ export function* skipModuleParts(reader: RdbReader): Reading<void> {
   }
 }
 
-/** Comes before the format of a value to which modules of Redis have added something. */
+/** The opcode of the metadata that Redis modules have attached to a key. It precedes the key's value. */
 export const KEY_METADATA = 243;
 
 export function* skipKeyMetadata(reader: RdbReader): Reading<void> {

@@ -16,14 +16,15 @@ const ARRAY = 28;
 /** The highest type number that means the same in Redis and Valkey. */
 const SHARED_MAX = 21;
 
-/** DKVS has no such type. */
+/** A value of a type that DKVS doesn't have. */
 export interface Unsupported {
   readonly type: 'unsupported';
   /** The name of the type for messages, in the plural. */
   readonly what: string;
 }
 
-/** The value has a format that this build doesn't know, so it doesn't know its length either. */
+/** Thrown for a value in a format that this build doesn't know. Its length is unknown, so it can't be
+ *  skipped. */
 export class UnknownFormat extends MalformedInput {
   constructor(code: number) {
     super(`it has the type ${code}, which only newer versions of dkvs may know`);
@@ -33,7 +34,7 @@ export class UnknownFormat extends MalformedInput {
 /**
  * Reads a value. Collections come in pieces. The value is read to its end even if one of its texts is too
  * long.
- * @param code the number of its format
+ * @param code the number of the value's format
  * @throws MalformedInput
  */
 export function* readValue(
