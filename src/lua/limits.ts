@@ -71,58 +71,61 @@ export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
 export const STEPS_PER_SLICE = 20_000;
 /** Reading or creating this many bytes of a string costs one step. */
 export const STRING_BYTES_PER_STEP = 128;
-/** Reading longer text as a number costs a step for each byte. */
+/** Converting a text of up to this length to a number costs no extra steps. A longer text costs a step
+ *  for each byte. */
 export const NUMBER_BYTES_WITHOUT_STEPS = 128;
 /** Allocating this many bytes of tables and functions costs one step. */
 export const ALLOCATED_BYTES_PER_STEP = 16;
-/** The steps of a power or logarithm. */
+/** The cost in steps of a power or a logarithm. */
 export const ELEMENTARY_STEPS = 1000;
-/** The steps of writing a number with a fraction. */
+/** The cost in steps of converting a number with a fraction to text. */
 export const FRACTION_STEPS = 50;
-/** The steps of `next`, which each round of a loop over `pairs` calls. */
+/** The cost in steps of `next`, which each round of a loop over `pairs` calls. */
 export const NEXT_STEPS = 4;
-/** The steps of an error that the script catches. */
+/** The cost in steps of an error that the script catches. */
 export const CAUGHT_ERROR_STEPS = 200;
 /** Lists of values and statements up to this length cost no extra steps or memory. The limit on the call
  *  depth bounds their total size. */
 export const SHORT_LIST_LENGTH = 32;
-/** Copying this many values of a longer list costs one step. */
+/** In a list that is too long to be free, copying this many values costs one step. */
 export const LIST_VALUES_PER_STEP = 8;
 /** V8 hashes only the length of a longer string, so a table compares such a key with every other key of
  *  the same length. */
 export const HASHED_KEY_BYTES_MAX = 16_383;
 export const COMPARED_KEY_BYTES_PER_STEP = 512;
-/** Variables of one function that are visible at once, as in Lua. */
+/** The most local variables of one function that can be visible at once, as in Lua. */
 export const LOCALS_MAX = 200;
-/** Variables of outer functions that one function uses, as in Lua. */
+/** The most variables of outer functions that one function can use, as in Lua. */
 export const UPVALUES_MAX = 60;
-/** Nested captures and repetitions in one pattern match. */
+/** The maximum nesting of captures and repetitions in one pattern match. */
 export const PATTERN_DEPTH_MAX = 200;
-/** Captures in one pattern. */
+/** The most captures in one pattern. */
 export const PATTERN_CAPTURES_MAX = 32;
-/** `__index` and `__newindex` that lead from one table to the next. */
+/** The longest chain of tables that `__index` or `__newindex` may lead through. */
 export const METATABLE_CHAIN_MAX = 100;
 /** The most values that a library function, such as `unpack`, returns. */
 export const VALUES_MAX = 8000;
 
-/** Nested arrays and objects in JSON. */
+/** The maximum nesting of arrays and objects in JSON. */
 export const JSON_NESTING_MAX = 200;
-/** Nested arrays and maps that are read from MessagePack. */
+/** The maximum nesting of arrays and maps that are read from MessagePack. */
 export const MESSAGE_PACK_NESTING_MAX = 200;
 /** The longest integer in a format of `struct`. */
 export const STRUCT_INTEGER_BYTES_MAX = 32;
 /** The longest reply of a script, including its nested tables. */
 export const REPLY_BYTES_MAX = 64 * MIB;
 export const REPLY_NESTING_MAX = 100;
-/** Converting an item of the reply costs steps, and so do the bytes of an error or a status. */
+/** The cost in steps of converting a script's reply: for each item, and for the bytes of an error or a
+ *  status. */
 export const REPLY_ITEM_STEPS = 1;
 export const LINE_BYTES_PER_STEP = 16;
 
-/** What the parts of a value count for `allocatedBytesMax`, and so in steps. */
+/** The sizes that tables and their parts are charged against `allocatedBytesMax`. They also determine the
+ *  steps of an allocation. */
 export const TABLE_BYTES = 64;
-/** A key from 1 up to the length of a list. */
+/** The size charged for an item in the list part of a table, whose keys are 1, 2, 3 and so on. */
 export const TABLE_ITEM_BYTES = 16;
-/** A key that is outside of the list part of a table. */
+/** The size charged for a key outside of the list part of a table. */
 export const TABLE_ENTRY_BYTES = 96;
 export const FUNCTION_BYTES = 64;
 export const STRING_BYTES = 16;
@@ -131,27 +134,28 @@ export const STRING_BYTES = 16;
  *  counts against `memoryBytesMax`. */
 export const BYTES_BETWEEN_COUNTS = 16 * MIB;
 
-/** What things count for `memoryBytesMax`: their bytes in V8 on a 64-bit machine, with room for numbers
- *  that are stored as objects. */
+/** The sizes that values are charged against `memoryBytesMax`: their bytes in V8 on a 64-bit machine,
+ *  with room for numbers that are stored as objects. */
 export const HEAP = {
-  /** A string, without its characters. */
+  /** The size of a string, without its characters. */
   string: 24,
   table: 128,
-  /** A key from 1 up to the length of a list. */
+  /** The size of an item in the list part of a table, whose keys are 1, 2, 3 and so on. */
   item: 28,
-  /** The room that a longer list keeps for more items. */
+  /** The spare capacity that a longer list keeps for more items. */
   spareItems: 144,
-  /** A key outside of the list part: in a table with few such keys, and in one with an index. */
+  /** The size of a key outside of the list part: in a table with few such keys, and in one with so many
+   *  that it has an index. */
   entry: 64,
   indexedEntry: 128,
   function: 240,
   upvalue: 56,
-  /** A function that a library has made for the script. */
+  /** The size of a function that a library has created for the script. */
   libraryFunction: 560,
-  /** A value in a long list of arguments, or a part of a long statement while it runs. */
+  /** The size of a value in a long list of arguments, or of a part of a long statement while it runs. */
   listValue: 48,
-  /** An argument of a command, besides its bytes. */
+  /** The size of an argument of a Redis command, without its bytes. */
   argument: 256,
-  /** A compiled name, constant, operation or statement. */
+  /** The size of a compiled name, constant, operation or statement. */
   code: 400,
 } as const;

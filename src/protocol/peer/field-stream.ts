@@ -15,14 +15,17 @@ export class FieldStream {
   private from: ByteReader | null = null;
   private added: ByteReader | null = null;
   private receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
-  /** Where the fields of the first release end, and where those end that the receiver knows. Null: after
-   *  all fields. */
+  /** Two positions in the written bytes: the end of the fields that the first release knows, and the end
+   *  of those that the receiver knows. Null means that all fields are known. */
   private firstEnd: number | null = null;
   private sentEnd: number | null = null;
-  /** What is wrong if the reader isn't `ok`. */
+  /** The reason that is reported if reading the frame has failed. */
   defect: string = BAD_FIELDS;
 
-  /** @param receiverLevel what the receiver has announced on this connection. */
+  /**
+   * Starts writing a frame.
+   * @param receiverLevel the feature level that the receiver has announced on this connection.
+   */
   startWriting(receiverLevel: FeatureLevel): void {
     this.out.clear();
     this.from = null;
@@ -31,16 +34,19 @@ export class FieldStream {
     this.sentEnd = null;
   }
 
-  /** @param added what follows the fields of the first release. Where bytes are missing or invalid there,
-   *    zeros are read. */
+  /**
+   * Starts reading a frame.
+   * @param added the fields that were added after the first release. Where their bytes are missing or
+   *   invalid, zeros are read.
+   */
   startReading(from: ByteReader, added: ByteReader): void {
     this.from = from;
     this.added = added;
     this.defect = BAD_FIELDS;
   }
 
-  /** The next fields are sent only to members of at least this level, and added to those of the first
-   *  release. */
+  /** Marks the next fields as added at this feature level. They follow those of the first release, and
+   *  are sent only to members of at least this level. */
   since(level: FeatureLevel): this {
     if (this.from !== null) {
       this.from = this.added;
@@ -79,14 +85,14 @@ export class FieldStream {
     return value;
   }
 
-  /** A number below 2^53. */
+  /** Writes or reads a number below 2^53. */
   u64<T extends number>(value: T): T {
     if (this.from !== null) return this.from.u64() as T;
     this.out.u64(value);
     return value;
   }
 
-  /** A byte that must be 0 or 1. */
+  /** Writes or reads a boolean, as a byte that must be 0 or 1. */
   flag(value: boolean): boolean {
     const byte = this.u8(value ? 1 : 0);
     if (byte > 1) this.reject();
@@ -99,14 +105,15 @@ export class FieldStream {
     return value;
   }
 
-  /** Bytes are copied when they are read, because they are kept as long as the connection is open. */
+  /** Writes or reads bytes. They are copied when they are read, because they are kept as long as the
+   *  connection is open. */
   bytes(value: Uint8Array, length: number): Uint8Array {
     if (this.from !== null) return this.from.slice(length).slice();
     this.out.raw(value);
     return value;
   }
 
-  /** Whether the sender doesn't know the next fields. */
+  /** Whether the frame has no more fields, because its sender has an older build. */
   get isAtEnd(): boolean {
     return this.from !== null && this.from.remaining === 0;
   }

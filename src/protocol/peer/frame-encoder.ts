@@ -19,7 +19,10 @@ import { handshakeFields } from './handshake-fields.ts';
 import { type FixedFrame, writeFields } from './message-fields.ts';
 import { type PeerProof, PROOF_BYTES } from './peer-proof.ts';
 
-/** @param proof appended to the frame if peers share a secret. */
+/**
+ * Encodes a frame of the handshake.
+ * @param proof appended to the frame if peers share a secret.
+ */
 export function encodeHandshake(frame: Handshake, proof: PeerProof | null = null): Uint8Array {
   const { startHistory, incarnation } = frame.introduction;
   const isWhole = startHistory.length === historyBytes(incarnation);
@@ -48,8 +51,8 @@ function encodeSmall(frame: Exclude<FixedFrame, Message>): Uint8Array {
   return sealFrame(fields.out.copy(), fields.out.length);
 }
 
-/** Frames are parts of larger blocks, because one allocation for each would take longer than
- *  encoding it. */
+/** The size of the blocks from which frames are allocated. A separate allocation for each frame would
+ *  take longer than encoding it. */
 const ARENA_BYTES = 256 * 1024;
 
 /** Encodes messages. A leader sends the same array of entries to all followers, so their bytes are
@@ -61,7 +64,10 @@ export class FrameEncoder {
   /** The fields of the current message. */
   private readonly fields = new FieldStream();
 
-  /** @param receiverLevel what the receiver has announced on this connection. */
+  /**
+   * Encodes a message as a frame.
+   * @param receiverLevel the feature level that the receiver has announced on this connection.
+   */
   encode(message: Message, receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL): Uint8Array {
     const { fields } = this;
     fields.startWriting(receiverLevel);
@@ -76,7 +82,7 @@ export class FrameEncoder {
     return sealFrame(bytes, fieldsEnd);
   }
 
-  /** How many bytes follow the fields. */
+  /** How many bytes of entries or of a snapshot follow the message's fields. */
   private tailBytes(message: Message): number {
     if (message.kind === 'InstallSnapshot') return message.bytes.length;
     if (message.kind !== 'AppendEntries') return 0;

@@ -52,7 +52,8 @@ export class FrameReader {
     this.proof = proof;
   }
 
-  /** Until this is called, the reader accepts only handshakes, pings and pongs. */
+  /** Lets the reader accept Raft messages. Until this is called, it accepts only handshakes, pings and
+   *  pongs. */
   allowMessages(): void {
     this.handshaking = false;
   }

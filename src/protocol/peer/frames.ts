@@ -29,13 +29,14 @@ import type { Message } from '../../raft/messages.ts';
  */
 export const FRAME_HEADER_BYTES = 12;
 export const FRAME_VERSION = 1;
-/** The protocol after the handshake. Version 2 added snapshots. Later changes have feature levels
- *  instead. */
+/** The version of the peer protocol after the handshake. Version 2 added snapshots. Later changes use
+ *  feature levels instead. */
 export const PROTOCOL_VERSION = 2;
 /** The largest Hello, Welcome or Refuse. It limits what a stranger can make a node keep in
  *  memory. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 4096;
-/** The proof covers a frame from its type on. The length before that includes the proof. */
+/** The offset from which the authentication proof covers a frame: its type. The checksum and the length
+ *  before it depend on the proof, so they can't be covered. */
 export const PROVEN_FROM = 8;
 
 export const FrameType = {
@@ -77,7 +78,7 @@ export interface Introduction {
   /** Whether the sender has been admitted to the cluster: its data directory is known not to be an
    *  emptied one. */
   readonly admitted: boolean;
-  /** 16 bytes; zeros while the cluster has no id. */
+  /** The cluster's id, 16 bytes; zeros while the cluster has no id. */
   readonly clusterId: Uint8Array;
   /** The id of the sender's data directory: 16 bytes. */
   readonly directoryId: Uint8Array;
@@ -86,11 +87,11 @@ export interface Introduction {
   readonly startHistory: Uint8Array;
   readonly fromName: string;
   readonly toName: string;
-  // The last fields of the frame. The first release doesn't send them, and ignores them.
+  // The following fields come last in the frame. The first release doesn't send them, and ignores them.
 
-  /** What the sender's build supports. */
+  /** The highest feature level that the sender's build supports. */
   readonly featureLevel: FeatureLevel;
-  /** Where the sender is, perhaps not where the log says; null: unknown. */
+  /** The sender's current address, which may differ from the one in the log; null if it is unknown. */
   readonly place: Place | null;
   /**
    * The sender's cluster has a leader, and counts the receiver among its members. False before feature
@@ -120,9 +121,9 @@ export interface Refuse {
   readonly kind: 'Refuse';
   /** The refusing node. A refusal can stop the dialer, so the dialer checks the sender. */
   readonly introduction: Introduction;
-  /** The reason for programs, in capitals. It never changes. */
+  /** The reason as a code for programs, in capitals. Codes never change. */
   readonly code: string;
-  /** A sentence that says what to do. ASCII. */
+  /** A sentence in ASCII that tells the operator what to do. */
   readonly text: string;
 }
 
@@ -142,7 +143,8 @@ export interface Challenge {
   readonly nonce: Uint8Array;
 }
 
-/** Why a Hello was rejected unread. This frame isn't authenticated, so it only affects the log. */
+/** Why the acceptor rejected a Hello without reading it. The frame with this code isn't authenticated, so
+ *  it only affects the operator's log. */
 export const DenyCode = {
   /** The acceptor asks for proof, and the dialer gave none. */
   SECRET_MISSING: 1,

@@ -29,7 +29,7 @@ function senderFields(fields: FieldStream, its: Introduction): Omit<Introduction
   const fromNode = fields.u32(its.fromNode);
   const toNode = fields.u32(its.toNode);
   const incarnation = fields.u64(its.incarnation);
-  // A running node has been started at least once.
+  // Incarnation 0 is invalid, because a running node has been started at least once.
   if (incarnation === 0) fields.reject();
   return {
     protocolVersion,
@@ -46,7 +46,7 @@ function senderFields(fields: FieldStream, its: Introduction): Omit<Introduction
   };
 }
 
-/** The length is limited because refusals repeat the name. */
+/** Writes or reads a member's name. Its length is limited, because refusals repeat the name. */
 function memberName(fields: FieldStream, name: string): string {
   const read = fields.text(name);
   if (read.length === 0 || read.length > NAME_BYTES_MAX) fields.reject();

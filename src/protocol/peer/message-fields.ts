@@ -22,8 +22,9 @@ type Kind = FixedFrame['kind'];
  * The fields of each frame, in the order of their bytes. Later versions add fields with `since` after
  * them. Entries and the piece of a snapshot follow the fields.
  *
- * The two messages that every write needs are spelled out. In the others, `Object.assign` takes as long
- * as all fields, and a spread with further properties would take ten times as long.
+ * The two messages that every write needs are built as plain object literals, for speed. The others use
+ * `Object.assign`, which takes as long as reading all fields. A spread with further properties would take
+ * ten times as long.
  */
 const fieldsOf: { readonly [F in FixedFrame as F['kind']]: (fields: FieldStream, frame: F) => F } =
   {
@@ -186,12 +187,15 @@ export function writeFields(fields: FieldStream, frame: FixedFrame): void {
   (fieldsOf[frame.kind] as AnyFields)(fields, frame);
 }
 
-/** The caller adds the entries. @param piece what follows the fields of InstallSnapshot */
+/**
+ * Reads the fields of a frame. The caller adds the entries of an AppendEntries.
+ * @param piece the bytes that follow the fields of InstallSnapshot
+ */
 export function readFields(fields: FieldStream, kind: Kind, piece: Uint8Array): FixedFrame {
   return (fieldsOf[kind] as AnyFields)(fields, { kind, snapshot: {}, entries: [], bytes: piece });
 }
 
-/** By the type of the frame: the length of the fields that the first release knows. */
+/** For each type of frame, the length of the fields that the first release knows. */
 export const fieldBytes: ReadonlyMap<number, number> = new Map(
   (Object.keys(fieldsOf) as Kind[]).map((kind) => {
     const zeros = new ByteReader(new Uint8Array(256));

@@ -9,7 +9,8 @@ export const PROOF_BYTES: number = SHA256_BYTES;
 export interface PeerAuth {
   /** The secret that all members share. It is never sent. */
   readonly secret: Uint8Array;
-  /** The secret before a change, which some nodes may still have; null or absent: there is none. */
+  /** The previous secret while the secret is being rotated, which some nodes may still have; null or
+   *  absent if there is none. */
   readonly oldSecret?: Uint8Array | null;
   /** Returns 32 unpredictable bytes. On a server they must come from the operating system. */
   readonly nonce: () => Uint8Array;
@@ -48,7 +49,7 @@ export class PeerProof {
   private sealed = 0;
   private opened = 0;
 
-  /** @param provesOld the dialer uses the old secret, if there is one */
+  /** @param provesOld whether the dialer proves itself with the old secret, if there is one */
   constructor(
     { secret, oldSecret = null, nonce }: PeerAuth,
     side: 'dialer' | 'acceptor',

@@ -16,16 +16,14 @@ const ASTERISK = 0x2a;
 const DOLLAR = 0x24;
 const CR = 0x0d;
 const LF = 0x0a;
-/** Redis's PROTO_INLINE_MAX_SIZE. */
+/** The maximum length of a typed line, as Redis's PROTO_INLINE_MAX_SIZE. */
 const INLINE_BYTES_MAX = 64 * 1024;
 /** Redis's limit for the arguments of a request. */
 const COUNT_MAX = 2 ** 31 - 1;
-/**
- * Number of empty requests after which the turn may end. They take time too, though less than a
- * command.
- */
+/** After skipping this many empty requests, the parser lets the turn end. They take time too, though less
+ *  than a command. */
 const EMPTIES_AT_ONCE = 16;
-/** After a command with more arguments, the list of offsets is dropped to free its memory. */
+/** After a command with more arguments than this, the list of offsets is dropped to free its memory. */
 const OFFSETS_KEPT_MAX = 256;
 
 /**
@@ -53,7 +51,8 @@ export function requestLimits(limits: Limits): RequestLimits {
     argumentsMax: limits.argumentsMax,
     guardWordsMax: guardWordsMax(limits),
     bulkBytesMax: limits.entryBytesMax,
-    // A key of n bytes takes 4 + n in an entry, and about 6 + n here.
+    // A request may be larger than its log entry, because a key of n bytes takes 4 + n bytes in an entry,
+    // and about 6 + n in RESP.
     requestBytesMax: 2 * limits.entryBytesMax,
     inlineBytesMax: INLINE_BYTES_MAX,
   };
@@ -61,7 +60,8 @@ export function requestLimits(limits: Limits): RequestLimits {
 
 /** One request of a client. It has at least one argument, the command's name. */
 export interface Request {
-  /** Slices that keep their chunk in memory: copy what you keep. */
+  /** The arguments, as slices that keep their whole input chunk in memory. A caller that keeps one must
+   *  copy it. */
   readonly args: readonly Uint8Array[];
   /** Whether the request was typed as a line instead of sent as an array. */
   readonly inline: boolean;
@@ -74,10 +74,8 @@ export interface Request {
  */
 export class RespParser {
   private readonly limits: RequestLimits;
-  /**
-   * `at` is the start of the current request. The positions below are relative to it, so they stay
-   * valid when the bytes move.
-   */
+  /** The unread input, which starts at the current request. The parser's positions are relative to that
+   *  start, so they stay valid when the bytes move. */
   private readonly input = new InputBuffer();
   /** Number of missing arguments, or 0 if no array has started. */
   private argsLeft = 0;
@@ -105,12 +103,12 @@ export class RespParser {
     return this.input.heldBytes;
   }
 
-  /** The chunk must not change afterwards. May be called at any time. */
+  /** Takes the next chunk of input, at any time. The caller must not change the chunk afterwards. */
   feed(chunk: Uint8Array): void {
     if (this.failed === null) this.input.feed(chunk);
   }
 
-  /** Call this before the chunk that was fed last is reused. */
+  /** Copies the unread input. Must be called before the chunk that was fed last is reused. */
   keep(): void {
     this.input.keep();
   }
@@ -154,7 +152,8 @@ export class RespParser {
     return this.nextArray();
   }
 
-  /** Called before the first argument is read. Returns null if bytes are missing. */
+  /** Whether the request has more arguments than allowed; null if more bytes are needed to tell. Called
+   *  before the first argument is read. */
   private hasTooManyWords(): boolean | null {
     const { argsLeft, cursor, input, limits } = this;
     const around = countWrapperWords(
@@ -184,7 +183,7 @@ export class RespParser {
     return this.finishArray();
   }
 
-  /** Returns null if the length is known and within the limits. */
+  /** Reads the length of the next argument. Returns null if it is complete and within the limits. */
   private readBulkLength(): OversizedRequest | 'more' | 'again' | ProtocolError | null {
     const { input } = this;
     const from = input.at + this.cursor;
@@ -209,8 +208,8 @@ export class RespParser {
   }
 
   /**
-   * Skips the array from `cursor` on, where the length of an argument starts. @param excess see
-   * `ArraySkipper`
+   * Starts to skip the rest of an oversized request, from the length of its next argument on.
+   * @param excess the limit that it exceeds; null if the sum of all arguments is too large
    */
   private skipArray(excess: Excess | null): OversizedRequest | 'more' | 'again' | ProtocolError {
     const { input, offsets, argsLeft } = this;
@@ -252,12 +251,13 @@ export class RespParser {
     return { args, inline: false };
   }
 
-  /** Returns null for an empty line, which is ignored. */
+  /** Parses the next typed line. Returns null for an empty line, which is ignored. */
   private nextLine(): Request | OversizedRequest | 'more' | ProtocolError | null {
     const { input, limits } = this;
     const lineFeed = input.findLineFeed();
     const lineEnd = lineFeed < 0 ? input.end : lineFeed;
-    // A CR can be part of the line end, even if the line feed hasn't arrived.
+    // A trailing CR doesn't count towards the line's length, even if the line feed after it hasn't
+    // arrived yet.
     const end = lineEnd > input.at && input.bytes[lineEnd - 1] === CR ? lineEnd - 1 : lineEnd;
     if (end - input.at > limits.inlineBytesMax) return this.skipLine();
     if (lineFeed < 0) return 'more';
@@ -272,7 +272,8 @@ export class RespParser {
     return { args, inline: true };
   }
 
-  /** Returns at once, because the end of the line may never arrive. */
+  /** Starts to skip a typed line that is too long. The error is returned at once, because the end of the
+   *  line may never arrive. */
   private skipLine(): OversizedRequest | ProtocolError {
     const { input, limits } = this;
     const name = firstWord(input.slice(input.at, input.at + limits.inlineBytesMax));

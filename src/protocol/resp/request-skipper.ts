@@ -12,7 +12,7 @@ const SINGLE_QUOTE = 0x27;
 
 /** Redis's limit for one argument, 512 MiB. A client that announces more is refused at once. */
 export const BULK_BYTES_MAX = 512 * 1024 * 1024;
-/** No command has a longer name. */
+/** The most bytes of a command's name that are kept for the error. No command has a longer name. */
 const NAME_BYTES_MAX = 128;
 /** Skipping this many arguments takes about as long as running one command. */
 const ARGUMENTS_AT_ONCE = 16;
@@ -23,7 +23,7 @@ const ARGUMENTS_AT_ONCE = 16;
 export type Excess =
   | { readonly kind: 'argument'; readonly index: number; readonly bytes: number }
   | { readonly kind: 'arguments'; readonly count: number }
-  /** All arguments together. */
+  /** All arguments together are too large. */
   | { readonly kind: 'request'; readonly bytes: number }
   | { readonly kind: 'line' };
 
@@ -39,7 +39,7 @@ export interface OversizedRequest {
  * in order and keeps its connection. It checks the framing as strictly as the parser does.
  */
 export class ArraySkipper {
-  /** Null until the first argument has been read. */
+  /** The command's name; null until the first argument has been read. */
   private name: Uint8Array | null;
   private readonly excess: Excess | null;
   private argumentsLeft: number;
@@ -66,7 +66,8 @@ export class ArraySkipper {
     this.requestBytes = requestBytes;
   }
 
-  /** Returns 'more' if bytes are missing, and 'again' to end the turn. */
+  /** Skips the input that has arrived. Returns 'more' if bytes are missing, and 'again' to let the turn
+   *  end. */
   read(input: InputBuffer): OversizedRequest | 'more' | 'again' | ProtocolError {
     for (let skipped = 0; this.argumentsLeft > 0; skipped++) {
       if (skipped === ARGUMENTS_AT_ONCE) return 'again';
@@ -101,7 +102,7 @@ export class ArraySkipper {
     };
   }
 
-  /** Returns false if the name hasn't arrived. */
+  /** Reads the command's name. Returns false if it hasn't arrived yet. */
   private readName(input: InputBuffer): boolean {
     const { bytesLeft } = this;
     if (bytesLeft > NAME_BYTES_MAX) this.name = EMPTY_BYTES;
@@ -117,7 +118,7 @@ export class ArraySkipper {
  * next line may be the rest of a quoted text, so that is a protocol error, as in `splitInline`.
  */
 export class LineSkipper {
-  /** The open quote, or 0. */
+  /** The character of the quote that is open; 0 outside of quotes. */
   private quote = 0;
   /** Whether the previous character was a backslash that may escape this one. */
   private escaped = false;
@@ -125,7 +126,7 @@ export class LineSkipper {
   private closed = false;
   private unbalanced = false;
 
-  /** Returns null at the end of the line. */
+  /** Skips the input that has arrived. Returns null at the end of the line. */
   read(input: InputBuffer): 'more' | ProtocolError | null {
     const { bytes, end } = input;
     let at = input.at;

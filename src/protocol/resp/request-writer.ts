@@ -18,12 +18,12 @@ const ZERO = 0x30;
 export const sizeOfWords = (words: RequestWords): number =>
   words.reduce((sum, { length }) => sum + length, REQUEST_BYTES);
 
-/** One request as a RESP array of bulk strings, in bytes of its own. */
+/** Encodes one request as a RESP array of bulk strings, in a buffer of its own. */
 export function encodeRequest(words: RequestWords): Uint8Array {
   return written([words]).copy();
 }
 
-/** Several requests, one after another. Some may be encoded already. */
+/** Encodes several requests one after another. Those that are already encoded are copied. */
 export function encodeRequests(requests: readonly (RequestWords | Uint8Array)[]): Uint8Array {
   return written(requests).view();
 }

@@ -4,12 +4,11 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { SegmentRequest, SegmentRule, Storage } from '../../storage/storage.ts';
 import type { Turns } from '../turns.ts';
 
-/** How often the free space is measured. Others may use the same disk. */
+/** How often the free disk space is measured. It can change at any time, because other programs may use
+ *  the same disk. */
 const MEASURE_MS = 500;
-/**
- * The disk's size is the highest of this many samples, because a file that is being removed counts
- * neither as used nor as free.
- */
+/** The usable size of the disk is the highest of this many samples, because a file that is being removed
+ *  counts neither as used nor as free. */
 const SAMPLES = 3;
 /**
  * The disk must hold this multiple of a snapshot: two, because the old one stays until the new one is
@@ -26,7 +25,8 @@ const ESTIMATE_SHARE = 0.75;
 const MARGIN_SHARE = 0.25;
 /** Commands wait at most this long for a snapshot to free space. After that, the disk may be broken. */
 const WAIT_MS_MAX = 10_000;
-/** When no snapshot can shorten the log, this part of its last segment is kept for deletes. */
+/** When no snapshot can shorten the log, this fraction of its last segment is reserved for commands that
+ *  delete data. */
 const DELETES_SHARE = 0.5;
 /**
  * The usable bytes that a node reports when its log has room only for deletes. Older builds read it as
@@ -60,18 +60,19 @@ export class DiskRoom {
   private readonly machine: StateMachine;
   private readonly turns: Turns;
   private readonly segmentBytes: number;
-  /** How far the log in memory can be ahead of the one on the disk. */
+  /** The most bytes by which the log in memory can be ahead of the log on disk. */
   private readonly unstoredBytesMax: number;
   /** The free space at the last measurement; Infinity: unknown. */
   freeBytes = Number.POSITIVE_INFINITY;
-  /** When to measure again. */
+  /** When to measure the free disk space again. */
   nextDeadlineMs = 0;
   /**
    * How much of the disk the node can use. That includes its own files, because it can remove old
    * ones.
    */
   diskBytes = Number.POSITIVE_INFINITY;
-  /** The next segment waits for a snapshot, or for the removal of old files. */
+  /** Whether the next log segment is waiting for a snapshot or for the removal of old files to free
+   *  space. */
   private isFreeingSpace = false;
   /** Since when commands have waited for space to be freed; Infinity if they aren't waiting. */
   private waitingSinceMs = Number.POSITIVE_INFINITY;
@@ -79,7 +80,8 @@ export class DiskRoom {
   private nextSampleMs = 0;
   /** The snapshot being written; null: none is. */
   writing: { readonly index: Index; readonly writtenBytes: number } | null = null;
-  /** The last snapshot would not load, or had no room although it should have had. */
+  /** Whether the last snapshot failed: it didn't load when it was verified, or the disk unexpectedly had
+   *  no room for it. */
   snapshotFailed = false;
 
   constructor(storage: Storage, machine: StateMachine, turns: Turns, limits: Limits) {
@@ -91,7 +93,7 @@ export class DiskRoom {
     storage.segmentRule = (request) => this.judge(request);
   }
 
-  /** Space has been taken or freed, so it must be measured now. */
+  /** Requests a new measurement of the free space, because the node has just taken or freed some. */
   changed(): void {
     this.nextDeadlineMs = 0;
     this.turns.soon();
@@ -117,7 +119,8 @@ export class DiskRoom {
     return this.hasRoomOnlyForDeletes ? ROOM_FOR_DELETES : this.diskBytes;
   }
 
-  /** The log has almost all the space that it may take, and nothing will shorten it. */
+  /** Whether the log's remaining room must be kept for deletes: it has used almost all the space that it
+   *  may take, and no snapshot can shorten it. */
   private get hasRoomOnlyForDeletes(): boolean {
     const { nextSegmentBytes, segmentRoomBytes } = this.storage;
     if (nextSegmentBytes === 0 || segmentRoomBytes >= DELETES_SHARE * this.segmentBytes)
@@ -155,7 +158,7 @@ export class DiskRoom {
     return OVERSHOOT * this.allowedOn(diskBytes) >= this.machine.snapshotBytes;
   }
 
-  /** How long the snapshots of this node may become. */
+  /** The largest snapshot size for which this node's disk has room. */
   private get allowedBytes(): number {
     return this.allowedOn(this.diskBytes);
   }
@@ -172,7 +175,8 @@ export class DiskRoom {
     return Math.max(0, this.marginOn(diskBytes));
   }
 
-  /** Like `growthOn`, but negative if there is too much data already. */
+  /** By how many bytes the data may grow on a disk of this size; negative if there is too much data
+   *  already. */
   marginOn(diskBytes: number): number {
     return this.allowedOn(diskBytes) - this.machine.snapshotBytes;
   }
@@ -183,9 +187,9 @@ export class DiskRoom {
   }
 
   /**
-   * Whether a leader should let commands wait, because its log is about to be full, but will be compacted
-   * soon. If it kept appending, its log would be stuck, as if its disk was broken, and so would those of
-   * the others.
+   * Whether a leader should make commands wait, because its log is about to be full but will be compacted
+   * soon. If the leader kept appending, its log and those of the followers would stall as if their disks
+   * were broken.
    * @param bytes the size of the command, plus that of the uncommitted ones
    */
   mustWait(bytes: number, nowMs: number): boolean {
@@ -215,8 +219,9 @@ export class DiskRoom {
   }
 
   /**
-   * Whether the log may soon wait for a snapshot. A snapshot in turn waits until the log has stored its
-   * last entry. So the node must not apply entries before they are stored: they might not fit any more.
+   * Whether the log may soon have to wait for a snapshot to free space. Then the node must not apply
+   * entries before they are stored. A snapshot waits until its last entry is stored, so it would never
+   * finish if that entry no longer fit on the disk.
    */
   get mayWaitForSnapshot(): boolean {
     return this.storage.space === 'ok' && this.lacks(this.unstoredBytesMax);
@@ -230,7 +235,8 @@ export class DiskRoom {
   }
 
   /**
-   * Whether another snapshot fits besides one at this entry and the log after it.
+   * Whether the disk would still have room for another snapshot while it holds a snapshot at this entry
+   * and the log after it.
    * @param moreBytes additional space that the log takes until then
    */
   leavesRoom(index: Index, moreBytes = 0): boolean {
@@ -262,7 +268,8 @@ export class DiskRoom {
     return mayFit && this.isTight && this.wouldFree;
   }
 
-  /** Whether a snapshot now would free space: of the log, or of an older snapshot of more data. */
+  /** Whether a snapshot now would free space, either by covering log segments or by replacing a much
+   *  larger snapshot. */
   private get wouldFree(): boolean {
     const { machine, storage } = this;
     const { newest } = storage.snapshots;
@@ -271,10 +278,8 @@ export class DiskRoom {
     return storage.bytesBefore(machine.lastApplied) > 0 || shrunkBytes >= this.segmentBytes / 2;
   }
 
-  /**
-   * Whether the log may take another segment. It leaves room for a snapshot, unless it can't grow
-   * otherwise and no snapshot would help.
-   */
+  /** Decides whether the log may allocate another segment. The log must leave room for a snapshot, unless
+   *  it can't grow otherwise and no snapshot would help. */
   private judge({ freeBytes, missingBytes, isWaiting }: SegmentRequest): ReturnType<SegmentRule> {
     const { writing } = this;
     const isUnlimited = freeBytes === Number.POSITIVE_INFINITY;
@@ -282,13 +287,15 @@ export class DiskRoom {
     if (isUnlimited) return 'take';
     const sparesNext = writing === null || this.leavesRoom(writing.index, missingBytes);
     if (sparesNext && freeBytes >= missingBytes + this.reservedBytes) return 'take';
-    // A snapshot can begin as soon as this node has applied the first entry of the current segment.
+    // Completed segments count as space to be freed even if they aren't applied yet: a snapshot can begin
+    // as soon as this node has applied the first entry of the current segment.
     const hasMore = this.wouldFree || this.storage.bytesBefore(this.storage.lastIndex) > 0;
     const willFree = hasMore && this.maySnapshot(freeBytes);
-    // If the space is already free, waiting only helps if the removal of old files frees even more.
+    // If no snapshot will free space and the segment already fits, waiting only helps if the removal of
+    // old files frees even more.
     const wantedBytes = willFree ? missingBytes : Math.max(missingBytes, freeBytes + 1);
     if (writing !== null || willFree || this.isFreeing(wantedBytes)) {
-      // The space must be there before the current segment is full.
+      // Measure again at once, because the space must be freed before the current segment is full.
       this.changed();
       this.isFreeingSpace = true;
       return 'wait';
@@ -303,7 +310,7 @@ export class DiskRoom {
     return this.hasOldFiles || (Number.isFinite(expectedFreeBytes) && expectedFreeBytes >= bytes);
   }
 
-  /** Whether the newest snapshot has made files needless that are still there. */
+  /** Whether files still exist that the newest snapshot has made unnecessary. */
   private get hasOldFiles(): boolean {
     const { storage } = this;
     const { newest, hasOlder } = storage.snapshots;

@@ -42,9 +42,10 @@ export class GrowthLimit {
    * measurement. Most commands only subtract from it.
    */
   private spareBytes = 0;
-  /** The last applied entry at that measurement. Later entries may have added any amount of data. */
+  /** The last applied entry when the spare space was measured. Later entries may have added any amount of
+   *  data. */
   private measuredAt: Index = INDEX_ZERO;
-  /** When to measure again, even if nothing was applied. */
+  /** When to measure the members' spare space again, even if nothing was applied. */
   private measureMs = Number.NEGATIVE_INFINITY;
   /** The largest size that the data may reach, and until when this cached value is valid. */
   private ceilingBytes = 0;
@@ -73,7 +74,8 @@ export class GrowthLimit {
     return this.reports.get(member)?.diskBytes === 0;
   }
 
-  /** The members whose disks keep this leader from appending the record; empty: it may. */
+  /** The members whose lack of disk space keeps this leader from appending the record; empty if the
+   *  record may be appended. */
   lackSpaceFor(record: Uint8Array, nowMs: number): readonly NodeId[] {
     if (this.raft.status.role !== 'leader' || this.allows(record.length, nowMs)) return NONE;
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
@@ -82,9 +84,10 @@ export class GrowthLimit {
   }
 
   /**
-   * Whether the record must stay out of the log, because the room that is left there is needed for
-   * deletes. That is so as soon as one member has room only for deletes, if the data is too large for a
-   * majority of the disks. A member that filled its disk couldn't take the snapshot after the deletes.
+   * Whether the record must be refused because the log's remaining room is needed for deletes. That
+   * applies when the data is too large for a majority of the disks, and at least one member has room only
+   * for deletes. A member that filled its disk couldn't take the snapshot that frees space after the
+   * deletes.
    */
   sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
     if (this.raft.status.role !== 'leader') return false;
@@ -114,9 +117,9 @@ export class GrowthLimit {
   }
 
   /**
-   * How much of their disks a majority can use. An entry keeps its ceiling however late it is committed,
-   * so this needs an answer without a majority, too: then silent members count with their last report. A
-   * member that has made none counts like this node.
+   * The disk space that a majority of the members can use. An entry keeps the data limit that is derived
+   * from this however late it is committed, so a value is needed even while no majority answers. Silent
+   * members then count with their last report, or with this node's space if they have made none.
    */
   private likelyDiskBytes(nowMs: number): number {
     const { quorum } = this.raft.status;
@@ -142,7 +145,8 @@ export class GrowthLimit {
       this.spareBytes -= bytes;
       return true;
     }
-    // Without a reachable majority, nothing can be committed, but disk space isn't the cause.
+    // Refuse only if some voter reports too little space. If a majority is merely unreachable, nothing
+    // can be committed, but disk space isn't the cause.
     return this.shortMembers(bytes, nowMs).length === 0;
   }
 

@@ -6,9 +6,9 @@ import { commandIn } from '../../kv/commands/transaction.ts';
 const NO_DELETES: readonly Command['kind'][] = ['publish', 'outcome', 'eval', 'evalsha'];
 
 /**
- * Whether a command is worth the last room in the log: it adds no data, but deletes some, or lets it
+ * Whether a command may use the log's last free space: it adds no data, but deletes some or lets it
  * expire. Renewing a lock and changing a user or a setting count too, because they may be needed for
- * that.
+ * deleting.
  */
 export function mayShrink(command: Command): boolean {
   if (mayGrow(command)) return false;

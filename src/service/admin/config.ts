@@ -6,9 +6,11 @@ import { tooLong } from '../../protocol/errors.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
 import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
-/** CONFIG GET: the settings of Redis that DKVS has a value for, under Redis's names, because some
- *  tools read them first; the level of reads, and the limits of the node that apply at the cluster's
- *  feature level (base/limits.ts). */
+/**
+ * CONFIG GET. It returns the Redis settings that DKVS has a value for, under Redis's names, because some
+ * tools read them first. It also returns the read level, and the node's limits at the cluster's feature
+ * level (base/limits.ts).
+ */
 export const get: ConnectionHandler<'router'> = (_connection, services, args) => {
   const patterns: NamePattern[] = [];
   for (const arg of args.slice(2)) {
@@ -52,6 +54,6 @@ const outputLimits = (limits: Limits): string =>
   `normal ${limits.clientOutputBytesMax} 0 0 slave ${limits.peerOutputBytesMax} 0 0 ` +
   `pubsub ${limits.subscriberOutputBytesMax} 0 0`;
 
-/** keyBytesMax: key-bytes-max */
+/** Converts a name such as `keyBytesMax` to `key-bytes-max`. */
 const kebabCase = (name: string): string =>
   name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);

@@ -105,7 +105,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.identity = new Identity(clients.machine, clients.firstAdministrator);
     this.detour = new Detour(clients.view, id);
     this.output = new ClientOutput(stream, clients.stats);
-    // The connection may outlast an upgrade, so its parser admits what any level allows.
+    // The connection may outlast an upgrade, so its parser accepts the largest requests that any feature
+    // level allows.
     this.parser = new RespParser(requestLimits(clients.fullLimits));
     this.replies = new ReplyQueue(clients.limits);
     this.dispatcher = new Dispatcher(this, clients);

@@ -22,7 +22,7 @@ interface Kind {
 
 const SPLIT = 'Split the command';
 
-/** By the names of the limits in docs/reference/limits.md. */
+/** How the refusal for each limit is recognized, by the limit's name in docs/reference/limits.md. */
 const KINDS: Readonly<Record<string, Kind>> = {
   keyBytesMax: {
     text: /key is \d+ bytes; the limit is \d+/,
@@ -73,7 +73,8 @@ const KINDS: Readonly<Record<string, Kind>> = {
   },
 };
 
-/** A script may return a long error. A limit is named within this many characters. */
+/** Only this many characters of an error are searched for the name of a limit, because a script may
+ *  return a long error. */
 const SEARCHED_CHARS = 256;
 
 export class LimitNotices {
@@ -87,7 +88,8 @@ export class LimitNotices {
     this.log = log;
   }
 
-  /** Called with every reply. The errors of a transaction's commands are items of an array. */
+  /** Logs the reply if it is the first refusal for a limit. It looks into arrays too, which hold the
+   *  errors of a transaction's commands. */
   note(reply: Reply): void {
     if (reply.kind === 'error') this.noteError(reply.text);
     else if (reply.kind === 'array') {
