@@ -8,7 +8,7 @@ import type { NodeId } from '../base/ids.ts';
 import { Prng } from '../base/prng.ts';
 import type { Plan } from './plan.ts';
 
-/** This share of the runs starts with different builds, and upgrades them one by one. */
+/** The share of runs that start with different builds and upgrade the nodes one by one. */
 const MIXED_CHANCE = 0.4;
 /** The level of an imagined future build, which announces a higher level but behaves like this build. */
 const NEWEST_LEVEL: FeatureLevel = FEATURE_LEVEL + 1;
@@ -37,7 +37,7 @@ export class Builds {
     this.featureLevel = oldest + this.random.below(newest - oldest + 1);
   }
 
-  /** Perhaps switches to a newer build. Called before each start but the first. */
+  /** Randomly decides whether the server switches to a newer build. Called before each restart. */
   mayUpgrade(): void {
     const isUpgraded = this.isMixed && this.random.chance(UPGRADE_CHANCE);
     if (isUpgraded && this.featureLevel < NEWEST_LEVEL) this.featureLevel++;

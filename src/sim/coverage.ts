@@ -39,7 +39,7 @@ const MEMBER_EVENTS = [
   'removed machine started again',
 ] as const;
 
-/** What must happen at least once in a large set of runs. Otherwise the set proves too little. */
+/** The situations that must occur at least once in a large set of runs, or the set proves too little. */
 export const MUST_HAPPEN = [
   'kill',
   'power cut',
@@ -305,9 +305,8 @@ export class Coverage extends Observer {
     }
   }
 
-  /**
-   * §5.4.2: with the first entry of its own term, a leader also commits entries of earlier terms.
-   */
+  /** Counts a commit, and whether a leader commits entries of earlier terms with its first own one
+   *  (§5.4.2). */
   private commit(node: SimNode, commitIndex: number): void {
     const before = this.committed.get(node.id) ?? 0;
     this.committed.set(node.id, commitIndex);

@@ -26,13 +26,13 @@ import {
 import { pick } from './pick.ts';
 import type { Plan, RunSettings } from './plan.ts';
 
-/**
- * The share of runs that handle each turn as a separate event, so that other events may come before it.
- */
+/** The share of runs in which each turn of a node's event loop is a separate event of the simulation, so
+ *  that other events may come before it. */
 const SEPARATE_TURNS_CHANCE = 0.25;
 /** The share of runs that keep a dead process's ports open for longer than its connections. */
 const CLOSING_CHANCE = 0.25;
-/** The share of runs that limit a turn to so little work that most requests take several turns. */
+/** The share of runs that allow so little work per turn of the event loop that most requests take
+ *  several. */
 const SHORT_TURNS_CHANCE = 0.25;
 /** The share of runs whose followers forward commands to the leader. */
 const PROXY_CHANCE = 0.2;
@@ -53,8 +53,8 @@ const SPACE_SEED = -568 * 2 ** 32;
 const HIDDEN_SEED = -569 * 2 ** 32;
 const SLOW_SEED = -570 * 2 ** 32;
 
-/** Added to the seed, so that no other draws change. With this number, the seeds that tests name
- *  (test/sim/) have no new features, and keep their runs. */
+/** The offset from the run's seed for the draws about new features, so that no other draws change. It is
+ *  chosen so that the seeds that tests name (test/sim/) have no new features, and keep their runs. */
 const FEATURES_SEED = 7_867_407 * 2 ** 25;
 
 /**
@@ -62,7 +62,8 @@ const FEATURES_SEED = 7_867_407 * 2 ** 25;
  * turned off, and its own limits, delays and load, so that what is rare in one run is common in
  * another.
  *
- * To keep the runs of all seeds when something is added, draw it last or from a fork of its own.
+ * To keep the runs of all seeds when something is added, draw it last or from a separate random
+ * generator.
  */
 export function drawPlan(settings: RunSettings): Plan {
   const random = new Prng(settings.seed);
@@ -96,7 +97,7 @@ export function drawPlan(settings: RunSettings): Plan {
   series ??= nodes >= 3 ? drawSeries(own, ADDED_SERIES) : null;
   const space = new Prng(SPACE_SEED - settings.seed);
   series ??= nodes >= 3 ? drawSeries(space, [SPACE_SERIES]) : null;
-  // Without the new features, clusters have no reads without log entries.
+  // Reads without log entries came after the first release, so only runs with new features have them.
   const reads = hasFeatures ? drawReads(settings.seed) : null;
   if (reads !== null && nodes >= 3) series ??= drawSeries(new Prng(reads.seed), [READ_SERIES]);
   const hidden = new Prng(HIDDEN_SEED - settings.seed);

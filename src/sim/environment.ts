@@ -36,8 +36,7 @@ export function drawLimits(random: Prng): Limits {
     logWindowBytesMax: pick(random, [0, 512, 8 * KIB, 64 * KIB]),
     pendingRequestsMax: pick(random, [4, 64, 65_536, 65_536]),
     clientPipelineMax: pick(random, [1, 4, 1024]),
-    // A snapshot after 5 to about 100 entries, since a batch takes a sector at least; or none at
-    // all.
+    // A node takes a snapshot after 5 to about 100 entries (a batch takes at least a sector), or never.
     snapshotLogBytesMin: pick(random, [2 * KIB, 6 * KIB, 16 * KIB, 48 * KIB, 1024 * KIB]),
     historyBytesMax: 4 * KIB,
     snapshotLogFactor: pick(random, [0, 1]),
@@ -51,7 +50,7 @@ export function drawLimits(random: Prng): Limits {
     // With these sizes, reads of the log end anywhere: in a header, in a body, between two batches.
     readAheadBytes: pick(random, [0, 100, 700, 128 * KIB]),
     readBackBytesMax: pick(random, [KIB, 64 * KIB]),
-    // Nodes with the same data must never stop each other, whatever else happens.
+    // Nodes compare their data at various intervals. Equal data must never be reported as different.
     stateCheckMs: pick(random, [500, 5000, 60_000]),
   };
 }
@@ -77,8 +76,11 @@ export function drawTurnLimits(random: Prng): Partial<Limits> {
   };
 }
 
-/** @param isFast whether network and disks answer far within the shortest election timeout. Without
- *    that no leader can be required (§5.6), so the timeouts stay long. */
+/**
+ * Draws the Raft timeouts.
+ * @param isFast whether network and disks answer far within the shortest election timeout. If not, the
+ *   timeouts stay long, because a stable leader needs that margin (§5.6).
+ */
 export function drawTiming(random: Prng, isFast: boolean): RaftTiming {
   if (!isFast || random.chance(0.6)) return defaultTiming;
   const heartbeatMs = pick(random, [30, 50, 100]);

@@ -1,6 +1,6 @@
 /** How many events before a failure are reported. */
 const KEPT = 64;
-/** The hash takes the time of an event in microseconds, modulo this number. */
+/** Event times, in microseconds, are hashed modulo this number. */
 const AT_MAX = 0x7fffffff;
 
 /**
@@ -14,7 +14,7 @@ export class EventLog {
   private low = 0x811c9dc5 | 0;
   private high = 0x1b873593;
 
-  /** @param print gets each line at once; null: lines are only kept for a failure. */
+  /** @param print gets each line at once; with null, lines are only kept to report a failure. */
   constructor(print: ((line: string) => void) | null) {
     this.print = print;
   }
@@ -30,10 +30,11 @@ export class EventLog {
     return [...kept.slice(next), ...kept.slice(0, next)].map(format);
   }
 
-  /** Adds an event to the hash: a step of MurmurHash3 for each number, over two halves. */
+  /** Adds an event to the hash. Each number goes through one step of MurmurHash3 in both halves of the
+   *  hash. */
   add(atMs: number, kind: number, a: number, b: number, c: number): void {
     const us = Math.floor(atMs * 1000);
-    // Computing the remainder of a large number takes longer than everything else here.
+    // The modulo is skipped where possible, because it is the slowest operation in this function.
     const at = us < AT_MAX ? us : us % AT_MAX;
     let { low, high } = this;
     low = Math.imul(low ^ (kind * 31 + a), 0xcc9e2d51);
@@ -45,8 +46,9 @@ export class EventLog {
   }
 
   /**
+   * Records an event as a line for people.
    * @param who a node's name; two spaces if the event belongs to no node.
-   * @param what is kept, and formatted by `say` if the line is needed.
+   * @param what the event's data, which `say` formats only if the line is needed.
    */
   line<What>(atMs: number, who: string, what: What, say: (what: What) => string): void {
     const { kept, next } = this;

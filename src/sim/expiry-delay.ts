@@ -4,7 +4,7 @@ import type { SimServer } from './server.ts';
 
 /** How long an expired key may stay on a healthy cluster without load, besides the time of a commit. */
 const DELAY_MAX_MS = 100;
-/** A leader corrects its clock by at most 10 %. */
+/** The slowest rate of the log's clock: a leader slows it down by at most 10 % to correct it. */
 const SLOWEST_CORRECTION = 0.9;
 
 /** L13: on a healthy cluster without load, an expired key is removed within 100 ms. */

@@ -7,7 +7,7 @@ import { Recoverable } from './recoverable.ts';
 import type { SimServer } from './server.ts';
 import type { Course, World } from './world.ts';
 
-/** How late a call may end. Each call has its own timer, so it ends almost exactly at its deadline. */
+/** How late after its deadline a call may end. Each call has its own timer, so the margin is small. */
 const CALL_SLACK_MS = 1;
 const SAMPLE_MS = 250;
 /** How long a fault, such as a hanging disk, may last after the faults were stopped. */
@@ -16,8 +16,8 @@ const ELECTIONS = 10;
 const COMMIT_MS = 3000;
 const CONVERGE_MS = 8000;
 /**
- * A wait is extended while the cluster makes progress, but not beyond this time after the faults. State
- * checks add entries for ever, so even a cluster with a stuck member always seems to make progress.
+ * The longest wait after the faults, however much progress the cluster makes. The limit is needed because
+ * state checks add entries for ever, so even a cluster with a stuck member seems to make progress.
  */
 const PROGRESS_MAX_MS = 20 * 60_000;
 const QUIET_MS = 2000;
@@ -156,10 +156,8 @@ export class Liveness extends Observer {
     return operators === null ? servers.length : roster.membership.voters.length;
   }
 
-  /**
-   * L11, for a run whose damage has no limit. The cluster may still have all it needs. Nodes
-   * restart first, because most corruption is only found by a start.
-   */
+  /** Checks L11 in a run with unlimited damage, where the cluster may or may not still have all it needs.
+   *  Nodes restart first, because most corruption is only found by a start. */
   private *judgeRecovery(electMs: number): Course {
     const { scheduler } = this.world;
     yield scheduler.nowMs + electMs;
@@ -197,11 +195,11 @@ export class Liveness extends Observer {
   }
 
   /**
-   * L2. If the majority needs a member that is a thousand entries behind, it takes long until the
-   * next commit, because that member first needs an entry of the current term (§5.4.2). Until then,
-   * it must make progress: the core must hold more than ever of the log that the leader had when
-   * the faults stopped. That log is finite, so a cluster that stalls, repeats itself, or only
-   * appends fails. Nothing needs to be committed if no client asks for anything.
+   * Checks L2: the cluster commits again, if any client asks for anything. That can take long if the
+   * majority needs a member that is far behind, because it must first get an entry of the current term
+   * (§5.4.2). Until then, the connected majority must keep receiving more of the log that the leader had
+   * when the faults stopped. That log is finite, so a cluster that stalls, repeats itself, or only
+   * appends fails.
    */
   private *judgeCommits(): Course {
     const { scheduler, workload } = this.world;
@@ -210,7 +208,7 @@ export class Liveness extends Observer {
     const committed = before?.commitIndex ?? 0;
     const backlog = before?.log.lastIndex ?? 0;
     const isCommitting = () => (this.world.leader?.raftState?.commitIndex ?? 0) > committed;
-    // A leader in the core holds the whole log itself.
+    // If the leader belongs to the connected majority, its own copy of the log counts in full.
     const own = () => (this.core.some((one) => one === this.world.leader) ? backlog : 0);
     const held = () => this.knownMatches().reduce((sum, at) => sum + Math.min(at, backlog), own());
     for (let most = held(); !isCommitting(); most = held()) {
@@ -243,10 +241,8 @@ export class Liveness extends Observer {
     return known.map(({ matchIndex }) => matchIndex);
   }
 
-  /**
-   * A disk that hung when the faults stopped may still depose its leader (L10). Stability can only
-   * be judged after that.
-   */
+  /** Waits for disks that hung when the faults stopped. They may still depose a leader (L10), so
+   *  stability can only be checked afterwards. */
   private *awaitDisks(): Course {
     const { scheduler, servers } = this.world;
     const busyUntilMs = Math.max(...servers.map((server) => server.diskBusyUntilMs));
@@ -262,12 +258,10 @@ export class Liveness extends Observer {
     );
   }
 
-  /**
-   * L4: all nodes of the core catch up. With small windows and a slow disk, a node that is far behind
-   * takes long, but must make progress.
-   */
+  /** Checks L4: all nodes of the connected majority catch up. With small windows and a slow disk, a node
+   *  that is far behind takes long, but must make progress. */
   private *judgeConvergence(): Course {
-    // The leader may first have to find out what a follower already has.
+    // A growing matchIndex counts as progress, as the leader may first have to learn what a follower has.
     const reached = () => {
       const known = this.world.leader?.raftState?.peers ?? [];
       const matched = known.reduce((sum, { matchIndex }) => sum + matchIndex, 0);
@@ -282,8 +276,9 @@ export class Liveness extends Observer {
   }
 
   /**
-   * L3: the leader stays, whatever the nodes outside the core do. It even stays when a follower
-   * with an up-to-date log can send but not receive for a while, and so keeps asking for votes.
+   * Checks L3: the leader stays, whatever the nodes outside the connected majority do. It even stays when
+   * a follower with an up-to-date log can send but not receive for a while, and so keeps asking for
+   * votes.
    */
   private *judgeStability(): Course {
     const { network, servers } = this.world;
@@ -321,7 +316,7 @@ export class Liveness extends Observer {
     }
   }
 
-  /** A follower that the core doesn't need for its majority; null: it needs all of them. */
+  /** A follower without which the connected nodes are still a majority; null if there is none. */
   private dispensable(): SimServer | null {
     const { leader } = this.world;
     if (this.core.length - 1 <= this.voters / 2) return null;
@@ -334,7 +329,7 @@ export class Liveness extends Observer {
       throw new Violation(invariant, `${what}, although entries are committed; ${this.describe()}`);
     }
     const untilMs = scheduler.nowMs + mostMs;
-    // The condition isn't checked at each event, because it looks at all nodes.
+    // The condition is polled instead of checked at each event, because it has to look at all nodes.
     for (this.followMembers(); !done(); this.followMembers()) {
       if (scheduler.nowMs >= untilMs) {
         throw new Violation(invariant, `${what}, ${mostMs} ms later; ${this.describe()}`);
@@ -343,7 +338,7 @@ export class Liveness extends Observer {
     }
   }
 
-  /** The leader that all of the core follow; null: none. */
+  /** The leader that all nodes of the connected majority follow; null if there is none. */
   private leader(): SimServer | null {
     const { leader, servers } = this.world;
     if (leader === null) return null;

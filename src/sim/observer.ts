@@ -43,19 +43,17 @@ export interface SimNode {
    * own.
    */
   readonly host: string;
-  /** Counts the node's processes: 1 for the first one. 0: never started. */
+  /** The number of the node's current process: 1 for the first one, and 0 if it was never started. */
   readonly run: number;
   readonly isUp: boolean;
-  /**
-   * The node runs, and wasn't told to stop. A node that is stopping forwards reads instead of answering
-   * them.
-   */
+  /** Whether the node runs and wasn't told to stop. A node that is stopping forwards reads instead of
+   *  answering them. */
   readonly isServing: boolean;
-  /** The node has closed its connections, and at most waits for its disk before it exits. */
+  /** Whether the node has closed its connections, and at most waits for its disk before it exits. */
   readonly isClosed: boolean;
-  /** How fast its clock runs now: 1 is true time. */
+  /** How fast the node's clock runs now; 1 is the true speed. */
   readonly clockRate: number;
-  /** The time of day as its host shows it, in ms since 1970. It may be wrong by a day. */
+  /** The time of day on the node's host, in ms since 1970. It may be wrong by a day. */
   readonly wallMs: number;
   /** The feature level that the build of the current or last process supports. */
   readonly featureLevel: FeatureLevel;
@@ -73,19 +71,16 @@ export interface SimNode {
   readonly damage: SimDamage;
 }
 
-/**
- * How simulated faults have damaged a node's disk, beyond what a crash does. Reset only by the rule
- * in the judge of D3, and when both slots of the hard state are valid again.
- */
+/** How simulated faults have damaged a node's disk, beyond what a crash does. Damage to the log is
+ *  cleared by the judge of D3, and damage to the hard state once both of its slots are valid again. */
 export interface SimDamage {
   /** Synced bytes of the log were destroyed, perhaps acknowledged entries. */
   log: boolean;
-  /** One of the two slots of the hard state was destroyed; both only if `lost`. */
+  /** One of the two slots of the hard state was destroyed. Both are destroyed only if the directory is
+   *  lost. */
   hardState: boolean;
-  /**
-   * Its directory was emptied or replaced by an old copy, so it has forgotten its promises. It must
-   * never serve again under its name.
-   */
+  /** The node's directory was emptied or replaced by an old copy, so it has forgotten its promises. It
+   *  must never serve again under its name. */
   lost: boolean;
   /** A fault has flipped a bit of a value in the memory of the node's process. */
   memory: boolean;
@@ -94,7 +89,7 @@ export interface SimDamage {
 /** The whole world, as it is at the moment of each event. */
 export interface SimWorldView {
   readonly seed: number;
-  /** True time. The nodes' clocks drift from it. */
+  /** The true simulated time, from which the nodes' clocks drift. */
   readonly nowMs: number;
   /** All nodes, ordered by id: nodes[id - 1]. */
   readonly nodes: readonly SimNode[];
@@ -113,9 +108,9 @@ export type StopKind =
   | 'killed'
   /** A power cut: any part of the unsynced data is lost. */
   | 'power'
-  /** It ended itself or refused to start; `failure` has the reason. */
+  /** The process ended by itself or refused to start; `failure` has the reason. */
   | 'failed'
-  /** SIGTERM: it has transferred its leadership, finished its requests and closed. */
+  /** SIGTERM: the process has transferred its leadership, finished its requests and closed. */
   | 'stopped';
 
 /** A change of what a crash would certainly leave of a file. Files are identified by their inode;
@@ -131,13 +126,14 @@ export interface DurableChange {
    * The whole file after the change. It belongs to the disk, and is valid until the next change.
    */
   readonly file: Uint8Array;
-  /** `crash`: an unsynced write has survived, at least in part. `damage`: a simulated fault. */
+  /** What caused the change: a sync, a crash that an unsynced write survived at least in part, or a
+   *  fault. */
   readonly cause: 'sync' | 'crash' | 'damage';
 }
 
 /** One command of a client, even if it is sent several times. */
 export interface SimOperation {
-  /** Unique, and ascending in the order of invocation. */
+  /** The operation's id. Ids are unique, and ascend in the order of invocation. */
   readonly id: number;
   readonly client: number;
   /** The command's words as byte strings: ['SET', key, value]. */
@@ -146,7 +142,8 @@ export interface SimOperation {
   readonly invokedAtMs: number;
 }
 
-/** A read without a log entry, as the node that answers it sees it. Each has an object of its own. */
+/** A read without a log entry, as seen by the node that answers it. Judges tell reads apart by
+ *  identity. */
 export interface SimRead {
   /** The command in the form of the log. */
   readonly record: Uint8Array;
@@ -160,7 +157,7 @@ export interface SimStaleRead {
   /** The host of the node that answered. */
   readonly node: string;
   readonly sentAtMs: number;
-  /** The age of the state, as the node states it; null: it didn't. */
+  /** The age of the state according to the node; null if the node didn't report one. */
   readonly ageMs: number | null;
   /** One or more reads of a single key, which were answered together. */
   readonly seen: readonly { readonly args: readonly string[]; readonly reply: ReplyText }[];
@@ -197,7 +194,7 @@ export interface SimSubscription {
 }
 
 export interface SimScan {
-  /** When the first of the anchors was written. */
+  /** When the first of the keys that the scan must return was written. */
   readonly sinceMs: number;
   /** The keys that the scan returned, in the order of the replies. */
   readonly keys: readonly string[];
@@ -206,9 +203,9 @@ export interface SimScan {
 }
 
 export interface SimWait {
-  /** The last write on that connection. */
+  /** The last write that the connection sent before WAIT. */
   readonly args: readonly string[];
-  /** The node that replied: nodes[node]. */
+  /** The node that replied, as its position in `nodes`. */
   readonly node: number;
   /** How many other nodes have the write on disk, according to the reply. */
   readonly holders: number;
@@ -230,7 +227,7 @@ export interface SimLock {
   readonly token: number;
 }
 
-/** An operator changes the members. Each change has an object of its own. */
+/** A change of the members that an operator asks for. Judges tell changes apart by identity. */
 export interface SimMemberChange {
   /** The words after MEMBER. */
   readonly args: readonly string[];
@@ -246,7 +243,8 @@ export interface SimChanges {
   readonly changes: readonly Change[];
 }
 
-/** CHANGES can't return the changes since `from`, and names the revision to continue from. */
+/** The reply that CHANGES gives if the requested changes are gone. It names the revision to continue
+ *  from. */
 export interface SimChangesLost {
   readonly from: number;
   readonly begin: number;
@@ -281,10 +279,13 @@ export abstract class Observer {
   /** The node has opened its directory, and begins a new `run`. */
   started(_node: SimNode, _recovery: SimRecovery): void {}
 
-  /** @param failure only for `failed`. If the node refused to start, `started` was not called. */
+  /**
+   * The node's process has ended. If it refused to start, `started` was not called.
+   * @param failure the reason, only if it has `failed`
+   */
   stopped(_node: SimNode, _how: StopKind, _failure: Failure | null): void {}
 
-  /** The core has made a transition. */
+  /** The node's Raft core has made a transition. */
   traced(_node: SimNode, _event: TraceEvent): void {}
 
   /** The message leaves the node. Everything that it promises must already be durable. */
@@ -310,7 +311,7 @@ export abstract class Observer {
   /** The node's state machine has jumped to the state of a snapshot. */
   snapshotInstalled(_node: SimNode, _info: SnapshotInfo): void {}
 
-  /** What a crash would leave of a file has changed. */
+  /** The durable contents of a file, which a crash would leave, have changed. */
   durable(_node: SimNode, _change: DurableChange): void {}
 
   /** The durable names in the node's directory have changed.
@@ -369,10 +370,8 @@ export abstract class Observer {
   /** A simulated fault is about to destroy synced data. The new content follows as `durable`. */
   damaged(_node: SimNode, _report: SimDamageReport): void {}
 
-  /**
-   * The faults have stopped for good. The core is a majority of undamaged, connected nodes; the
-   * others may be down or isolated. Empty: too many nodes are damaged.
-   */
+  /** The faults have stopped for good. `core` is a majority of undamaged, connected nodes; the others may
+   *  be down or isolated. It is empty if too many nodes are damaged. */
   healed(_core: readonly SimNode[]): void {}
 
   /** The last event: all calls of clients have ended. */

@@ -7,9 +7,9 @@ const EVENTS = Object.getOwnPropertyNames(Observer.prototype).filter(
 ) as (keyof Observer)[];
 
 /**
- * Passes every event to several observers, in their order. An observer is called only for the
- * methods that it overrides. They are looked up once, because a call site that meets twenty classes
- * spends more time on the lookup than many judges need for the event.
+ * Passes every event to several observers, in their order. An observer is called only for the methods
+ * that it overrides. These methods are looked up once in advance, because looking them up among twenty
+ * classes at each event would cost more than many judges do.
  */
 export function observers(all: readonly Observer[]): Observer {
   const passing = EVENTS.map((event): [string, Tell] => {

@@ -24,7 +24,7 @@ type WithoutDefault =
 /**
  * Opens a real node on a simulated disk, network and clock, for the simulator, `dkvs/testing` and the
  * tests of whole nodes. By default it has no peer secret and logs nothing.
- * @param place where it listens
+ * @param place the address at which it listens
  * @param random the source of its ids and timeouts
  */
 export function openSimulatedNode(

@@ -10,15 +10,17 @@ import type { Turns } from './platform/process.ts';
 /** The options of a run. Everything else is drawn from the seed. */
 export interface RunSettings {
   readonly seed: number;
-  /** Simulated time with faults and load. The cluster's recovery comes on top. */
+  /** How long the run has faults and load, in simulated seconds. The cluster's recovery takes extra
+   *  time. */
   readonly seconds: number;
   /** The number of nodes; 0: drawn from the seed. */
   readonly nodes: number;
   /** The average rate of all clients together. */
   readonly operationsPerSecond: number;
-  /** The numbers of the planned faults that happen; null: all of them. */
+  /** The numbers of the planned faults that really happen; null for all of them. */
   readonly onlyFaults: readonly number[] | null;
-  /** `LIN`: only the clients' histories are judged; any other violation just ends the run. */
+  /** Which judges run. With `LIN`, only linearizability counts, and any other violation just ends the
+   *  run. */
   readonly judges: 'all' | 'LIN';
 }
 
@@ -40,23 +42,22 @@ export interface Plan {
   readonly pipe: PipeOptions;
   readonly diskDelay: DiskDelay;
   readonly turns: Turns;
-  /** By node: how fast its clock runs. */
+  /** How fast the clock of each node runs. */
   readonly clockRates: readonly number[];
   readonly workload: WorkloadPlan;
   /** How reads without log entries are used; null if all reads go through the log. */
   readonly reads: ReadPlan | null;
-  /**
-   * With `proxy`, every second client is an ordinary Redis client, whose commands are forwarded.
-   */
+  /** What followers do with commands. With `proxy` they forward them, and every second client is an
+   *  ordinary Redis client. */
   readonly follower: FollowerMode;
   /**
    * Whether clients use features added after the first release. Most builds then have them (builds.ts).
    */
   readonly hasFeatures: boolean;
-  /** Machines join, leave and are replaced (members/). */
+  /** Whether machines join, leave and are replaced (members/). */
   readonly changesMembers: boolean;
   readonly faults: readonly PlannedFault[];
-  /** The faults may destroy more than a cluster can survive. Then only safety is judged. */
+  /** Whether the faults may destroy more than a cluster can survive. Then only safety is checked. */
   readonly anythingGoes: boolean;
   /** When the faults stop. */
   readonly healAtMs: number;
@@ -67,7 +68,7 @@ export interface Plan {
 export interface PlannedFault {
   readonly number: number;
   readonly atMs: number;
-  /** A key of the tables in faults/kinds.ts. */
+  /** The kind of fault: a key of the tables in faults/kinds.ts. */
   readonly kind: string;
   readonly seed: number;
 }

@@ -18,7 +18,8 @@ const NO_LEADER = /CLUSTERDOWN (\S+) knows of no leader/;
  */
 export class Recoverable extends Observer {
   private readonly world: World;
-  /** From this time on, errors must tell clients why there is no leader. Infinity: not yet. */
+  /** From this time on, errors must tell clients why there is no leader; Infinity until that is
+   *  required. */
   private sinceMs = Number.POSITIVE_INFINITY;
   private answers: readonly string[] = [];
 
@@ -40,7 +41,7 @@ export class Recoverable extends Observer {
     return connected.length > servers.length / 2 ? connected : [];
   }
 
-  /** The suspects that this node is connected with. */
+  /** The suspects (nodes with a corrupt log) that this node is connected with. */
   suspectsBeside(server: SimServer): readonly SimServer[] {
     return this.world.servers.filter((other) => {
       const isSuspect = other.raftState?.isSuspect === true && !other.damage.lost;

@@ -3,7 +3,7 @@ import { Violation } from './observer.ts';
 /** Why a run has failed. A `crash` is an unexpected error, such as a failed assertion. */
 export interface RunFailure {
   readonly kind: 'correctness' | 'liveness' | 'crash';
-  /** The number in SPEC.md, such as "S1"; for a crash, the error's name. */
+  /** The broken invariant's number in SPEC.md, such as "S1"; for a crash, the error's name. */
   readonly invariant: string;
   readonly text: string;
   readonly stack: string;

@@ -57,7 +57,7 @@ export function runSeed(
   };
 }
 
-/** Another violation has ended the run. Judges the clients' histories up to that point. */
+/** Checks the clients' histories up to the point at which another violation ended the run. */
 function judgeSoFar(judges: readonly Observer[], log: TraceLog, world: World): RunFailure | null {
   try {
     for (const judge of judges) judge.ended();

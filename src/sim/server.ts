@@ -26,7 +26,7 @@ import { type ProcessHost, SimProcess } from './platform/process.ts';
 import type { Scheduled, Scheduler } from './platform/scheduler.ts';
 import { WallClock } from './platform/wall-clock.ts';
 
-/** What a server sees of the world. */
+/** The parts of the simulated world that a server can use. */
 export interface ServerWorld {
   readonly scheduler: Scheduler;
   readonly network: SimNetwork;
@@ -37,7 +37,7 @@ export interface ServerWorld {
   readonly servers: readonly SimServer[];
 }
 
-/** A replica has thrown an error, which is always a bug. */
+/** Wraps an error that a replica has thrown, which is always a bug. */
 export class ReplicaCrash extends Error {
   override readonly name = 'ReplicaCrash';
 
@@ -65,21 +65,22 @@ export class SimServer implements SimNode, ProcessHost {
   clock: SimClock | null = null;
   /** Why the last process ended itself or refused to start. */
   failure: Failure | null = null;
-  /** The server is never started again. */
+  /** Whether the server is gone for good, and is never started again. */
   abandoned = false;
-  /** The node was removed from the cluster, and knows it. */
+  /** Whether the node was removed from the cluster, and knows it. */
   hasLeft = false;
-  /** The configuration with which it joins a running cluster. Null: it is one of the first members. */
+  /** The configuration with which the node joins a running cluster; null if it is one of the first
+   *  members. */
   private joined: Uint8Array | null = null;
   readonly usualDiskDelay: DiskDelay;
   diskDelay: DiskDelay;
-  /** The disk has reported an error since the node's last start. */
+  /** Whether the disk has reported an error since the node's last start. */
   erred = false;
   /** The disk hangs: none of its operations ends before this time. */
   diskHangsUntilMs = 0;
   /** The disk's next operation doesn't end before this time; those after it may. */
   nextOperationUntilMs = 0;
-  /** When all operations that have begun will have ended. */
+  /** The time at which all disk operations that have begun will have ended. */
   diskBusyUntilMs = 0;
   clockRate: number;
   private readonly world: ServerWorld;
@@ -305,14 +306,12 @@ export class SimServer implements SimNode, ProcessHost {
     return this.joined !== null || (members.length === 1 && servers.length > 1);
   }
 
-  /**
-   * The members that an operator lists on the command line: those from when this machine was new, at
-   * their current addresses.
-   */
+  /** The members that an operator lists on this node's command line: those that the cluster had when the
+   *  machine was set up, at their current addresses. */
   private get knownMembers(): readonly Member[] {
     const { members, servers } = this.world;
     const first = this.joined === null ? members : decodeConfiguration(this.joined)!.members;
-    // The first start must be repeated with the same list.
+    // A node that hasn't finished its first start must be given the same list of members again.
     if (!isEstablished(this)) return first;
     return first.map((member) => ({ ...member, host: servers[member.id - 1]!.member.host }));
   }
@@ -326,7 +325,7 @@ export class SimServer implements SimNode, ProcessHost {
       coreStarted: (state) => {
         this.raftState = state;
       },
-      // A process that was killed during a call may still report something.
+      // Events are ignored if they come from a process that was killed in the middle of a call.
       sent: (message) => {
         if (this.process === process) observer.sent(this, message);
       },

@@ -50,7 +50,7 @@ class Shrinker {
     }
   }
 
-  /** Leaves out half of the faults, then quarters, down to single ones. */
+  /** Tries to leave out faults: half of them at a time, then quarters, down to single ones. */
   dropFaults(): void {
     let kept = drawPlan(this.best.settings).faults.map(({ number }) => number);
     if (this.try({ onlyFaults: [] })) return;
@@ -82,7 +82,10 @@ class Shrinker {
     return this.best.failure!;
   }
 
-  /** @returns whether the changed run breaks the same invariant. Then it is the new `best`. */
+  /**
+   * Runs with changed settings.
+   * @returns whether that breaks the same invariant; if so, it becomes `best`.
+   */
   private try(change: Partial<RunSettings>): boolean {
     if (this.runs >= RUNS_MAX) return false;
     this.runs++;

@@ -24,7 +24,7 @@ export class TraceLog extends Observer {
   private readonly log: EventLog;
   private world: SimWorldView | null = null;
 
-  /** @param print gets each line at once; null: lines are only kept for a failure. */
+  /** @param print gets each line at once; with null, lines are only kept to report a failure. */
   constructor(print: ((line: string) => void) | null) {
     super();
     this.log = new EventLog(print);
@@ -143,7 +143,8 @@ function sayApplied({ index, term }: Entry): string {
   return `applies ${index} of term ${term}`;
 }
 
-/** Uses only the length of the bytes, because their content is valid only during the event. */
+/** Formats a durable change. It uses only the length of the bytes, as they are valid only during the
+ *  event. */
 function sayDurable({ path, offset, bytes, cause }: DurableChange): string {
   return `${path}: ${bytes.length} bytes at ${offset} are durable (${cause})`;
 }

@@ -67,7 +67,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
   /** The operators who change the members; null in runs whose members stay the same. */
   readonly operators: FleetOperators | null;
   private readonly refusals = new Map<string, number>();
-  /** The faults have stopped. Processes that end are restarted at once. */
+  /** Whether the faults have stopped. Processes that end are then restarted at once. */
   private isHealing = false;
 
   constructor(plan: Plan, judges: readonly Observer[]) {
@@ -169,7 +169,8 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     server.startLater(this.isHealing ? 1 : drawnMs());
   }
 
-  /** A process has ended. A fault that kills a process also restarts it. */
+  /** Called when a process has ended. It is restarted, unless it was killed: the fault then does that
+   *  itself. */
   ended(server: SimServer, how: StopKind, failure: Failure | null): void {
     if (failure !== null) this.judgeFailure(server, failure);
     if (how === 'killed' || server.abandoned) return;
@@ -191,7 +192,8 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     const core = this.drawCore();
     // A node in its first start needs nearly all others (docs/internals/admission.md).
     const needAll = !core.every(isEstablished);
-    // With membership changes, all members stay connected, because a repaired one counts as sound again.
+    // In runs with membership changes, all members stay connected, because a repaired one is needed
+    // again.
     const isNeeded = ({ id }: SimServer) => this.operators !== null && this.roster.has(id);
     for (const server of servers) {
       const isCore = core.includes(server);
@@ -221,7 +223,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     this.observer.healed(core);
   }
 
-  /** Draws the core: a random majority of undamaged nodes. Empty if these are no majority. */
+  /** Draws the core: a random majority of undamaged nodes. Empty if too few nodes are undamaged. */
   private drawCore(): readonly SimServer[] {
     const core = this.damageLimit.undamaged().slice();
     if (this.operators !== null) return core.filter(({ id }) => this.roster.has(id));
@@ -236,7 +238,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     return this.members.map((member) => new SimServer(this, member));
   }
 
-  /** D2: a node may only fail because of a planned fault. */
+  /** Checks D2: a node may only fail because of a planned fault. */
   private judgeFailure(server: SimServer, { code, message }: Failure): void {
     const { damage } = server;
     if (code === 'removed' && !this.roster.has(server.id)) {
@@ -251,7 +253,8 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     const reasons: Readonly<Record<string, boolean>> = {
       disk: server.erred || damage.log,
       diverged: damage.memory,
-      // To truncate a corrupt log, a node first needs room for a copy of it.
+      // A limited disk excuses an I/O error, as a node needs room for a copy before it truncates a
+      // corrupt log.
       io: server.erred || server.disk.capacityBytes < Number.POSITIVE_INFINITY,
       rot: damage.log || server.erred,
       missing: damage.lost,

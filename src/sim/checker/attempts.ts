@@ -1,6 +1,7 @@
 import { NIL } from '../reference/store.ts';
 
-/** The log has BLMOVE as LMOVE, which is therefore judged in the same way. */
+/** The commands that a blocking pop leaves in the log. BLMOVE is stored as LMOVE, so both are checked
+ *  alike. */
 const ATTEMPTS: ReadonlySet<string> = new Set(['LMOVE', 'BLPOP', 'BRPOP']);
 
 /**

@@ -29,8 +29,9 @@ export class BitSet {
   }
 
   /**
-   * A text that is equal for two sets with the same limit exactly if they have the same members. It is
-   * short if the set is almost a run of numbers from 0 on, like the linearized operations of a history.
+   * A text that identifies the set: two sets with the same limit have the same text exactly if they have
+   * the same members. The text is short if the set is almost a run of numbers from 0 on, as the
+   * linearized operations of a history are.
    */
   fingerprint(): string {
     let text = `${this.low}:`;
@@ -41,7 +42,7 @@ export class BitSet {
     return text;
   }
 
-  /** The current contents, for a later `isSuperset`. */
+  /** A copy of the current contents, to be passed to `isSuperset` later. */
   copy(): Uint32Array {
     return this.words.slice(0, this.high);
   }

@@ -3,8 +3,8 @@ export interface Operation<I, O> {
   readonly client: string;
   readonly input: I;
   /**
-   * Null if the outcome is unknown: the operation may take effect at any time after it was invoked,
-   * or never. An operation that certainly took no effect isn't part of the history.
+   * The reply that the client got, or null if the outcome is unknown. The operation may then take effect
+   * at any time after it was invoked, or never. One that certainly had no effect isn't in the history.
    */
   readonly output: O | null;
   /** When the client sent the operation. All clients share one clock or one order of events. */
@@ -13,7 +13,7 @@ export interface Operation<I, O> {
   readonly returnedAt: number;
 }
 
-/** A statement about one key: it holds this value. */
+/** A statement that a certain key holds a certain value. */
 export interface Fact {
   readonly key: string;
   /** The key's value; null if the key doesn't exist. */
@@ -44,10 +44,8 @@ export interface Model<S, I, O> {
    */
   needs(input: I, output: O): readonly Fact[];
   holds(state: S, fact: Fact): boolean;
-  /**
-   * Whether the operation, which touches the fact's key, may make the fact true; with an output of
-   * null, whether it may with any output. Returning true is always correct.
-   */
+  /** Whether an operation on the fact's key may make the fact true. An output of null stands for any
+   *  output. Returning true is always correct. */
   mayEstablish(input: I, output: O | null, fact: Fact): boolean;
   /** A text that is equal for two states exactly if the states are equal. */
   fingerprint(state: S): string;

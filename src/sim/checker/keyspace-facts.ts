@@ -2,11 +2,12 @@ import { hasChanged, isRead } from '../reference/commands.ts';
 import { inCapitals, type ReplyText } from '../reference/store.ts';
 import type { Fact } from './history.ts';
 
-/** EXPIRED key: the key expires here if it has a deadline. The judge adds these operations. */
+/** The pseudo-operation `EXPIRED key`, at which a key with a TTL expires. The linearizability judge adds
+ *  it to the history. */
 export const EXPIRED = 'EXPIRED';
 
-/** FLUSHED key: FLUSHALL, for one key. The judge replaces it by these operations, so that the
- *  histories of different keys stay independent. */
+/** The pseudo-operation `FLUSHED key`: the effect of FLUSHALL on one key. The linearizability judge
+ *  splits FLUSHALL into these, so that the histories of different keys stay independent. */
 export const FLUSHED = 'FLUSHED';
 
 /**
@@ -20,7 +21,7 @@ export function factsSeen(words: readonly string[], reply: ReplyText): Fact[] {
     case 'GETDEL':
       return [fact(key, reply)];
     case 'MGET': {
-      // If a value contains a space, there are more items than keys.
+      // The reply is split at spaces, so a value with a space yields more items than there are keys.
       const items = reply.slice(1, -1).split(' ');
       const keys = words.slice(1);
       return items.length === keys.length ? keys.map((each, i) => fact(each, items[i]!)) : [];

@@ -17,7 +17,7 @@ interface Value {
   readonly text: string;
   /** The elements, if the value is a collection; null for a string. */
   readonly collection: Collection | null;
-  /** The key has a TTL. Clients can't know when exactly it expires. */
+  /** Whether the key has a TTL. Clients can't know when exactly it expires. */
   readonly isMortal: boolean;
 }
 
@@ -44,7 +44,7 @@ export const keyspace: Model<State, readonly string[], ReplyText> = {
       if (state.has(words[1]!)) store.delete(words[1]!);
       return store.state;
     }
-    // Clients don't know which scripts and commands the cluster has.
+    // The model accepts errors for unknown scripts and commands, as clients can't know which ones exist.
     if (output?.startsWith('-NOSCRIPT') || output?.startsWith(UNKNOWN_IN_SCRIPT)) return state;
     const [command, isGuarded] = withoutRevision(words);
     // The model has no revisions, so only the reply shows whether the IFREV condition held. With an
@@ -102,7 +102,7 @@ function visible(words: readonly string[], reply: ReplyText): ReplyText {
       return reply.startsWith(':-') ? reply : ':later';
     case 'EVAL':
     case 'EVALSHA':
-      // An error also says where the script failed. That part isn't compared.
+      // A script's error also says where the script failed. That part isn't compared.
       return reply.startsWith('-') ? reply.split(' ')[0]! : reply;
     default:
       return reply;

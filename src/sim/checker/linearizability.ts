@@ -14,14 +14,15 @@ export type Verdict<I, O> =
   | {
       readonly kind: 'unknown';
       readonly steps: number;
-      /** The parts whose search exceeded the limit, at least one. */
+      /** The parts of the history whose search exceeded the step limit; there is at least one. */
       readonly parts: readonly (readonly Operation<I, O>[])[];
     };
 
 export interface CheckLimits {
   /** Maximum number of model steps for each part of the history. */
   readonly stepsMax: number;
-  /** Maximum number of further steps, in total, to find the window. */
+  /** Maximum number of further steps, in total, for shrinking a violation to a few contradictory
+   *  operations. */
   readonly windowStepsMax: number;
 }
 

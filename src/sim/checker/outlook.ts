@@ -9,20 +9,20 @@ import type { Fact, Model, Operation } from './history.ts';
  */
 export class Outlook<S, I, O> {
   private readonly model: Model<S, I, O>;
-  /** Each distinct fact. The arrays below refer to facts by their position here. */
+  /** The distinct facts that operations need. The arrays below refer to facts by their position here. */
   private readonly facts: Fact[] = [];
-  /** By fact: how many remaining required operations need it. */
+  /** For each fact, how many of the remaining answered operations need it. */
   private readonly needed: number[] = [];
-  /** By fact: how many remaining operations may establish it. */
+  /** For each fact, how many of the remaining operations may make it true. */
   private readonly establishers: number[] = [];
-  /** By operation: the facts that it needs; empty for an optional one. */
+  /** For each operation, the facts that it needs; empty if its outcome is unknown. */
   private readonly needs: number[][];
-  /** By operation: the facts that it may establish. */
+  /** For each operation, the facts that it may make true. */
   private readonly establishes: number[][];
-  /** By operation: the facts about its keys, which are the only facts that it can make false. */
+  /** For each operation, the facts about its keys, which are the only facts that it can make false. */
   private readonly near: number[][];
 
-  /** @param operations the required ones, which have an output, and the optional ones. */
+  /** @param operations all operations: those with an output, and those with an unknown outcome. */
   constructor(operations: readonly Operation<I, O>[], model: Model<S, I, O>) {
     this.model = model;
     const byKey = new Map<string, Map<string | null, number>>();
@@ -54,7 +54,7 @@ export class Outlook<S, I, O> {
     for (const fact of this.establishes[operation]!) this.establishers[fact]!--;
   }
 
-  /** Undoes `take`. */
+  /** Returns an operation to the remaining ones, when the search backtracks. */
   putBack(operation: number): void {
     for (const fact of this.needs[operation]!) this.needed[fact]!++;
     for (const fact of this.establishes[operation]!) this.establishers[fact]!++;
@@ -65,7 +65,8 @@ export class Outlook<S, I, O> {
     return this.facts.some((_, fact) => this.isLost(fact, state));
   }
 
-  /** A faster `isHopeless`, for a search that wasn't hopeless before this operation led to this state. */
+  /** Whether this operation has led the search into a dead end. It is faster than `isHopeless`, because
+   *  it assumes that the previous state wasn't one. */
   hasBecomeHopeless(operation: number, state: S): boolean {
     return this.near[operation]!.some((fact) => this.isLost(fact, state));
   }

@@ -7,13 +7,12 @@ export type Answer = 'linearizable' | 'not linearizable' | 'unknown';
 
 /** An operation that the search has appended to the order. */
 interface Frame<S> {
-  /**
-   * Which operation was chosen: a call in the linked list or, from `firstOptional` on, an optional one.
-   */
+  /** The chosen operation: its call's node in the linked list or, from `firstOptional` on, an operation
+   *  with an unknown outcome. */
   readonly choice: number;
   /** The state before the operation. */
   readonly state: S;
-  /** The choice was forced, so backtracking needn't try another operation in its place. */
+  /** Whether the choice was forced, so that backtracking needn't try another operation in its place. */
   readonly forced: boolean;
 }
 
@@ -43,32 +42,34 @@ export class Search<S, I, O> {
   /** Number of model steps so far. */
   steps = 0;
   private readonly model: Model<S, I, O>;
-  /** Operations with an output, by invocation. All of them must be part of the order. */
+  /** The operations with an output, in the order of invocation. A valid order must contain all of
+   *  them. */
   private readonly required: readonly Operation<I, O>[];
-  /** Operations of unknown outcome, by invocation. */
+  /** The operations with an unknown outcome, in the order of invocation. A valid order may leave them
+   *  out. */
   private readonly optional: readonly Operation<I, O>[];
-  /** By position in `optional`: the previous operation with the same input, or NONE. */
+  /** For each optional operation, the position of the previous one with the same input, or NONE. */
   private readonly previousTwin: readonly number[];
-  /** By position in `required`: whether it changes nothing. */
+  /** For each required operation, whether it leaves the state unchanged. */
   private readonly isNeutral: readonly boolean[];
-  // The linked list. Node 2i is the call of required[i], 2i + 1 its return; `head` precedes all.
+  // The linked list of calls and returns. Node 2i is the call of required[i], and 2i + 1 is its return.
+  // `head` precedes all nodes.
   private readonly next: Int32Array;
   private readonly previous: Int32Array;
   private readonly head: number;
 
   private state: S;
-  /** Required operations that aren't in the order yet. */
+  /** The number of required operations that aren't in the order yet. */
   private left: number;
   private readonly linearized: BitSet;
   private readonly used: BitSet;
   private readonly outlook: Outlook<S, I, O>;
   private readonly stack: Frame<S>[] = [];
-  /** By linearized operations and state: the sets of optional operations used so far. */
+  /** The memo of the search. For each set of linearized operations and resulting state, it holds the sets
+   *  of optional operations with which that was reached. */
   private readonly tried = new Map<string, Uint32Array[]>();
-  /**
-   * Where to continue looking for the next choice at this level: a node of the list, and after the
-   * first return the position in `optional`.
-   */
+  /** Where the search continues to look for its next choice at this depth: a node of the linked list or,
+   *  once the first return is reached, a position in `optional`. */
   private cursor: number;
   private cursorOptional = 0;
   /** The state after the choice that `nextChoice` has found. */
@@ -131,7 +132,8 @@ export class Search<S, I, O> {
     }
   }
 
-  /** The next untried operation that may follow here, or NONE. The state after it is in `after`. */
+  /** Finds the next untried operation that may follow in the order, or NONE. It stores the resulting
+   *  state in `after`. */
   private nextChoice(): number {
     for (let node = this.cursor; node !== NONE; node = this.next[node]!) {
       if (!isCall(node)) {
@@ -162,10 +164,8 @@ export class Search<S, I, O> {
     return NONE;
   }
 
-  /**
-   * Whether the previous choice was an optional operation whose effect this one overwrites
-   * completely.
-   */
+  /** Whether this operation completely overwrites the effect of an optional operation chosen just before
+   *  it, which makes that choice useless. */
   private isOverwritten(operation: Operation<I, O>, after: S): boolean {
     const last = this.stack[this.stack.length - 1];
     if (last === undefined || last.choice < this.firstOptional) return false;
@@ -224,7 +224,8 @@ export class Search<S, I, O> {
     return false;
   }
 
-  /** Whether neither this configuration nor one that could do more has been tried. */
+  /** Whether the current search state is worth exploring: it wasn't reached before, not even with fewer
+   *  optional operations used. */
   private isNew(): boolean {
     const key = `${this.linearized.fingerprint()}|${this.model.fingerprint(this.state)}`;
     const before = this.tried.get(key);
@@ -260,7 +261,7 @@ export class Search<S, I, O> {
     if (after !== NONE) this.previous[after] = node;
   }
 
-  /** The operation's number in the outlook, where the required ones come first. */
+  /** Converts a choice to the operation's number in `Outlook`, which lists required operations first. */
   private operationOf(choice: number): number {
     const { firstOptional, required } = this;
     return choice >= firstOptional ? required.length + choice - firstOptional : choice >>> 1;

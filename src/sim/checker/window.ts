@@ -16,7 +16,8 @@ export function smallestWindow<S, I, O>(
   return shrinking.weaken(shrinking.prefix(history)).filter(({ output }) => output !== null);
 }
 
-/** Each attempt to make the window smaller may use this share of all steps. */
+/** The share of the step budget that one attempt to shrink the set of contradictory operations may
+ *  use. */
 const SHARE = 1 / 20;
 
 class Shrinking<S, I, O> {
@@ -30,10 +31,8 @@ class Shrinking<S, I, O> {
     this.stepsLeft = stepsMax;
   }
 
-  /**
-   * The history up to the first return that nothing explains. Every prefix of a linearizable
-   * history is linearizable, so a binary search finds it.
-   */
+  /** Finds the shortest prefix of the history that isn't linearizable. A binary search works, because
+   *  every prefix of a linearizable history is linearizable. */
   prefix(history: readonly Operation<I, O>[]): readonly Operation<I, O>[] {
     const returns = history.map(({ returnedAt }) => returnedAt).filter(Number.isFinite);
     returns.sort((a, b) => a - b);
@@ -48,10 +47,8 @@ class Shrinking<S, I, O> {
     return this.isContradictory(shortest) ? shortest : history;
   }
 
-  /**
-   * Makes the outcome of as many operations as possible unknown: first of one half at a time, then
-   * of ever smaller groups.
-   */
+  /** Marks the outcomes of as many operations as possible as unknown while the contradiction remains. It
+   *  tries halves of the history first, then ever smaller groups. */
   weaken(history: readonly Operation<I, O>[]): readonly Operation<I, O>[] {
     let current = history;
     for (let size = history.length >>> 1; size >= 1; size >>>= 1) {
@@ -73,7 +70,7 @@ class Shrinking<S, I, O> {
   }
 }
 
-/** What was known about the history at this time. */
+/** The history as it was known at a given time: later replies count as unknown outcomes. */
 function knownAt<I, O>(history: readonly Operation<I, O>[], time: number): Operation<I, O>[] {
   return history
     .filter(({ invokedAt }) => invokedAt <= time)

@@ -29,7 +29,7 @@ export function isLinearization<S, I, O>(
 /** One entry of a log. */
 export interface LogEntry<I> {
   readonly input: I;
-  /** When it was applied, on the clock of the history. Never decreases along the log. */
+  /** When the entry was applied, on the clock of the history. It never decreases along the log. */
   readonly appliedAt: number;
 }
 

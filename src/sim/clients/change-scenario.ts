@@ -16,7 +16,7 @@ export function* followChanges(operator: Operator): ClientScenario {
   const prefix = pick(random, ['', 'r', 's', '{account.']);
   const count = pick(random, ['1', '5', '100']);
   let node = random.below(nodes.length);
-  // Simulated nodes keep a short history of changes, so revision 1 is rarely still available.
+  // Only a few clients start at revision 1, because simulated nodes keep a short history of changes.
   let from = random.chance(0.1) ? '1' : 'NOW';
   for (let i = 0; i < REPLIES; i++) {
     const options = ['COUNT', count, 'BLOCK', `${from === 'NOW' ? 1 : BLOCK_MS}`];

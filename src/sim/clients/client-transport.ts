@@ -10,7 +10,7 @@ import type {
   StreamHandlers,
 } from '../../platform/network.ts';
 
-/** `-REDIRECT` begins with these bytes, and no other error does. */
+/** The first bytes of `-REDIRECT`, which no other error begins with. */
 const DASH = 0x2d;
 const LETTER_R = 0x52;
 

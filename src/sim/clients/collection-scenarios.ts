@@ -12,7 +12,7 @@ import { run } from './script-scenarios.ts';
 const LIFE_MS = 5000;
 const COMMANDS = 6;
 const ELEMENTS = ['1', '2', '30', '-4', 'a', 'b', 'c', 'd', 'e', 'f'] as const;
-/** Some collections have long elements, and so become large (kv/collections/stored.ts). */
+/** The length of the long elements that make some collections large (kv/collections/stored.ts). */
 const LONG_BYTES = 140;
 /** The largest transaction that is sent, because log entries have a size limit (environment.ts). */
 const TRANSACTION_BYTES_MAX = 600;
@@ -40,7 +40,7 @@ class Drawer {
     this.random = random;
     this.type = type;
     this.period = Math.floor(nowMs / LIFE_MS);
-    // All clients decide this alike, so that a collection has only long elements or only short ones.
+    // The element length depends only on the time, so all clients agree on it for a collection.
     this.isLong = this.period % 2 === 0;
   }
 
@@ -154,7 +154,8 @@ function* useAnyType(operator: Operator): ClientScenario {
   );
 }
 
-/** A script moves jobs from one type to the others. When it fails, nothing may have changed. */
+/** Runs a script that moves jobs from a list to other types of collections. If the script fails, it must
+ *  leave no change behind. */
 function* takeJobs(operator: Operator): ClientScenario {
   const keys = ['list', 'hash', 'zset', 'set'].map((type) => new Drawer(operator, type).key());
   yield* operator.call(['RPUSH', keys[0]!, ...new Drawer(operator, 'list').some()]);

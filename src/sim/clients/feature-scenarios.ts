@@ -35,14 +35,15 @@ export const FEATURE_SCENARIOS: readonly ((operator: Operator) => ClientScenario
   shareJobs,
 ];
 
-/** As `dkvs lock`: takes a lock, reads its fencing token, renews it, and releases it or forgets to. */
+/** Acts like `dkvs lock`: takes a lock, reads its fencing token, renews it, and may forget to release
+ *  it. */
 function* lock(operator: Operator): ClientScenario {
   const { random } = operator;
   const name = `lock.${random.below(LOCKS)}`;
   const holder = operator.uniqueName('holder');
   const lifeMs = pick(random, ['200', '1000', '3000']);
   const taken = yield* operator.call(['SET', name, holder, 'NX', 'GET', 'PX', lifeMs]);
-  // Only nil means that the lock was taken. If it wasn't free, the reply names its holder.
+  // A nil reply means that this client got the lock. Otherwise the reply names the current holder.
   if (outcomeText(taken) !== NIL) return;
   if (!(yield* reportLock(operator, name, holder))) return;
   if (random.chance(0.3)) return;

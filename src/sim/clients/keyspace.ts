@@ -74,12 +74,12 @@ export class Keyspace {
     return isLong ? unique.padEnd(LONG_VALUE_BYTES, '.') : unique;
   }
 
-  /** The value that a client last read or wrote. Undefined: none, or the key was deleted. */
+  /** The value that a client last read or wrote; undefined if there is none, or the key was deleted. */
   lastSeen(key: string): string | undefined {
     return this.seen.get(key);
   }
 
-  /** The revision in which a client last read the key; 0: none has. */
+  /** The key's revision when a client last read it; 0 if none has. */
   lastRevision(key: string): number {
     return this.revisions.get(key) ?? 0;
   }

@@ -21,10 +21,8 @@ export function* reportLock(
   return true;
 }
 
-/**
- * The keys of the accounts. They change with time, so that the history of each is short. All are in one
- * hash slot, so they share the revision of the last removal.
- */
+/** The keys of the current accounts. They change with time, to keep the history of each key short. All
+ *  are in one hash slot, so missing ones report the same revision: that of the slot's last removal. */
 export function accountsOf(operator: Operator): readonly string[] {
   const period = Math.floor(operator.nowMs / ACCOUNT_LIFE_MS);
   return Array.from({ length: ACCOUNTS }, (_, at) => `{account.${period}}.${at}`);

@@ -4,7 +4,7 @@ import type { Keyspace } from './keyspace.ts';
 
 /** One kind of operation that clients send. */
 interface OperationRow {
-  /** How often it is drawn, compared with the others. */
+  /** How often the operation is drawn, relative to the other operations. */
   readonly weight: number;
   /**
    * Every run uses this operation at its full weight. Without this flag, a fifth of the runs leave the
@@ -13,13 +13,17 @@ interface OperationRow {
   readonly isAlwaysOn?: true;
   /** The operation is sent only in runs that use features added after the first release (plan.ts). */
   readonly isNew?: true;
-  /** @param id the operation's number, which makes written values unique. */
+  /**
+   * Draws the words of a command.
+   * @param id the operation's number, which makes written values unique.
+   */
   readonly args: (keys: Keyspace, random: Prng, id: number) => readonly string[];
 }
 
 /**
- * What clients do. To test another command, add a row at the end: then the plans of all seeds keep
- * their other draws. Commands that need several replies in a row are scenarios (client-scenarios.ts).
+ * The operations that clients send. To test another command, add a row at the end, so that the other
+ * random draws of each seed stay the same. Commands that depend on earlier replies are scenarios
+ * (client-scenarios.ts).
  */
 export const OPERATIONS = {
   set: {
@@ -82,7 +86,7 @@ export const OPERATIONS = {
   timeToLive: {
     weight: 1,
     isNew: true,
-    // At feature level 1, the log has TTL instead of PTTL.
+    // TTL is sent instead of PTTL, because at feature level 1 the log can store only TTL.
     args: (keys) => ['TTL', keys.anyOrCounter()],
   },
   getAndExpire: {
@@ -134,7 +138,11 @@ export interface WorkloadPlan {
   readonly waiters: number;
 }
 
-/** @param features a random generator of its own if the run has new features; null if not. */
+/**
+ * Draws the load of a run.
+ * @param features a separate random generator if the run uses features added after the first release;
+ *   otherwise null.
+ */
 export function drawWorkload(
   random: Prng,
   operationsPerSecond: number,

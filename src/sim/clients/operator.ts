@@ -37,7 +37,7 @@ export interface OperatorWorld {
   invoke(args: readonly string[], deadlineMs: number): SimOperation;
 }
 
-/** Ends a scenario that can't continue: a node is down, or there is no leader. */
+/** Thrown to end a scenario that can't continue, because a node is down or there is no leader. */
 class GaveUp extends Error {
   override readonly name = 'GaveUp';
 }
@@ -49,7 +49,7 @@ export interface Command {
   readonly withinMs: number;
   /** The user who sends the command; undefined for `default`. */
   readonly login?: Login | undefined;
-  /** The command is sent over a second connection, as if by another client. */
+  /** Whether the command is sent over a second connection, as if by another client. */
   readonly isElsewhere?: boolean;
 }
 
@@ -68,8 +68,8 @@ export class Operator {
   private readonly connections: Map<string, RedisConnection> = new Map();
   /** The node that was the leader when it last replied. */
   leader = 0;
-  /** Counts the connections opened so far, except those for `isElsewhere`. A new connection has no
-   *  watched keys. */
+  /** The number of connections opened so far, apart from those for `isElsewhere`. A scenario uses it to
+   *  notice a reconnect, which loses the watched keys. */
   connected = 0;
   private written = 0;
   private isStopped = false;
@@ -193,7 +193,7 @@ export class Operator {
         return reply;
       }
       if (kind === 'unknown') isCertain = false;
-      // The cluster may not know yet where its leader has moved.
+      // A redirect is sometimes ignored, because it may name an address from which the leader has moved.
       this.lookElsewhere(reply.kind === 'error' && this.random.chance(0.9) ? reply.text : '');
       yield { pauseMs: INSISTING_PAUSE_MS };
     }

@@ -2,10 +2,12 @@ import { Prng } from '../../base/prng.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import { pick } from '../pick.ts';
 
-/** The share of the runs with new features that have reads without log entries: 40 % of all runs. */
+/** The share of runs that have reads without log entries, among those that use features added after the
+ *  first release. That is 40 % of all runs. */
 const CHANCE = 0.67;
 
-/** Added to the seed, so that the runs without such reads stay as they were. */
+/** The offset from the run's seed for the read plan's own random generator, so other draws don't
+ *  change. */
 const READS_SEED = 1_000_211;
 
 /** How a run uses reads that need no log entry (levels `index` and `stale`). */
@@ -16,10 +18,8 @@ export interface ReadPlan {
   readonly nodeLevel: Exclude<ReadLevel, 'stale'>;
   /** The probability that a reader asks for level `stale`. */
   readonly staleChance: number;
-  /**
-   * All nodes run a build that can answer reads without log entries. With mixed builds, many clusters
-   * never reach that feature level.
-   */
+  /** Whether all nodes run a build that can answer reads without log entries. With mixed builds, many
+   *  clusters never reach that feature level. */
   readonly hasEqualBuilds: boolean;
   /** The seed for all further random choices that only these runs make. */
   readonly seed: number;

@@ -16,7 +16,7 @@ import { type Answer, RedisConnection } from './redis-connection.ts';
 
 const REPLY_MS = 2000;
 const PAUSE_MAX_MS = 150;
-/** The first client number of readers. */
+/** Readers are numbered from this client number on. */
 export const READERS = 300;
 
 export interface ReaderWorld {
@@ -52,10 +52,8 @@ interface OwnKey {
   value: ReplyText;
 }
 
-/**
- * A client that reads without log entries, from leaders and followers alike. Sometimes it sends a read
- * and a write at once, of a key of its own, and tells the judges which value it had to see.
- */
+/** A client that reads without log entries, from leaders and followers alike. Sometimes it pipelines a
+ *  read and a write of a key that only it uses, and checks that the read sees the right value. */
 export class Reader {
   private readonly world: ReaderWorld;
   private link: Link | null = null;
@@ -210,7 +208,8 @@ export class Reader {
   private readStale(link: Link): void {
     const { clock, observer } = this.world;
     const args = this.drawRead();
-    // GETREV can't be checked, because the reference machine keeps no revisions of earlier states.
+    // GET replaces GETREV, which can't be checked: the reference machine keeps no revisions of earlier
+    // states.
     const command = args[0] === 'GETREV' ? ['GET', args[1]!] : args;
     const sentAtMs = clock.now();
     this.ask(link, command, (answer) => {

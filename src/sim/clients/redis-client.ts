@@ -28,14 +28,14 @@ export class RedisClient {
     this.onReply = onReply;
   }
 
-  /** @param done called exactly once, later. */
+  /** Sends a command. @param done called exactly once with the outcome, but never before this returns. */
   submit(args: readonly string[], deadlineMs: number, done: (outcome: Outcome) => void): void {
     const connection = this.connected();
     const timer = this.clock.timer(this.clock.now() + deadlineMs, () => connection.close());
     connection.ask(args, (answer) => {
       timer.cancel();
-      // Deferred, because a lost connection answers while it is still closing, and `done` may send the
-      // next command at once.
+      // The callback is deferred, because a lost connection reports its outcome while it is still
+      // closing, and the callback may send the next command at once.
       this.clock.soon(() => done(this.outcomeOf(answer)));
     });
   }
@@ -72,7 +72,7 @@ export class RedisClient {
   }
 }
 
-/** Which node `MOVED 1234 n2:7001` names. */
+/** The position of the node that an error like `MOVED 1234 n2:7001` names. */
 export function placeOf(nodes: readonly Address[], moved: string): number {
   const address = moved.slice(moved.lastIndexOf(' ') + 1);
   return Math.max(

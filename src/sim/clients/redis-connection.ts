@@ -21,7 +21,7 @@ interface Question extends PipelinedCommand {
  * follower answers MOVED or forwards its commands.
  */
 export class RedisConnection extends CommandConnection<Question> {
-  /** @param login null: the connection doesn't log in, and acts as the user `default` */
+  /** @param login the user and password; with null, the connection acts as the user `default` */
   constructor(network: Network, clock: Clock, address: Address, login: Login | null = null) {
     super(network, clock, address, () => (login === null ? [] : [loginRequest(login)]));
   }

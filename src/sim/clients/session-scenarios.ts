@@ -12,16 +12,14 @@ const COUNT = 4;
 /** How many times a client sends the same command at most, while it gets no reply. */
 const ATTEMPTS_MAX = 8;
 
-/**
- * Counts to four in a session. It repeats each command until it has a reply, and sometimes
- * afterwards, as a client does that has lost the reply.
- */
+/** Increments a counter four times in a session. It retries each command until it has a reply, and
+ *  sometimes once more, like a client that has lost the reply. */
 export function* countOnce(operator: Operator): ClientScenario {
   const { nowMs: sinceMs, observer, random } = operator;
   const session = respText(yield* operator.local('ONCE', 'OPEN')).slice(1);
   const counter = operator.uniqueName('once');
   const isCollection = random.chance(0.3);
-  // Both commands return how many times they have been applied.
+  // The reply to either RPUSH or HINCRBY shows how many times the command has been applied.
   const counting =
     isCollection && random.chance(0.5) ? ['RPUSH', counter, 'x'] : ['HINCRBY', counter, 'n', '1'];
   for (let sequence = 1; sequence <= COUNT; sequence++) {
@@ -35,11 +33,11 @@ export function* countOnce(operator: Operator): ClientScenario {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const outcome = yield* operator.call([...once, ...command]);
       const reply = outcomeText(outcome);
-      // The session has expired, or the cluster has too many sessions.
+      // The scenario ends if the session has expired, or if the cluster has too many sessions.
       if (reply.startsWith('-NOSESSION') || reply.startsWith('-ONCEFULL')) return;
-      // The cluster's feature level is still too low for collections.
+      // The scenario ends if the cluster's feature level is still too low for collections.
       if (isCollection && reply.startsWith('-ERR ')) return;
-      // An earlier attempt was refused, because the disks were full.
+      // The scenario ends if an earlier attempt was refused because the disks were full.
       if (reply.startsWith('-CANCELLED') && replies.length === 0) return;
       if (reply !== '') replies.push(reply);
       if (replies.length > 0 && random.chance(0.7)) break;

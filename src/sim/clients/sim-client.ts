@@ -11,7 +11,7 @@ import { SimClientTransport } from './client-transport.ts';
 import type { ReadPlan } from './read-plan.ts';
 import { RedisClient } from './redis-client.ts';
 
-/** What clients see of the world. */
+/** The parts of the simulated world that clients can use. */
 export interface ClientWorld {
   readonly seed: number;
   readonly scheduler: Scheduler;
@@ -39,7 +39,7 @@ export class SimClient {
   /** The transport of the client library; null for an ordinary Redis client. */
   readonly transport: SimClientTransport | null = null;
   isBusy = false;
-  /** The client sends nothing more, but may still wait for a reply. */
+  /** Whether the client has stopped sending commands. It may still wait for a reply. */
   isRetired = false;
   /** Counts the replies that came from a follower. */
   forwarded = 0;
@@ -53,7 +53,7 @@ export class SimClient {
     const random = scheduler.random.fork();
     const attached = network.attach(this.host, process);
     const clock = new SimClock(scheduler, process);
-    // Each client starts with another node.
+    // Clients start with different nodes, so that all nodes get requests.
     const first = number % world.nodes.length;
     const nodes = [...world.nodes.slice(first), ...world.nodes.slice(0, first)];
     if (world.follower === 'proxy' && number % 2 === 0) {

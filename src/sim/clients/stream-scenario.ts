@@ -29,7 +29,8 @@ export function* shareJobs(operator: Operator): ClientScenario {
     const replies: string[] = [];
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const reply = outcomeText(yield* operator.call([...once, ...command]));
-      // The session has expired, the cluster can't have streams yet, or its disks were full.
+      // The scenario ends if the session has expired, streams aren't available yet, or the disks were
+      // full.
       if (/^-(?:NOSESSION|ONCEFULL|ERR|CANCELLED)/.test(reply)) return;
       if (reply !== '') replies.push(reply);
       if (replies.length > 0 && random.chance(0.7)) break;

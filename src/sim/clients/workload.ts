@@ -21,18 +21,16 @@ const CLIENTS_MAX = 64;
 const OPERATOR = 0;
 /** The longest time between two scenarios of the operator. */
 const OPERATOR_PAUSE_MS = 6000;
-/** The first client number of applications. */
+/** Application clients are numbered from this client number on. */
 const APPLICATIONS = 100;
-/** The first client number of pub/sub listeners. */
+/** Pub/sub listeners are numbered from this client number on. */
 const LISTENERS = 400;
-/** The first client number of clients that use collections. */
+/** Clients that use collections are numbered from this client number on. */
 const COLLECTORS = 500;
-/** The first client number of clients that use blocking pops. */
+/** Clients that use blocking pops are numbered from this client number on. */
 const WAITERS = 600;
-/**
- * The longest pause between scenarios is this times the number of applications, so the total load is
- * fixed.
- */
+/** An application pauses between scenarios for at most this time multiplied by the number of
+ *  applications. So their total load doesn't depend on their number. */
 const APPLICATION_PAUSE_MS = 200;
 
 /**

@@ -3,7 +3,8 @@ import type { CoreCluster } from './core-cluster.ts';
 import type { CoreNode } from './core-node.ts';
 
 const ROUNDS_MAX = 100;
-/** Messages in flight may still depose the current leader, so the first rounds decide nothing. */
+/** How many rounds run before convergence counts, because messages in flight may still depose the
+ *  leader. */
 const ROUNDS_MIN = 11;
 const ROUND_MS = 50;
 

@@ -133,10 +133,8 @@ export class CoreCluster {
     for (const witness of this.witnesses) witness.rotted?.(node, again);
   }
 
-  /**
-   * Corrupts the newest snapshot, or all of them. If the log reaches back to the previous one, the
-   * node uses that; otherwise it has nothing left to start from.
-   */
+  /** Corrupts a node's newest snapshot, or all of them. The node falls back on the previous snapshot if
+   *  its log reaches back that far; otherwise it has nothing left to start from. */
   rotSnapshots(id: number, all: boolean): void {
     const { image } = this.node(id);
     const left = all ? [] : image.snapshots.slice(0, -1);
@@ -205,7 +203,7 @@ export class CoreCluster {
     }
   }
 
-  /** Completes the `count` oldest disk requests and tells the core once, for the last of them. */
+  /** Completes the `count` oldest disk requests, and reports only the last of them to the Raft core. */
   persist(id: number, count = Number.POSITIVE_INFINITY): void {
     const node = this.node(id);
     const done = node.persists.splice(0, count);

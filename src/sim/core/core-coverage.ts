@@ -13,7 +13,7 @@ interface Sending {
   readonly end: number;
 }
 
-/** Situations that a set of runs must include. Without them its success proves little. */
+/** The situations that a set of runs must include. Without them, passing the runs proves little. */
 export const CORE_MUST_HAPPEN = [
   'message delivered',
   'message dropped',
@@ -204,7 +204,8 @@ export class CoreCoverage implements Partial<Witness> {
     else if (event.kind === 'role') this.role(event.role, event.reason);
   }
 
-  /** §5.4.2: a leader commits entries of earlier terms together with its own first entry. */
+  /** Counts a commit, and whether a leader commits entries of earlier terms with its first own one
+   *  (§5.4.2). */
   private commit(node: CoreNode, commitIndex: number): void {
     this.count('commit');
     const before = this.committed.get(node) ?? 0;

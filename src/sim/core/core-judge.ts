@@ -17,12 +17,12 @@ import type { Witness } from './witness.ts';
 
 interface Committed {
   readonly term: Term;
-  /** The term of the leader that committed it. */
+  /** The term of the leader that committed the entry. */
   readonly inTerm: Term;
   /** The sets of voters that had to agree. The commit needed a majority of each set. */
   readonly voters: readonly (readonly NodeId[])[];
-  /** A hash of all entries up to this one, which is the state of a machine that has applied them. NaN if
-   *  the judge missed an append. */
+  /** A hash of all entries up to this one, which equals the state of a machine that has applied them. NaN
+   *  if the judge missed an append. */
   readonly hash: number;
 }
 
@@ -37,16 +37,14 @@ type Judged = Pick<
  * Invariants within one core are checked by `raft/invariants.ts` after each of its turns.
  */
 export class CoreJudge implements Judged {
-  /** What was committed first at each index; ledger[0] is index 1. */
+  /** The ledger: for each index, the entry that was committed there first. ledger[0] is index 1. */
   readonly ledger: Committed[] = [];
   private readonly cluster: CoreCluster;
   private readonly leaders = new Map<Term, NodeId>();
   /** By node and term: the candidate that the node has voted for. */
   private readonly grants = new Map<string, NodeId>();
-  /**
-   * By index and term: the entry's content and the previous entry's term. If these always agree,
-   * whole prefixes do, by induction.
-   */
+  /** For each index and term, the entry's content and the previous entry's term. If all logs agree on
+   *  these, they agree on whole prefixes, by induction. */
   private readonly entries = new Map<string, string>();
   /** By index and term: the entry's record. */
   private readonly records = new Map<string, Uint8Array>();
@@ -260,9 +258,9 @@ export class CoreJudge implements Judged {
   }
 
   /**
-   * The nodes that have this entry on disk. A suspect counts with its log before the corruption, not with
-   * its current one. So its new acknowledgements prove nothing, and once it is reinstated it must have
-   * everything that it had.
+   * The nodes that have this entry on disk. A suspect (a node whose log was corrupt) counts with the log
+   * that it had before the corruption. So its new acknowledgements prove nothing, and once it is
+   * reinstated it must have everything that it had.
    */
   private durableCopies(at: number, term: Term): ReadonlySet<NodeId> {
     const holders = this.cluster.nodes.filter(({ image, logBeforeCorruption }) => {
@@ -281,8 +279,8 @@ export class CoreJudge implements Judged {
     must(abstains, 'D3', () => `${node.name} is a suspect, but sends ${kind}`);
     const hasNotBegun = kind === 'PreVote' || (kind === 'PreVoteResponse' && message.voteGranted);
     if (!hasNotBegun) this.judgeTerm(node, message);
-    // A promise of an earlier term may leave after the node has entered a later one. It no longer
-    // binds the node.
+    // A vote of an earlier term may be sent after the node has entered a later one. It is no longer
+    // binding.
     const binding = term === hardState.currentTerm;
     if (kind === 'RequestVote') this.judgeVote(node, term, node.id, binding);
     if (kind === 'RequestVoteResponse' && message.voteGranted) {
@@ -295,7 +293,7 @@ export class CoreJudge implements Judged {
     }
   }
 
-  /** D4: the piece is part of the snapshot that the message names. */
+  /** Checks D4: a piece that is sent really is part of the snapshot that the message names. */
   private judgePiece({ name }: CoreNode, { snapshot, offset, bytes }: InstallSnapshot): void {
     const file = this.cluster.snapshots.fileOf(snapshot).bytes;
     const isTrue = bytes.every((byte, i) => byte === file[offset + i]);
@@ -343,7 +341,7 @@ export class CoreJudge implements Judged {
   }
 }
 
-/** Whether the nodes are a majority of each set. */
+/** Whether the nodes form a majority in each of these sets of voters. */
 const areMajorities = (nodes: ReadonlySet<NodeId>, sets: readonly (readonly NodeId[])[]): boolean =>
   sets.every((set) => set.filter((id) => nodes.has(id)).length >= majorityOf(set.length));
 

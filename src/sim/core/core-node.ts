@@ -42,7 +42,7 @@ export interface Incoming {
 /** One node: a core, and a host that does only what the test tells it to. */
 export class CoreNode {
   readonly id: NodeId;
-  /** Null while the process is down. */
+  /** The node's Raft core; null while the process is down. */
   raft: Raft | null = null;
   incarnation: Incarnation = incarnation(0);
   /** The highest feature level that the node's build supports. */

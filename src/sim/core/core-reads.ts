@@ -5,7 +5,7 @@ import type { CoreCluster } from './core-cluster.ts';
 import type { CoreNode } from './core-node.ts';
 import type { Witness } from './witness.ts';
 
-/** This share of the runs has reads without log entries. */
+/** The share of runs that have reads without log entries. */
 const CHANCE = 0.5;
 /** The time limit for a read: enough for a node to learn its leader, and for a round of heartbeats. */
 const ANSWER_MS = 1000;
@@ -17,9 +17,9 @@ interface PendingRead {
 }
 
 /**
- * Begins reads that need no log entry, and judges R2: the index that the core gives for one covers
- * everything that was committed when the read began. No single node knows that. The reads have their own
- * random numbers, so the other runs stay the same.
+ * Starts reads that need no log entry, and checks R2: the read index that a core returns covers
+ * everything that was committed anywhere when the read began. The reads have their own random generator,
+ * so runs without them stay the same.
  */
 export class CoreReads implements Pick<Witness, 'started' | 'crashing' | 'stepped'> {
   readonly weight: number;

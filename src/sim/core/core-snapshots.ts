@@ -145,7 +145,7 @@ export class CoreSnapshots {
     this.cluster.act(id, (raft) => raft.snapshotRead(read, bytes));
   }
 
-  /** The host processes the oldest piece that has arrived. */
+  /** Lets the node process the oldest snapshot piece that has arrived. */
   takeChunk(id: number): void {
     const node = this.cluster.node(id);
     const chunk = node.chunks.shift();

@@ -94,9 +94,10 @@ function restartAfter(image: DurableImage, snapshot: SnapshotInfo): void {
 }
 
 /**
- * What a node does at its start, before the core starts. A snapshot that the node takes itself is
- * published only once the log is durable up to it. So if the log lacks the newest snapshot's last
- * entry, a crash has interrupted an installation (or the log is corrupt), which is completed here.
+ * Recovers the disk image when a node starts. If the log lacks the newest snapshot's last entry, a crash
+ * has interrupted the snapshot's installation (or the log is corrupt), and the installation is completed
+ * here. A node's own snapshots never cause this: they are published only once the log is durable up to
+ * them.
  */
 export function recover(image: DurableImage): void {
   const newest = image.snapshots.at(-1);

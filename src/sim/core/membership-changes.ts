@@ -13,7 +13,7 @@ import { ConfigurationHistory, type Membership } from '../../raft/membership.ts'
 import type { CoreCluster } from './core-cluster.ts';
 import type { CoreNode } from './core-node.ts';
 
-/** This share of the runs changes the members. */
+/** The share of runs that change the members. */
 const CHANCE = 0.4;
 
 const memberOf = (id: NodeId): Member => ({
@@ -83,8 +83,8 @@ export class MembershipChanges {
     return joint({ ...now, members: sorted([...now.members, ...others.map(memberOf)]) }, ids);
   }
 
-  /** Whether enough voters are left to repair a log if this node becomes a suspect too, by the
-   *  configuration of any node. */
+  /** Whether this node's log may be corrupted too: enough intact voters must remain to repair it, under
+   *  every configuration that any node has. */
   mayLose(cluster: CoreCluster, node: CoreNode): boolean {
     const { nodes, snapshots } = cluster;
     const isLost = (id: NodeId) => id === node.id || nodes[id - 1]!.image.hardState.suspect;

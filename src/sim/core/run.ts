@@ -2,7 +2,7 @@ import { EventLog } from '../event-log.ts';
 import { failureOf, type RunFailure } from '../run-failure.ts';
 import { Torture } from './torture.ts';
 
-/** The seed determines everything else. */
+/** The settings of a run of consensus cores. Everything else is drawn from the seed. */
 export interface CoreRunSettings {
   readonly seed: number;
 }
@@ -11,7 +11,7 @@ export interface CoreRunResult {
   readonly settings: CoreRunSettings;
   readonly nodes: number;
   readonly failure: RunFailure | null;
-  /** The same for the same seed and code, on every host. */
+  /** A hash of all events. It is the same for the same seed and code, on every host. */
   readonly hash: string;
   readonly simulatedMs: number;
   /** Steps taken before the faults stopped. */
@@ -20,7 +20,7 @@ export interface CoreRunResult {
   readonly coverage: readonly (readonly [what: string, times: number])[];
 }
 
-/** Enough for several elections, and few enough that a failed run can still be read. */
+/** The number of steps in a run: enough for several elections, and few enough to read a failed run. */
 const STEPS = 2000;
 
 /**

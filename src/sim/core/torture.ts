@@ -15,8 +15,8 @@ import { applyPersist, renameSnapshot } from './durable-image.ts';
 import { MembershipChanges } from './membership-changes.ts';
 import { type Action, drawWeights, type Weights } from './weights.ts';
 
-/** The stage of a crash in the middle of a snapshot's installation: the file has its final name, but the
- *  log is still the old one. */
+/** The stage of installing a snapshot at which the file has its final name, but the log is still the old
+ *  one. A crash can stop the installation there. */
 const RENAMED = 2;
 /** How many of the latest snapshot pieces are kept, so that they can be delivered again much later. */
 const PIECES_MAX = 4;
@@ -25,7 +25,7 @@ const PIECES_MAX = 4;
 export class Torture {
   readonly cluster: CoreCluster;
   readonly coverage = new CoreCoverage();
-  /** Entries that leaders were asked to append. */
+  /** The number of entries that leaders were asked to append. */
   proposals = 0;
   /** The last successful acknowledgement of each node. */
   private readonly acknowledged = new Map<CoreNode, Message>();
@@ -38,7 +38,7 @@ export class Torture {
   private readonly total: number;
   /** Whether messages are taken from any position in the queue, or in order, as with TCP. */
   private readonly reorders: boolean;
-  /** Entries that a node applies between two snapshots. */
+  /** How many entries a node applies between two snapshots. */
   private readonly snapshotEvery: number;
   /** Maximum number of entries proposed at once. */
   private readonly burst: number;
@@ -192,7 +192,8 @@ export class Torture {
     if (this.random.chance(resets ? 0.5 : 0.08)) this.crash(node);
   }
 
-  /** The other nodes continue without this one until they have compacted away entries that it needs. */
+  /** Lets the other nodes continue without this one, until they have compacted away entries that it
+   *  needs. */
   private absence(node: CoreNode): void {
     const { cluster, random } = this;
     cluster.snapshots.areSlow = true;
@@ -238,7 +239,7 @@ export class Torture {
     this.snapshots(node);
   }
 
-  /** All nodes except one apply entries, take snapshots and compact their logs. */
+  /** Lets all nodes except one apply entries, take snapshots and compact their logs. */
   private snapshots(but: CoreNode): void {
     for (const node of this.cluster.nodes) {
       if (node === but || node.raft === null) continue;
@@ -248,10 +249,8 @@ export class Torture {
     }
   }
 
-  /**
-   * All nodes work for a while and few messages are lost, so that long operations are in progress
-   * when the next fault comes.
-   */
+  /** Lets all nodes work for a while with few lost messages, so that long operations are in progress when
+   *  the next fault comes. */
   private calm(): void {
     const { cluster, random } = this;
     // Reads of snapshots may stall for the whole time.

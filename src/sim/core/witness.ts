@@ -7,7 +7,7 @@ import type { CoreNode } from './core-node.ts';
 /** Why a message never arrives: dropped at random, its link is cut, or the receiver is down. */
 export type Loss = 'dropped' | 'cut' | 'down';
 
-/** How far a core's log reached. */
+/** The end of a core's log. */
 export interface LogEnd {
   readonly lastIndex: Index;
   readonly commitIndex: Index;
@@ -19,6 +19,7 @@ export interface Witness {
   /** The node is about to crash. Its memory is still there. */
   crashing(node: CoreNode): void;
   /**
+   * The node has crashed.
    * @param requests the number of disk requests that weren't durable.
    * @param kept the number of those that the disk has completed nevertheless.
    */
@@ -35,13 +36,13 @@ export interface Witness {
   traced(node: CoreNode, event: TraceEvent): void;
   /** The node's durable image has changed. */
   durable(node: CoreNode): void;
-  /** The disk has returned this many entries; 0: the read failed. */
+  /** The disk has returned this many log entries; 0 means that the read failed. */
   read(node: CoreNode, entries: number): void;
   /** The node's state machine has applied an entry or installed a snapshot. */
   applied(node: CoreNode): void;
   /** The node has published a snapshot that it has taken itself. */
   snapshotTaken(node: CoreNode, snapshot: SnapshotInfo): void;
-  /** The node has durably compacted its log. Its core doesn't know yet. */
+  /** The node has durably compacted its log, but hasn't told its Raft core yet. */
   compacted(node: CoreNode): void;
   /** The node has read a piece of a snapshot; `found` is false if the read failed. */
   snapshotRead(node: CoreNode, found: boolean): void;

@@ -140,8 +140,8 @@ export const DAMAGE_FAULTS = {
     world.later(1000 + COPY_AGE_MAX_MS * random.float(), () => {
       const then = stateIn((name) => copy.get(name) ?? null)?.incarnation ?? 0;
       const now = durableState(server)?.incarnation ?? 0;
-      // After this node is removed, no member that knows it may be left. An old copy from a time when it
-      // was the only voter would then lead a cluster of its own, and no other node would stop it.
+      // Only nodes that stay members get an old copy. After a removal, no member that knows the node may
+      // be left, and a copy from a time when it was the only voter could lead a cluster of its own.
       if (!world.roster.isStaying(server.id)) return;
       if (then === 0 || then === now || !isKnownToAll(world, server)) return;
       if (mayForget(world, server)) replaceDirectory(world, server, 'restored', copy);

@@ -28,10 +28,8 @@ export class DamageLimit {
     return true;
   }
 
-  /**
-   * Like `claim`, for a directory that is emptied or replaced by an old copy. The node can't notice that
-   * alone, so a majority with intact directories must always be left.
-   */
+  /** Like `claim`, but for emptying a directory or replacing it with an old copy. A node can't notice
+   *  that by itself, so a majority with intact directories must always be left. */
   claimForgetting(server: SimServer): boolean {
     if (!this.mayDamage(server)) return false;
     this.damaged.add(server.id);
@@ -55,9 +53,9 @@ export class DamageLimit {
   }
 
   /**
-   * Stops counting repaired nodes as damaged. A slot is repaired by the next write of the hard state:
-   * after it, either slot alone is enough. A log is repaired once the judge of D3 finds nothing missing,
-   * and the node durably trusts it.
+   * Stops counting repaired nodes as damaged. A corrupt hard-state slot is repaired by the next write of
+   * the hard state. A log is repaired once the judge of D3 finds nothing missing, and the node has
+   * durably stopped being a suspect.
    */
   private releaseRepaired(): void {
     for (const server of this.servers) {

@@ -21,7 +21,7 @@ const SECTOR_BYTES = 512;
 /** How much of the log's end counts as recent: about a second of writes under load. */
 const RECENT_BYTES = 8 * 1024;
 
-/** Bytes to be replaced on a disk. The judges hear of it before it happens. */
+/** A range of bytes to overwrite on a disk. The judges are told before it happens. */
 export interface Damage extends SimDamageReport {
   readonly bytes: Uint8Array;
 }
@@ -80,9 +80,9 @@ export function corruptSlot(server: SimServer, random: Prng): Damage | null {
 }
 
 /**
- * A sector of a batch never reached the disk although its sync succeeded, so the old zeros are
- * still there. It never hits the last batch: that would look like a log that ends earlier, and a
- * node can't notice that alone (docs/internals/storage.md).
+ * Simulates a lost write: a sector of a batch still holds its old zeros although the sync succeeded. The
+ * last batch is spared, because that would look like a shorter log, which a node can't notice by itself
+ * (docs/internals/storage.md).
  */
 export function lostWrite(server: SimServer, random: Prng): Damage | null {
   const place = beforeLastBatch(server, random);
@@ -90,7 +90,7 @@ export function lostWrite(server: SimServer, random: Prng): Damage | null {
   return { what: 'lost-write', ...place, bytes: new Uint8Array(SECTOR_BYTES) };
 }
 
-/** The disk wrote a sector to the place of another one. */
+/** Simulates a misdirected write: the disk wrote one sector to the place of another. */
 export function misdirectedWrite(server: SimServer, random: Prng): Damage | null {
   const place = beforeLastBatch(server, random);
   if (place === null) return null;
@@ -101,10 +101,8 @@ export function misdirectedWrite(server: SimServer, random: Prng): Damage | null
   return { what: 'misdirected-write', ...place, bytes };
 }
 
-/**
- * `corruptLog` or `misdirectedWrite` in the recent part of the log, which a slow follower needs. It
- * never hits the last batch.
- */
+/** Applies `corruptLog` or `misdirectedWrite` to the recent part of the log, which a slow follower needs.
+ *  The last batch is spared. */
 export function corruptRecent(server: SimServer, random: Prng): Damage | null {
   const segment = segmentsOf(server).at(-1);
   if (segment === undefined) return null;
@@ -135,10 +133,8 @@ function segmentsOf(server: SimServer): readonly Segment[] {
   });
 }
 
-/**
- * This is a separate function for speed: V8 discards the optimized code of a loop in a closure together
- * with the closure.
- */
+/** Finds the end of a file's data, before its trailing zeros. It is a top-level function for speed: V8
+ *  discards the optimized code of a loop in a closure together with the closure. */
 function endOf(bytes: Uint8Array): number {
   let end = bytes.length;
   while (end > SECTOR_BYTES && bytes[end - 1] === 0) end--;

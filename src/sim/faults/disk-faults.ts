@@ -12,7 +12,7 @@ const HANG_MAX_MS = 5000;
 const FULL_MAX_MS = 8000;
 const ERRORS_MAX_MS = 3000;
 
-/** For a while, some of these operations fail. */
+/** Makes some of the given kinds of disk operations fail for a while. */
 function failSome(
   world: FaultWorld,
   random: Prng,
@@ -33,7 +33,7 @@ function failSome(
       }
       return 'EIO';
     },
-    // The kernel copies a write page by page, so the missing part begins with a sector.
+    // The kernel copies a write page by page, so a failed write stops at a sector boundary.
     partOf: (length: number) => own.below(Math.floor(length / SECTOR_BYTES) + 1) * SECTOR_BYTES,
   };
   server.disk.faults = faults;

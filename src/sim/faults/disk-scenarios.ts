@@ -15,13 +15,14 @@ import {
   SCENARIO_MAX_MS,
 } from './scenario-steps.ts';
 
-// Scenarios around disks: corruption, torn writes and hangs where they matter.
+// Fault scenarios that cause corruption, torn writes and disk hangs at the moments when they do most
+// harm.
 
 /** A batch of this many entries is longer than a sector, so it can tear. */
 const TORN_ENTRIES_MIN = 3;
 /** How many disk operations it takes to write both slots of the hard state and one batch. */
 const ROUND_OPERATIONS = 8;
-/** Long enough for a leader to give up on its disk, however slow its clock is. */
+/** How long a disk hangs: long enough for a leader to step down, however slow its clock is. */
 const HANG_MS = 4000;
 /** After this long without contact, a follower needs entries that its leader no longer has in memory. */
 const LAG_MS = 1500;
@@ -87,8 +88,8 @@ function termWithEntries(world: FaultWorld, random: Prng): void {
   world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
-/** A follower's log becomes corrupt. When it returns as a suspect, the leader has just appended an
- *  entry, and has no majority without it. */
+/** A follower's log becomes corrupt. When the follower returns as a suspect, the leader has just appended
+ *  an entry that it can't commit without this follower. */
 function suspectNeeded(world: FaultWorld, random: Prng): void {
   const { leader, servers } = world;
   const followers = servers.filter((server) => server !== leader && server.isUp);
@@ -113,8 +114,8 @@ function suspectNeeded(world: FaultWorld, random: Prng): void {
   });
 }
 
-/** A follower falls so far behind that the leader reads entries for it from disk. There the log is
- *  corrupt, or contains a sector from another place. */
+/** A follower falls so far behind that the leader reads entries for it from disk, and the leader's log is
+ *  corrupt at that place. */
 function corruptSource(world: FaultWorld, random: Prng): void {
   const { leader, servers } = world;
   const others = servers.filter((server) => server !== leader && server.isUp);
@@ -132,10 +133,8 @@ function corruptSource(world: FaultWorld, random: Prng): void {
   });
 }
 
-/**
- * The leader's disk hangs; or those of all followers, so that nothing is committed although they
- * follow the leader.
- */
+/** The leader's disk hangs. Or the disks of all followers hang, so that nothing is committed although
+ *  they still follow the leader. */
 function hungDisks(world: FaultWorld, random: Prng): void {
   const { leader, scheduler, servers } = world;
   if (leader === null) return;

@@ -8,12 +8,12 @@ import type { SimServer } from '../server.ts';
 
 const NOTHING = new Uint8Array();
 
-/** The hard state that a crash now would leave; null: none. */
+/** The hard state that a crash now would leave; null if there is none. */
 export function durableState(server: SimServer): DurableState | null {
   return stateIn((name) => server.disk.durableFile(name));
 }
 
-/** The newer of the valid slots; null: none is valid. */
+/** Reads the hard state from the newer of its two slots that is valid; null if neither is. */
 export function stateIn(read: (name: string) => Uint8Array | null): DurableState | null {
   const slots = SLOT_NAMES.map((name) => decodeSlot(read(name) ?? NOTHING));
   const valid = slots.filter((slot): slot is StateImage => typeof slot === 'object');

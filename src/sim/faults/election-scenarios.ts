@@ -14,7 +14,7 @@ import {
   SCENARIO_MAX_MS,
 } from './scenario-steps.ts';
 
-// Scenarios around elections, which random faults would cause once in many thousands of runs.
+// Fault scenarios for elections. Random faults would cause these only once in many thousands of runs.
 
 /** Long enough for an isolated leader to step down, with the timeouts of these runs. */
 const STEP_DOWN_MS = 500;
@@ -90,9 +90,8 @@ function termsAhead(world: FaultWorld): void {
   world.later(SCENARIO_MAX_MS, () => healServers(world));
 }
 
-/**
- * `first` and just enough others for a majority must elect a leader before the next scenario begins.
- */
+/** Reconnects the former leader, whose term is out of date, with just enough nodes for a majority. They
+ *  must elect a leader before the next scenario begins. */
 function returnWithOldTerm(
   world: FaultWorld,
   first: SimServer,

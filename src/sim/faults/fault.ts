@@ -20,13 +20,13 @@ export interface FaultWorld {
   readonly observer: Observer;
   /** The hosts of all clients so far. */
   readonly clientHosts: readonly string[];
-  /** The leader of the latest term; null: no node leads. */
+  /** The leader of the latest term; null if no node leads. */
   readonly leader: SimServer | null;
   /** Starts the node again after a random time, as its supervisor does. */
   restartLater(server: SimServer): void;
   /** Calls `act` after this time, unless the faults have stopped by then. */
   later(afterMs: number, act: () => void): void;
-  /** The next transition that a fault waits for. */
+  /** The Raft transition that a fault is waiting for; null if none is waiting. */
   armed: Trigger | null;
 }
 
@@ -39,7 +39,7 @@ export interface Trigger {
 /** Causes one kind of fault, or does nothing if the world has no target for it. */
 export type Fault = (world: FaultWorld, random: Prng) => void;
 
-/** A running node; null: all are down. */
+/** Draws a running node; null if all are down. */
 export function anyUp(world: FaultWorld, random: Prng): SimServer | null {
   const up = world.servers.filter((server) => server.isUp);
   return up.length === 0 ? null : pick(random, up);

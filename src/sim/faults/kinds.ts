@@ -15,7 +15,7 @@ import {
 } from './snapshot-scenarios.ts';
 import { SPACE_SCENARIOS } from './space-scenarios.ts';
 
-// Everything that can go wrong in a run. A new fault or scenario is a row in one of these tables.
+// The tables of all faults that a run can have. To add a fault or scenario, add a row to one of them.
 
 /** Faults that are a single event, and happen at random times (schedule.ts). */
 const SINGLE_FAULTS = {

@@ -5,9 +5,9 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import { pick } from '../pick.ts';
 
 /**
- * Flips one bit of a value in the memory of a node, so that clients read something else. It knows
- * nothing of how the state stores values: it searches all byte arrays that the machine holds.
- * @param key a byte string; by default, one is drawn
+ * Flips one bit of a value in the memory of a node, so that clients read something else. It doesn't
+ * depend on how values are stored, because it searches all byte arrays that the state machine holds.
+ * @param key the key to damage, as a byte string; by default, one is drawn
  * @returns the key; null if there is no value to change
  */
 export function flipValue(machine: StateMachine, random: Prng, key?: string): string | null {
@@ -21,7 +21,7 @@ export function flipValue(machine: StateMachine, random: Prng, key?: string): st
 }
 
 /**
- * Flips a bit in the copy of these bytes that clients read. Other copies are in the history of changes.
+ * Flips a bit in the copy of a value that clients read, and not in its copies in the change feed.
  * @returns false if there is no such copy
  */
 export function flipBit(

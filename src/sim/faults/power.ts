@@ -15,9 +15,9 @@ export function cutPower(world: FaultWorld, server: SimServer): void {
 }
 
 /**
- * Calls `act` as soon as the node's log has an unsynced batch of several sectors, which can tear.
- * If none comes soon, any unsynced write is enough. Without one, a power cut has nothing to
- * destroy, and `act` isn't called.
+ * Calls `act` as soon as the node's log has an unsynced batch of several sectors, which a power cut can
+ * tear. If no such batch comes soon, any unsynced write will do. If there is none at all, `act` isn't
+ * called, because a power cut would destroy nothing.
  */
 export function whileWriting(
   world: FaultWorld,

@@ -35,7 +35,8 @@ function pause(world: FaultWorld, random: Prng, server: SimServer | null): void 
   world.later(duration(random, PAUSE_MAX_MS), () => process.resume());
 }
 
-/** Calls `act` after the next such transition of the core, unless none comes for a while. */
+/** Calls `act` after the next Raft transition of the given kind. It gives up if none comes for a
+ *  while. */
 function when(
   world: FaultWorld,
   random: Prng,
@@ -61,7 +62,7 @@ export const PROCESS_FAULTS = {
     if (server === null || server.isPaused) return;
     world.coverage.count('clean stop');
     server.stop();
-    // The node's supervisor restarts it once it has ended.
+    // No restart is scheduled here, because the node's supervisor restarts it once it has exited.
   },
   // Disks are idle most of the time. So half of the power cuts wait for a write that can tear.
   power: (world, random) => {

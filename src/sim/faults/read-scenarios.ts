@@ -25,7 +25,7 @@ const LATE_TIMES = 30;
 
 /**
  * The leader is isolated, but clients still reach it. Its clock is slow, so the others elect a leader
- * long before it steps down. Sometimes it sleeps at first (SIGSTOP), and wakes up with reads to answer.
+ * long before it steps down. Sometimes it is paused at first (SIGSTOP), and resumes with reads to answer.
  */
 function deposedLeader(world: FaultWorld, random: Prng): void {
   const { leader: first } = world;
@@ -53,10 +53,8 @@ function setRate(server: SimServer, rate: number): void {
   server.clock?.setRate(rate);
 }
 
-/**
- * Again and again, what the leader sends to a follower is late. Until it arrives, more reads reach the
- * follower, from clients that know of later writes.
- */
+/** The leader's messages to one follower are delayed again and again. Meanwhile, that follower gets reads
+ *  from clients that already know of later writes. */
 function lateReadIndex(world: FaultWorld, random: Prng): void {
   world.coverage.count('read index on a clogged link');
   for (let i = 0; i < LATE_TIMES; i++) {
@@ -73,10 +71,8 @@ function lateReadIndex(world: FaultWorld, random: Prng): void {
   }
 }
 
-/**
- * The leader dies right after a commit, of which the others haven't heard. Their next leader can send,
- * but hears nothing at first, so it doesn't know for a while what was committed before its term.
- */
+/** The leader dies right after a commit that the others haven't heard of. The next leader can send but
+ *  not receive at first, so for a while it doesn't know what was committed before its term. */
 function unsettledLeader(world: FaultWorld): void {
   const { leader: first, network, scheduler } = world;
   if (first === null) return;

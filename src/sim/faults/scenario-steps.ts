@@ -54,7 +54,7 @@ export function cutOff({ network, servers }: FaultWorld, server: SimServer): voi
   }
 }
 
-/** Reconnects the node with all peers but these. */
+/** Reconnects a node with its peers, except for the listed ones. */
 export function rejoin(
   { network, servers }: FaultWorld,
   server: SimServer,
@@ -73,7 +73,8 @@ export function healServers(world: FaultWorld): void {
   for (const server of world.servers) rejoin(world, server, []);
 }
 
-/** Requires L1 in the middle of a run: these nodes are a majority, and nothing else fails. */
+/** Requires these nodes to elect a leader in the middle of a run (L1). They must be a majority, and
+ *  nothing else may fail meanwhile. */
 export function demandLeader(
   world: FaultWorld,
   among: readonly SimServer[],

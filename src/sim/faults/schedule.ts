@@ -6,14 +6,15 @@ import { FAULT_KINDS, type FaultKind, SLOW_FAULT_KINDS } from './kinds.ts';
 const FAULTS_MIN = 5;
 /** The probability that a run leaves out a kind of fault. */
 const OFF_CHANCE = 0.4;
-/** Most power cuts find nothing to tear, so they are three times as likely as other faults. */
+/** The faults that are drawn three times as often as others, because most power cuts find nothing to
+ *  tear. */
 const FREQUENT: readonly FaultKind[] = ['power', 'power-when', 'power-at-operation'];
 
 /** The share of runs in which all disks and links are slow for a while, and how often that happens. */
 const SLOW_CHANCE = 0.15;
 const SLOW_TIMES = 2;
 
-/** In some runs, the faults also strike while all disks and links are slow. */
+/** Adds periods in which all disks and links are slow to the faults of some runs. */
 export function withSlowTimes(
   random: Prng,
   faults: readonly PlannedFault[],

@@ -16,14 +16,15 @@ import {
 } from './kinds.ts';
 import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 
-/** Some runs have scenarios of one kind instead of single faults, and an environment in which the
- *  scenarios succeed. */
+/** A series of fault scenarios of one kind, which some runs have instead of single faults. It also
+ *  adjusts the run's environment so that the scenarios reach the situations they aim at. */
 export interface ScenarioSeries {
   /** The probability that a run is such a series. */
   readonly chance: number;
   /** The time from one scenario to the next. */
   readonly everyMs: number;
-  /** The scenarios to draw from. Those that succeed least often are listed twice. */
+  /** The scenarios to draw from. Those that least often reach their intended situation are listed
+   *  twice. */
   readonly kinds: readonly ScenarioKind[];
   readonly environment: (plan: Plan) => Partial<Plan>;
 }
@@ -43,7 +44,7 @@ const DISK_SERIES: ScenarioSeries = {
 };
 const SNAPSHOT_SERIES: ScenarioSeries = {
   chance: 0.08,
-  // Long enough for a follower to need two snapshots.
+  // The interval is long enough for a follower to need two snapshots.
   everyMs: 8000,
   kinds: [...SNAPSHOT_SCENARIO_KINDS, 'install-cut-short', 'transfer-cut-short'],
   environment: withShortLogs,
@@ -98,8 +99,8 @@ export const SLOW_SERIES: ScenarioSeries = {
   environment: withUsualWrites,
 };
 
-// The series that are drawn first, one after the other. `drawPlan` draws `ADDED_SERIES` from a separate
-// random generator, so a series appended there changes only the runs that it takes over.
+// The series that are drawn from the run's main random generator, in this order. New series belong in
+// `ADDED_SERIES`, which has its own generator, so adding one changes only the runs that draw it.
 export const EARLY_SERIES: readonly ScenarioSeries[] = [ELECTION_SERIES, DISK_SERIES];
 export const LATE_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SERIES];
 export const ADDED_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SOURCE_SERIES, LOADING_SERIES];
@@ -171,18 +172,19 @@ function withLargeBatches(plan: Plan): Partial<Plan> {
   return {
     ...fast(plan),
     limits: { ...limits, appendEntriesBytesMax: 16 * KIB, logWindowBytesMax: 512 },
-    // While one batch is written, the next one grows.
+    // The disk is slow enough that the next batch grows while one is being written.
     diskDelay: { minMs: 1, maxMs: 4, longChance: 0, longMs: 0 },
     workload: { ...workload, burstMax: 24, longValueChance: 0.6 },
   };
 }
 
-/** The nodes compare their data and verify their files so often that a scenario sees the result. */
+/** Adjusts a plan so that nodes compare their data and verify their files often enough for a scenario to
+ *  see the result. */
 function withFrequentChecks(plan: Plan): Partial<Plan> {
   const { limits } = plan;
   return {
     ...fast(plan),
-    // A follower with wrong data would answer reads without log entries.
+    // Reads without log entries are off, because a follower with wrong data would answer them.
     reads: null,
     changesMembers: false,
     limits: {
@@ -196,7 +198,8 @@ function withFrequentChecks(plan: Plan): Partial<Plan> {
   };
 }
 
-/** Logs are truncated so often that a follower needs a snapshot after three seconds away. */
+/** Adjusts a plan so that logs are compacted often: after three seconds away, a follower needs a
+ *  snapshot. */
 function withShortLogs(plan: Plan): Partial<Plan> {
   const { limits } = plan;
   return {

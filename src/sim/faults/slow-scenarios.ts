@@ -3,15 +3,17 @@ import { pick } from '../pick.ts';
 import type { Fault, FaultWorld } from './fault.ts';
 import { cutOff, demandSuccessor, healServers } from './scenario-steps.ts';
 
-// All disks and links are slow at once, so no fast majority can help: shared cloud volumes that have
-// used up their credits, or members on different continents. Every sync stays below `storageStallMs`.
+// Fault scenarios in which all disks and links are slow at once, so that no fast majority can help. That
+// happens with throttled cloud volumes, or with members on different continents. Every sync stays below
+// `storageStallMs`.
 
 const SYNC_MS = [0, 120, 250, 700] as const;
 const ONE_WAY_MS = [0, 0, 40, 100] as const;
 /** L15: a lost leader is replaced within the time of this many syncs, plus `SLACK_MS`. */
 const SYNCS_MAX = 10;
 const SLACK_MS = 3000;
-/** How many messages in a row replacing a leader may take in addition, including a split vote. */
+/** The time to replace a leader may also include this many message delays, which allows for a split
+ *  vote. */
 const MESSAGES_MAX = 14;
 /**
  * How long everything is slow before the leader is lost, so that the disks are busy with slow writes

@@ -25,7 +25,8 @@ import {
 
 /** How long a follower is isolated: enough for the leader to take two snapshots and truncate its log. */
 const AWAY_MS = 3000;
-/** A shorter isolation, which often suffices too, and ends while clients still wait for their replies. */
+/** A shorter time of isolation. It often makes a follower need a snapshot too, and ends while clients
+ *  still wait for their replies. */
 const SHORTLY_AWAY_MS = 1300;
 /** How many disk operations it takes to write the hard state and reset the log. */
 const RESET_OPERATIONS = 14;
@@ -44,10 +45,8 @@ const TRANSFER_MS = 300;
 /** Long enough for two elections, but too short for a node to give up on its disk. */
 const ELECTIONS_MS = 1000;
 
-/**
- * Isolates a node until it needs a snapshot, calls `act`, and reconnects it. If it was the leader,
- * clients may still wait for its last entries, which are lost or which the next leader commits.
- */
+/** Isolates a node until it needs a snapshot, calls `act`, and reconnects it. If the node was the leader,
+ *  clients may still wait for its last entries, which the next leader either commits or discards. */
 function sendSnapshot(world: FaultWorld, random: Prng, act: (follower: SimServer) => void): void {
   const { leader, servers } = world;
   const followers = servers.filter((server) => server !== leader && server.isUp);
@@ -75,7 +74,7 @@ function sendSnapshot(world: FaultWorld, random: Prng, act: (follower: SimServer
 
 type OperationTest = (operation: DiskOperation, file: string) => boolean;
 
-/** For `forMs`, calls `act` before each such operation of the node's disk. */
+/** Calls `act` before each matching operation of the node's disk, for the next `forMs`. */
 function whileDisk(
   world: FaultWorld,
   server: SimServer,
@@ -107,7 +106,7 @@ const syncsReceived: OperationTest = (operation, file) =>
 const writesReceived: OperationTest = (operation, file) =>
   operation === 'write' && isSnapshotLeftover(file) && file !== SNAPSHOT_NEXT_NAME;
 
-/** Delays such operations that begin in the next `forMs` until that time is over. */
+/** Delays the matching disk operations that begin in the next `forMs` until that time is over. */
 function hold(world: FaultWorld, server: SimServer, isHeld: OperationTest, forMs: number): void {
   const untilMs = world.scheduler.nowMs + forMs;
   const act = () => {
@@ -116,10 +115,8 @@ function hold(world: FaultWorld, server: SimServer, isHeld: OperationTest, forMs
   whileDisk(world, server, isHeld, act, forMs);
 }
 
-/**
- * The power fails while the follower resets its log to the snapshot, at any operation from the
- * rename of the received file to the manifest.
- */
+/** The power fails while the follower installs a snapshot, at any disk operation from renaming the
+ *  received file to writing the manifest. */
 function installCutShort(world: FaultWorld, random: Prng): void {
   sendSnapshot(world, random, (follower) => {
     once(world, 'snapshot', isThis(follower), ({ disk }) => {
@@ -233,7 +230,7 @@ function corruptSnapshotSource(world: FaultWorld, random: Prng): void {
     const corrupt = (file: string) => {
       if (isOver) return;
       isOver = true;
-      // The damage happens after the current call, but before the disk completes the read.
+      // The snapshot is damaged after the current call, but before the disk completes the read.
       world.later(0, () => {
         const damage = corruptSnapshotFile(leader, file, random);
         if (damage === null || !world.damageLimit.claim(leader)) return;

@@ -8,7 +8,7 @@ import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 /** Room for all files other than the log and the snapshots. */
 const OTHER_BYTES = 8 * 1024;
 
-/** The length of the longest file whose name begins like this. */
+/** The length of the longest file whose name has this prefix. */
 function longest({ disk }: SimServer, prefix: string): number {
   const sizes = [...disk.files].map(([name, { size }]) => (name.startsWith(prefix) ? size : 0));
   return Math.max(0, ...sizes);

@@ -44,7 +44,7 @@ export function allJudges(typed: TypedCommands | null = null): readonly Observer
   const machines = new StateMachineJudge(chronicle);
   return [
     chronicle,
-    // Consensus
+    // The judges of consensus.
     new ElectionJudge(chronicle), // S1, S2
     new TermJudge(), // S3
     new LogJudge(chronicle), // S4, S5, S17, S18
@@ -54,7 +54,7 @@ export function allJudges(typed: TypedCommands | null = null): readonly Observer
     new MemberJudge(chronicle), // S24
     new FeatureLevelJudge(chronicle), // S23
     new LogTimeJudge(), // R8
-    // Durability, replication and snapshots
+    // The judges of durability, replication and snapshots.
     new SuspectJudge(chronicle), // D3, D5
     new PromiseJudge(chronicle), // D1
     new RecoveryJudge(chronicle), // D2, S18
@@ -63,7 +63,7 @@ export function allJudges(typed: TypedCommands | null = null): readonly Observer
     new SnapshotJudge(chronicle), // S21
     new SnapshotTransferJudge(chronicle), // L7
     new ServedEntryJudge(chronicle), // D4
-    // State machines and clients
+    // The judges of state machines and of what clients see.
     machines, // S7, S9, S21, S22
     new ReplyJudge(chronicle), // R5
     new ScanWaitBackupJudge(chronicle, machines), // R5
@@ -74,7 +74,7 @@ export function allJudges(typed: TypedCommands | null = null): readonly Observer
     new LockJudge(chronicle), // R7
     new StaleReadJudge(chronicle), // R11
     new SubscriptionJudge(chronicle), // R13
-    // Liveness and bounds
+    // The judges of liveness and of resource bounds.
     new LeadershipTransferJudge(chronicle), // L9
     new StalledDiskJudge(chronicle), // L10
     new DiskSpaceJudge(chronicle), // L8

@@ -11,10 +11,8 @@ type FleetScenario = (fleet: Fleet, operator: Operator) => ClientScenario;
 const VOTERS_MAX = 7;
 const PORTS = '7001@17001';
 
-/**
- * What an operator does with the members of a cluster (src/cli/member,
- * src/server/joining/join-cluster.ts).
- */
+/** The scenarios in which an operator changes the members of a cluster (src/cli/member,
+ *  src/server/joining/join-cluster.ts). */
 export const fleetScenarios = (fleet: Fleet): readonly ((operator: Operator) => ClientScenario)[] =>
   SCENARIOS.map((scenario) => (operator: Operator) => {
     return fleet.canChange ? scenario(fleet, operator) : nothing();
@@ -117,7 +115,7 @@ function* move(fleet: Fleet, operator: Operator): ClientScenario {
   if (reply.kind === 'array') fleet.count('member moved');
 }
 
-/** A machine gets a newer build, with a restart. */
+/** A machine is restarted with a newer build. */
 function* upgrade(fleet: Fleet, { random }: Operator): ClientScenario {
   const server = pick(random, fleet.members);
   if (!server.isPaused) server.stop();

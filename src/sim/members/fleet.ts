@@ -15,7 +15,7 @@ import { Observer, type SimNode } from '../observer.ts';
 import type { SimServer } from '../server.ts';
 import type { Roster } from './roster.ts';
 
-/** What the fleet needs of the world. */
+/** The parts of the simulated world that the fleet of machines needs. */
 export interface FleetWorld {
   readonly coverage: Coverage;
   readonly roster: Roster;
@@ -23,20 +23,21 @@ export interface FleetWorld {
   readonly servers: readonly SimServer[];
   /** Creates the machine of a member that some log names for the first time. It doesn't run yet. */
   addServer(member: Member): void;
-  /** Where clients find each server. */
+  /** The address at which clients find each server. */
   readonly addresses: Address[];
   readonly leader: SimServer | null;
   restartLater(server: SimServer): void;
 }
 
-/** The machines of a cluster whose members change. Each id has a machine of its own, even if a new
- *  machine stands where an old one was. */
+/** The machines of a cluster whose members change. Each member id has a machine of its own, even if a new
+ *  machine has the name and address of an old one. */
 export class Fleet extends Observer {
   private readonly world: FleetWorld;
   private names: number;
-  /** The highest feature level in any log so far. All nodes may be down when a machine joins. */
+  /** The highest feature level in any log so far. It is kept here, as all nodes may be down when a
+   *  machine joins. */
   private clusterLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
-  /** A member is getting another address. */
+  /** Whether a member is being moved to another address. */
   isMoving = false;
   /** The machines on which an operator works. */
   private readonly occupied = new Set<SimServer>();
@@ -144,7 +145,8 @@ export class Fleet extends Observer {
   /** Whether the member may be removed. If so, it counts as leaving from now on. */
   mayRemove(server: SimServer): boolean {
     const { damageLimit, roster } = this.world;
-    // The others must still know a member that is about to start with an old copy of its directory.
+    // A member that is about to start with an old copy of its directory must stay, so that others detect
+    // it.
     if (server.damage.lost && !server.abandoned && !server.isUp) return false;
     const isLost = (id: NodeId) => damageLimit.isDamaged(this.servers[id - 1]!);
     if (!roster.mayLose(server.id, isLost)) return false;
@@ -152,7 +154,7 @@ export class Fleet extends Observer {
     return true;
   }
 
-  /** The machine gets another address, with a restart. */
+  /** Restarts a machine with another address. */
   move(server: SimServer, host: string): void {
     if (server.isUp) server.kill();
     this.setMember(server, { ...server.member, host });

@@ -89,8 +89,8 @@ export class Roster {
     this.leaving.add(id);
   }
 
-  /** Whether a majority is left without these nodes, whichever configuration applies. Learners may get a
-   *  vote at any time. */
+  /** Whether a majority is left without these nodes, under every configuration that may apply. It takes
+   *  into account that learners may get a vote at any time. */
   keepsMajority(
     isLost: (id: NodeId) => boolean,
     leaving: ReadonlySet<NodeId> = this.leaving,

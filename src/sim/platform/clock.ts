@@ -6,7 +6,7 @@ import { type WallClock, WORLD_BEGAN_MS } from './wall-clock.ts';
 export interface SimClockOptions {
   /** What `now()` returns at the world's time 0. It differs between processes. */
   readonly offsetMs: number;
-  /** How many milliseconds this clock counts in one true millisecond. > 0. */
+  /** How many milliseconds this clock counts in one true millisecond. It must be positive. */
   readonly rate: number;
 }
 
@@ -26,7 +26,7 @@ export class SimClock implements Clock {
   private rate: number;
   private readonly wallClock: WallClock | null;
 
-  /** @param wallClock of the host; without it, the time of day is true. */
+  /** @param wallClock the host's clock for the time of day; without it, the time of day is exact. */
   constructor(
     scheduler: Scheduler,
     process: SimProcess,
@@ -116,7 +116,8 @@ class SimTimer implements Timer {
     const { callback } = this;
     if (callback === null) return;
     if (this.clock.now() < this.atMs) {
-      // The event came slightly early, because the division by the clock's rate was rounded down.
+      // The timer is set again if its event came slightly early, which rounding by the clock's rate can
+      // cause.
       this.scheduled = this.clock.schedule(this.atMs + 0.001, this.due);
       return;
     }

@@ -19,13 +19,13 @@ export class PowerCut extends Error {
 /** A listener that is notified when data on the disk becomes durable or is lost. */
 export interface DiskWatch {
   durable(change: DurableChange): void;
-  /** @param names a copy, which the watch may keep. */
+  /** The durable names have changed. @param names a copy, which the listener may keep. */
   directory(names: ReadonlyMap<string, number>): void;
 }
 
 /** Decides which operations fail. */
 export interface DiskFaults {
-  /** The error code of this operation; null: it succeeds. */
+  /** The error code with which this operation fails; null if it succeeds. */
   errorOf(operation: DiskOperation, file: string): string | null;
   /** How many bytes a failed write has written. */
   partOf(length: number): number;
@@ -77,7 +77,7 @@ export class SimDisk implements Disk {
   private nameChanges: NameChange[] = [];
   private planned: Fault[] = [];
   private readonly copies = new Arena();
-  /** Grows with each crash and kill. Operations of an earlier epoch never call back. */
+  /** A counter that grows with each crash and kill. Operations that began before one never call back. */
   private epoch = 0;
 
   /** @param later decides when an operation ends. */
@@ -170,7 +170,7 @@ export class SimDisk implements Disk {
     return false;
   }
 
-  /** The first unsynced write to a file for which `isWanted` holds; null: none. */
+  /** The first unsynced write to a file for which `isWanted` holds; null if there is none. */
   firstUnsynced(isWanted: (name: string) => boolean): UnsyncedWrite | null {
     for (const [path, { pending }] of this.names) {
       if (pending.length === 0 || !isWanted(path)) continue;
@@ -180,7 +180,8 @@ export class SimDisk implements Disk {
     return null;
   }
 
-  /** The length of the longest unsynced write to a file for which `isWanted` holds; 0: none. */
+  /** The length of the longest unsynced write to a file for which `isWanted` holds; 0 if there is
+   *  none. */
   longestUnsynced(isWanted: (name: string) => boolean): number {
     let longest = 0;
     for (const [name, { pending }] of this.names) {
@@ -234,7 +235,7 @@ export class SimDisk implements Disk {
     this.tellNames();
   }
 
-  /** What a crash would leave of a file in the worst case; null: nothing. */
+  /** What a crash would leave of a file in the worst case; null if the file would be gone. */
   durableFile(name: string): Uint8Array | null {
     return this.durableNames.get(name)?.durable ?? null;
   }
@@ -279,18 +280,21 @@ export class SimDisk implements Disk {
     if (error !== null) throw error;
   }
 
-  /** @internal The error of a read; null: it succeeds. */
+  /** @internal The error with which a read fails; null if it succeeds. */
   failRead(file: string): DiskError | null {
     return this.dueFault('read', file);
   }
 
-  /** @internal Counts an asynchronous operation. @returns its error; 'cut': it never ends. */
+  /** @internal Counts an asynchronous operation. @returns its error, or 'cut' if a power cut ends it. */
   begin(operation: DiskOperation, file: string): DiskError | 'cut' | null {
     this.count();
     return this.isCut ? 'cut' : this.dueFault(operation, file);
   }
 
-  /** @internal Copies written bytes. Most copies are short and don't live long. */
+  /**
+   * @internal Copies written bytes into shared memory blocks, because most copies are small and
+   *   short-lived.
+   */
   copyOf(bytes: Uint8Array): Uint8Array {
     const copy = this.copies.take(bytes.length);
     copy.set(bytes);
@@ -380,7 +384,8 @@ export class SimDisk implements Disk {
   }
 }
 
-/** This is a separate function for speed: a closure is created only if faults are planned. */
+/** Finds the planned fault for an operation. It is a separate function for speed, so that its closure is
+ *  created only if faults are planned. */
 function plannedFor(planned: readonly Fault[], operation: DiskOperation, file: string): number {
   return planned.findIndex(
     (fault) => fault.operation === operation && (fault.file === '' || fault.file === file),

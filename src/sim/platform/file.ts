@@ -125,8 +125,7 @@ export class SimFile implements DiskFile {
   private settle(writes: readonly PendingWrite[]): void {
     const { inode } = this;
     for (const { offset, bytes } of writes) {
-      // A write of the whole file is kept without copying it. The first sync often has a segment of
-      // zeros.
+      // A write of the whole file, such as a new segment of zeros, is kept without copying it.
       const isWhole = offset === 0 && bytes.length >= inode.durable.length;
       inode.durable = isWhole ? bytes : overwritten(inode.durable, offset, bytes);
       this.disk.tell(inode, offset, bytes, 'sync');

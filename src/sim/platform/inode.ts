@@ -36,7 +36,7 @@ export class Inode {
   }
 }
 
-/** Writes `bytes` into `old`, or into a longer copy. `old` must have no other user. */
+/** Writes `bytes` into `old`, or into a longer copy of it. Nothing else may be using `old`. */
 export function overwritten(old: Uint8Array, offset: number, bytes: Uint8Array): Uint8Array {
   const end = offset + bytes.length;
   const whole = end > old.length ? grown(old, end) : old;
@@ -44,7 +44,7 @@ export function overwritten(old: Uint8Array, offset: number, bytes: Uint8Array):
   return whole;
 }
 
-/** From this size on, a file that grows gets twice the memory. */
+/** From this size on, a growing file gets a buffer of twice its size. */
 const ROOMY_BYTES_MIN = 1024 * 1024;
 /** Buffers with spare capacity, which hold only zeros after the end of their file. */
 const roomy = new WeakSet<ArrayBufferLike>();

@@ -12,7 +12,7 @@ const PAGE_BYTES = 16 * 1024;
 export class MemoryDisk implements Disk {
   private readonly later: (callback: () => void) => void;
   private readonly files = new Map<string, Contents>();
-  /** Grows with each kill. Operations that began in an earlier epoch never call back. */
+  /** A counter that grows with each kill. Operations that began before one never call back. */
   private epoch = 0;
 
   /** @param later decides when an operation ends. */

@@ -62,10 +62,8 @@ export class SimNetwork {
     this.drawnOptions.longChance = 0;
   }
 
-  /**
-   * The network for one process on `host`. After `resetAll`, a restarted process takes the place of
-   * the one before.
-   */
+  /** Returns the network for one process on `host`. After `resetAll`, a restarted process replaces the
+   *  old one. */
   attach(host: string, process: SimProcess): Network {
     const attached = new SimHost(this, host, process);
     this.hosts.set(host, attached);
@@ -120,7 +118,7 @@ export class SimNetwork {
     this.hosts.get(a)?.breakOff(b, chosen);
   }
 
-  /** Refuses new connections to this host until then, although its process runs. */
+  /** Refuses new connections to this host until the given time, although its process runs. */
   refuse(host: string, untilMs: number): void {
     const refusing = this.hosts.get(host);
     if (refusing !== undefined) refusing.refusesUntilMs = untilMs;

@@ -10,7 +10,7 @@ export interface PipeOptions {
   readonly delayMaxMs: number;
   /** The largest piece that is sent or read at once. */
   readonly chunkBytesMax: number;
-  /** How much both kernels buffer for one direction: sent, but not yet read. */
+  /** How many bytes the two kernels can buffer in one direction, that is, sent but not yet read. */
   readonly windowBytes: number;
   /** The probability that sent data is split at a random place into two packets. */
   readonly splitChance: number;
@@ -30,9 +30,9 @@ export interface PipeEnds {
   passesForward(): boolean;
   /** Whether packets from the receiver's host reach the sender's. */
   passesBack(): boolean;
-  /** The link is clogged, and no packet arrives before this time. 0: it isn't clogged. */
+  /** Until when the link delays all packets; 0 if it doesn't. */
   cloggedUntilMs(): number;
-  /** The receiving end is closed, so the receiver's host answers with a reset. */
+  /** Whether the receiving end is closed, so that the receiver's host answers with a reset. */
   receiverGone(): boolean;
   /** The sender's host has received a reset. */
   onReset(): void;
@@ -54,11 +54,12 @@ interface Flight {
   readonly sentAtMs: number;
   readonly arrivesAtMs: number;
   readonly segments: Segment[];
-  /** The event of their arrival; null while the packet is lost, until it is sent again. */
+  /** The event at which the segments arrive; null from the loss of the packet until it is sent again. */
   arrival: Scheduled | null;
 }
 
-/** If the buffer exceeds this, `onDrain` follows. Node's default. */
+/** Once the send buffer has exceeded this size, `onDrain` follows when it is empty. It is Node's
+ *  default. */
 const HIGH_WATER_MARK_BYTES = 16 * 1024;
 /**
  * Linux sends again after 200 ms, and doubles this each time up to 2 min. After 15 retransmissions,
@@ -93,11 +94,11 @@ export class Pipe {
   /** The packets in flight, in order. */
   private readonly transit = new Queue<Flight>();
   private youngest: Flight | null = null;
-  /** The next data gets a packet of its own. */
+  /** Whether the next data is sent in a packet of its own. */
   private isSplit = false;
   private lastArrivalMs = 0;
   private readonly onDue = (): void => this.arrive();
-  /** A packet was lost. Everything in flight waits for the retransmission. */
+  /** Whether a packet was lost, so that everything in flight waits for the retransmission. */
   private dataLost = false;
   private abandoned = false;
   private retransmission: Scheduled | null = null;
@@ -125,7 +126,7 @@ export class Pipe {
     return this.ending === 'sent';
   }
 
-  /** Sends the connection itself, and then everything written so far. */
+  /** Sends the segment that opens the connection, and then everything written so far. */
   open(): void {
     this.establish();
     this.send('open');
@@ -161,14 +162,14 @@ export class Pipe {
     this.retransmission?.cancel();
   }
 
-  /** When data sent now arrives. Later data never arrives earlier. */
+  /** When data that is sent now will arrive. Later data never arrives earlier. */
   arrivalMs(): number {
     const atMs = Math.max(this.scheduler.nowMs + this.delayMs(), this.ends.cloggedUntilMs());
     this.lastArrivalMs = Math.max(this.lastArrivalMs, atMs);
     return this.lastArrivalMs;
   }
 
-  /** The next segment. Adjacent bytes are joined. Null: nothing has arrived. */
+  /** Reads the next segment, with adjacent bytes joined; null if nothing has arrived. */
   read(): Segment | null {
     const first = this.arrived.shift();
     if (first === undefined) return null;
@@ -236,7 +237,7 @@ export class Pipe {
     return delayMinMs + this.random.float() * (maxMs - delayMinMs);
   }
 
-  /** Written bytes never change, so a whole piece needs no copy. */
+  /** Takes bytes from the send buffer. Written bytes never change, so a whole piece needs no copy. */
   private take(length: number): Uint8Array {
     const whole = this.buffered.peek()!;
     if (this.bufferedFrom === 0 && whole.length === length) {

@@ -2,9 +2,9 @@ import { Queue } from '../../base/queue.ts';
 import type { Scheduler } from './scheduler.ts';
 
 /**
- * When a callback runs that a program has passed to `soon`. `separate`: as an event of its own,
- * after all others of this instant. `immediate`: right after the call that asked for it. A real
- * event loop does either, depending on whether its poll finds more to read.
+ * When a callback that was passed to `soon` runs. With `separate`, it is an event of its own, after all
+ * others of this instant. With `immediate`, it runs right after the current call. A real event loop does
+ * either, depending on whether it finds more input to read.
  */
 export type Turns = 'separate' | 'immediate';
 
@@ -41,7 +41,7 @@ export class SimProcess {
     return this.current;
   }
 
-  /** Calls back now; when the process resumes; or never, if it is dead. */
+  /** Calls back now if the process runs, on resuming if it is paused, and never if it is dead. */
   deliver(callback: () => void): void {
     if (this.current === 'running' && this.held.length === 0) this.enter(callback);
     else if (this.current !== 'dead') this.held.push(callback);
@@ -69,7 +69,8 @@ export class SimProcess {
     this.immediate.clear();
   }
 
-  /** Releases one callback at a time, because each may pause or kill the process. */
+  /** Runs the callbacks that waited during a pause, one at a time, as each may pause or kill the
+   *  process. */
   private release(): void {
     if (this.current !== 'running') return;
     const next = this.held.shift();

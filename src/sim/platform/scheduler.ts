@@ -12,7 +12,7 @@ const CALLS_PER_MS_MAX = 100_000;
  * time and then in the order of scheduling. So the same seed gives the same run.
  */
 export class Scheduler {
-  /** The world's random generator. Each part of the world forks its own. */
+  /** The random generator of the simulated world. Each part of the world derives its own from it. */
   readonly random: Prng;
   /** How many events have happened. */
   events = 0;
@@ -42,14 +42,14 @@ export class Scheduler {
     return this.next() === undefined;
   }
 
-  /** When the next event happens. Infinity: none is left. */
+  /** When the next event happens; Infinity if none is left. */
   get nextMs(): number {
     return this.next()?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Calls back at `atMs`. If that has passed, the call is the last event of this instant.
-   * @param through passes the call on, perhaps later or never; null: it happens directly.
+   * Calls back at `atMs`. If that time has passed, the call is the last event of this instant.
+   * @param through delivers the call, and may delay or drop it; with null, the call is direct.
    */
   at(atMs: number, callback: () => void, through: Deliverer | null = null): Scheduled {
     if (!Number.isFinite(atMs)) refuse(atMs);
@@ -69,7 +69,7 @@ export class Scheduler {
     return this.at(this.time + delayMs, callback, through);
   }
 
-  /** Runs the next event. False: none is left. */
+  /** Runs the next event. Returns false if none is left. */
   step(): boolean {
     const event = this.next();
     if (event === undefined) return false;
@@ -141,7 +141,7 @@ export class Scheduler {
     return first;
   }
 
-  /** Moves the event from `from` towards the top. */
+  /** Moves an event from position `from` towards the top of the heap. */
   private siftUp(from: number, event: ScheduledEvent): void {
     const { heap, times } = this;
     const { atMs } = event;
@@ -158,7 +158,7 @@ export class Scheduler {
     times[at] = atMs;
   }
 
-  /** Moves the event down from the top. */
+  /** Moves an event down from the top of the heap. */
   private siftDown(event: ScheduledEvent): void {
     const { heap, times } = this;
     const { length } = heap;

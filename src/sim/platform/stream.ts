@@ -118,7 +118,7 @@ export class SimStream implements Stream, PipeEnds {
     this.close('reset');
   }
 
-  /** The three-way handshake. The third packet is the first segment from the connecting end. */
+  /** Starts the TCP handshake. Its third packet is the first segment that the connecting end sends. */
   connect(port: number, local: Address): void {
     const { world } = this.host;
     this.connectTimeout = world.scheduler.after(CONNECT_TIMEOUT_MS, () => this.destroy());
@@ -154,7 +154,7 @@ export class SimStream implements Stream, PipeEnds {
   }
 
   private established(): void {
-    // The accepting process was killed meanwhile.
+    // The connection is refused if the accepting process was killed during the handshake.
     if (this.peer?.state === 'closed') {
       this.close('refused');
       return;

@@ -2,11 +2,11 @@ import type { NodeId } from '../../base/ids.ts';
 import { Prng } from '../../base/prng.ts';
 import type { Scheduler } from './scheduler.ts';
 
-/** 2026-01-01, in milliseconds since 1970. */
+/** The time of day at which every simulation begins: 2026-01-01, in milliseconds since 1970. */
 export const WORLD_BEGAN_MS = 1_767_225_600_000;
 /** The largest error of a clock that is synchronized with a time server. */
 const ERROR_MAX_MS = 20;
-/** With fewer servers, no majority is left to outvote a wrong clock. */
+/** Clocks jump only with at least this many servers, because a majority must outvote the wrong one. */
 const SERVERS_MIN = 3;
 const WRONG_CHANCE = 0.6;
 const JUMP_PAUSE_MAX_MS = 20_000;
@@ -14,9 +14,9 @@ const JUMP_PAUSE_MAX_MS = 20_000;
 const JUMPS_MS = [600_000, 3_600_000, 86_400_000];
 
 /**
- * What the host of one server shows as the time of day. In many runs one of these clocks jumps ahead and
- * back again and again. The others are a little off. They have random numbers of their own, so the rest
- * of a run doesn't depend on them.
+ * The time of day on the host of one server. In many runs, the clock of one host jumps ahead and back
+ * repeatedly, while the others are only slightly off. The clocks have their own random generator, so the
+ * rest of a run doesn't depend on them.
  */
 export class WallClock {
   private readonly scheduler: Scheduler;

@@ -4,11 +4,11 @@ import type { StreamModel } from './streams.ts';
 
 // A model of how collections are stored, written from docs/internals/collections.md.
 
-/** What commands about collections need of the reference machine. */
+/** The parts of the reference machine that commands on collections need. */
 export interface CollectionStore {
   /** The collection at this key; undefined if the key doesn't exist, or holds a string. */
   collection(key: string): Collection | undefined;
-  /** Replaces the elements and keeps the deadline. Without elements, the key is deleted. */
+  /** Replaces the elements of a collection and keeps its TTL. If there are none, the key is deleted. */
   change(key: string, type: CollectionType, entries: readonly Entry[], stream?: StreamModel): void;
 }
 
@@ -27,7 +27,7 @@ export type Entry = readonly [key: string, value: string];
 export type CollectionType = keyof typeof CODES;
 
 const CODES = { hash: 1, set: 2, integers: 3, zset: 4, list: 5, stream: 6 } as const;
-/** Added to the code of the type if the collection is large. */
+/** The number that is added to a collection's type code if the collection is large. */
 const LARGE = 8;
 
 /** The number of the type in the hash of the state. */
@@ -39,7 +39,8 @@ export const nameOf = (type: CollectionType | 'string'): string =>
 
 /** A collection becomes large when its packed elements reach this size, and small again at half of it. */
 const LARGE_BYTES = 1024;
-/** In the hash of a large list, each element weighs this factor more than the one before, modulo 2^32. */
+/** The base of the polynomial hash of a large list: each element's weight is this factor times that of
+ *  the one before, modulo 2^32. */
 const LIST_FACTOR = 0x01000193;
 
 /** The types whose collections keep their order when they become large. */
@@ -84,9 +85,8 @@ export function textOf({ type, entries, isLarge }: Collection): string {
   return littleEndian(entries.length, 8) + littleEndian(length, 8) + littleEndian(digest >>> 0, 4);
 }
 
-/**
- * Packs entries. Each is the length of its key, twice the length of its value, the key, and the value.
- */
+/** Packs entries. Each is encoded as the key's length, the value's length times two, the key, and the
+ *  value. */
 const packed = (entries: readonly Entry[]): string =>
   entries
     .map(([key, value]) => `${lengthText(key.length)}${lengthText(2 * value.length)}${key}${value}`)

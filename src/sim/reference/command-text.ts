@@ -185,13 +185,13 @@ function options({ condition, comparand, get }: Options): string[] {
 }
 
 function decodeOperation(bytes: Uint8Array): Command {
-  // An envelope of version 1 has nothing but the operation.
+  // The bytes are decoded as an envelope of version 1, which holds nothing but the operation.
   const command = decodeCommand(concatBytes([Uint8Array.of(1), bytes]));
   if (typeof command === 'string') throw new Error(`a transaction has a ${command} command`);
   return command;
 }
 
-/** What clients know of an entry's command. EXEC doesn't tell them the revisions that WATCH saw. */
+/** The words of an entry's command without the revisions that WATCH saw, which clients never learn. */
 export function knownToClients(words: readonly string[]): readonly string[] {
   if (words[0] === 'ONCE') return [...words.slice(0, 5), ...knownToClients(words.slice(5))];
   if (words[0] !== 'TRANSACTION') return words;
@@ -199,7 +199,7 @@ export function knownToClients(words: readonly string[]): readonly string[] {
   return joinTransaction({ guards: guards.map(([key]) => [key, '?']), commands });
 }
 
-/** A client's words in the form of `wordsOf`, as far as clients know them. */
+/** Converts a client's words to the form that `wordsOf` gives for the same command in the log. */
 export function normalized(words: readonly string[]): readonly string[] {
   const [name = '', ...others] = words;
   const upper = inCapitals(name);
@@ -275,7 +275,7 @@ function inMs(name: string, amount: string): string {
   return String(Math.max(0, Number(amount) * (name.startsWith('P') ? 1 : 1000)));
 }
 
-/** A reply of the state machine as text. */
+/** Formats a reply of the state machine as text. */
 export function replyText(reply: Reply): ReplyText {
   switch (reply.kind) {
     case 'simple':
@@ -310,7 +310,7 @@ export function replyText(reply: Reply): ReplyText {
   }
 }
 
-/** A reply that a client received as text. */
+/** Formats a reply that a client has received as text. */
 export function respText(value: RespValue): ReplyText {
   switch (value.kind) {
     case 'bulk':

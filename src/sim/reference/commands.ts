@@ -140,7 +140,7 @@ function hasOtherType(store: Store, words: readonly string[]): boolean {
   return isOther(key) || (command.endsWith('MOVE') && isOther(destination));
 }
 
-/** COPY source destination [REPLACE], RENAME key newkey */
+/** Executes `COPY source destination [REPLACE]` or `RENAME key newkey`. */
 function copy(store: Store, moves: boolean, from: string, to: string, replaces: boolean) {
   if (!moves && from === to) return '-ERR source and destination objects are the same';
   if (store.get(from) === undefined) return moves ? '-ERR no such key' : ':0';
@@ -190,8 +190,8 @@ export function hasChanged(words: readonly string[], reply: ReplyText): boolean 
   }
 }
 
-/** The keys among the command's arguments. A session makes no difference to its own keys, so its
- *  commands are judged on their own (judges/clients/replies.ts), and not with their keys. */
+/** The keys among the command's arguments. A command in a session counts as having none, because it is
+ *  checked separately (judges/clients/replies.ts). */
 export function keysOf(words: readonly string[]): readonly string[] {
   switch (inCapitals(words[0]!)) {
     case 'ONCE':
@@ -227,7 +227,7 @@ export function keysOf(words: readonly string[]): readonly string[] {
   }
 }
 
-/** The keys that the command may give a deadline. */
+/** The keys to which the command may give a TTL. */
 export function keysWithNewDeadline(words: readonly string[]): readonly string[] {
   switch (inCapitals(words[0]!)) {
     case 'SET':
@@ -254,10 +254,8 @@ export function keysWithNewDeadline(words: readonly string[]): readonly string[]
   }
 }
 
-/**
- * SET key value [NX | XX | IFEQ value | IFNE value | IFREV revision] [GET]
- * [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL]
- */
+/** Executes SET key value [NX | XX | IFEQ value | IFNE value | IFREV revision] [GET] [EX seconds | PX ms
+ *  | EXAT seconds | PXAT ms | KEEPTTL] */
 function set(store: Store, key: string, value: string, options: readonly string[]): ReplyText {
   const before = store.get(key);
   let allowed = true;
@@ -334,7 +332,7 @@ function transaction(store: Store, words: readonly string[]): ReplyText {
   return isUnchanged ? `[${commands.map((each) => execute(store, each)).join(' ')}]` : NIL;
 }
 
-/** DELEX key IFEQ value | IFNE value | IFREV revision */
+/** Executes `DELEX key IFEQ value | IFNE value | IFREV revision`. */
 function deleteIf(store: Store, key: string, condition: string, comparand: string): ReplyText {
   const value = store.get(key);
   const holds = {
@@ -342,17 +340,14 @@ function deleteIf(store: Store, key: string, condition: string, comparand: strin
     IFNE: () => value !== comparand,
     IFDEQ: () => value !== undefined && digestOf(value) === comparand,
     IFDNE: () => value !== undefined && digestOf(value) !== comparand,
-    // Asking for the revision removes an expired key.
+    // Asking for a key's revision also removes the key if it has expired.
     IFREV: () => store.revisionOf(key) === Number(comparand),
   }[inCapitals(condition)];
   if (holds === undefined) throw new Error(`the reference machine doesn't implement ${condition}`);
   return holds() && value !== undefined ? del(store, [key]) : ':0';
 }
 
-/**
- * Appending nothing to an existing value changes nothing; to a missing key it creates an empty
- * value.
- */
+/** Executes APPEND. An empty argument leaves an existing value unchanged, but creates a missing key. */
 function append(store: Store, key: string, more: string): ReplyText {
   const before = store.get(key);
   if (before === undefined || more !== '') {

@@ -1,6 +1,6 @@
 import { bulk, inCapitals, type ReplyText, type Store } from './store.ts';
 
-// The commands about the time at which a key expires.
+// The reference machine's commands for TTLs and expiry times.
 
 const SECOND_MS = 1000;
 
@@ -10,7 +10,7 @@ export function deadlineIn({ nowMs }: Store, option: string, operand: string): n
   return Math.min(option.endsWith('AT') ? ms : nowMs + ms, Number.MAX_SAFE_INTEGER);
 }
 
-/** TTL, PTTL, EXPIRETIME and PEXPIRETIME. Seconds are rounded to the nearest. */
+/** Executes TTL, PTTL, EXPIRETIME or PEXPIRETIME. Seconds are rounded to the nearest whole number. */
 export function remaining(store: Store, name: string, key: string): ReplyText {
   if (store.get(key) === undefined) return ':-2';
   const deadlineMs = store.deadline(key);
@@ -19,7 +19,7 @@ export function remaining(store: Store, name: string, key: string): ReplyText {
   return `:${name.startsWith('P') ? ms : Math.floor((ms + SECOND_MS / 2) / SECOND_MS)}`;
 }
 
-/** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT, key time [NX | XX | GT | LT]. */
+/** Executes EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT, with the arguments `key time [NX | XX | GT | LT]`. */
 export function expire(
   store: Store,
   name: string,
@@ -32,7 +32,7 @@ export function expire(
   const deadlineMs = deadlineIn(store, `${unit}X${name.endsWith('AT') ? 'AT' : ''}`, operand);
   const before = store.deadline(key);
   for (const condition of conditions) {
-    // A key without a deadline never expires.
+    // For the comparison, a key without a TTL counts as expiring infinitely late.
     const beforeMs = before ?? Number.POSITIVE_INFINITY;
     const holds = {
       NX: before === null,
@@ -54,7 +54,7 @@ export function persist(store: Store, key: string): ReplyText {
   return ':1';
 }
 
-/** GETEX key [EX seconds | PX ms | EXAT seconds | PXAT ms | PERSIST] */
+/** Executes `GETEX key [EX seconds | PX ms | EXAT seconds | PXAT ms | PERSIST]`. */
 export function getAndExpire(store: Store, key: string, options: readonly string[]): ReplyText {
   const value = store.get(key);
   const [option, operand] = options;
@@ -70,7 +70,7 @@ function changeDeadline(store: Store, key: string, deadlineMs: number): void {
   else store.setDeadline(key, deadlineMs);
 }
 
-/** Sets a key with a deadline; null for none. A deadline that has passed deletes it. */
+/** Sets a key with an expiry time, or with none if that is null. A time in the past deletes the key. */
 export function expireAt(
   store: Store,
   key: string,

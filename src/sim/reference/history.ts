@@ -9,7 +9,7 @@ const FULL_SHARE = 7 / 8;
 
 /** What CHANGES can return after an entry: `changes[from]` up to `changes[to - 1]`. */
 export interface HistoryRange {
-  /** The history has every change since this revision. */
+  /** The first revision from which the history has every change. */
   readonly begin: number;
   /** The revision of the next change. */
   readonly next: number;
@@ -30,12 +30,12 @@ export class ReferenceHistory {
   private isRecording = false;
   private bytes = 0;
 
-  /** The cluster records its history from now on. */
+  /** Starts recording the history of changes. */
   begin(): void {
     this.isRecording = true;
   }
 
-  /** @param type of the value, if the change is an `update` */
+  /** Records a change of a key. @param type the type of the value, if the change is an `update` */
   record(at: number, kind: ChangeKind, key: string, value: string | null, type?: string): void {
     if (!this.isRecording) return;
     const change = { revision: revision(at), kind, key, value, ...(type && { type }) };

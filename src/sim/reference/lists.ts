@@ -65,7 +65,8 @@ export function replyAboutList(store: CollectionStore, words: readonly string[])
   }
 }
 
-/** LRANGE and LTRIM key start stop: negative positions count from the end, and `stop` is included. */
+/** The elements that `start` and `stop` of LRANGE or LTRIM select. Negative positions count from the end,
+ *  and `stop` is included. */
 function between(entries: readonly Entry[], [start, stop]: readonly string[]): readonly Entry[] {
   return entries.slice(Number(start), stop === '-1' ? undefined : Number(stop) + 1);
 }

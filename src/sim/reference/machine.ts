@@ -33,12 +33,10 @@ interface Value {
   readonly revision: number;
   /** The key's position in creation order, from 1. */
   readonly serial: number;
-  /** When the key expires; null: never. */
+  /** When the key expires; null if it has no TTL. */
   readonly deadlineMs: number | null;
-  /**
-   * A hash of the fields above and the key. Computed on demand, because most values are replaced
-   * before it is needed.
-   */
+  /** A hash of the key and of this record's other fields. It is computed on demand, because most values
+   *  are replaced before it is needed. */
   hash: number | null;
 }
 
@@ -57,12 +55,12 @@ export interface Change {
  */
 export class ReferenceMachine implements Store {
   private readonly values = new Map<string, Value>();
-  /** The keys with a deadline. */
+  /** The keys that have a TTL. */
   private readonly mortal = new Set<string>();
   /** The keys that have expired, but that no entry has removed yet. */
   private readonly gone = new Set<string>();
   private readonly lastChanges: Change[] = [];
-  /** The collections in the history that the current entry has changed. */
+  /** The collections for which the current entry has already recorded an update in the history. */
   private readonly updated = new Set<string>();
   private lastExpired: string[] = [];
   readonly sessions = new Sessions();
@@ -75,10 +73,8 @@ export class ReferenceMachine implements Store {
   readonly history = new ReferenceHistory();
   /** Whether the last entry ran a command of a session for the first time, and so wasn't a retry. */
   hasRunOnce = false;
-  /**
-   * The error to give the next command instead of running it, because the real nodes undid it for
-   * exceeding its entry's size limit; null: it runs.
-   */
+  /** The error that the next command gets instead of running; null if it runs. It is set when the real
+   *  nodes have undone the command for exceeding its entry's size limit. */
   refusal: ReplyText | null = null;
   private featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
   private currentRevision = 0;
@@ -88,15 +84,16 @@ export class ReferenceMachine implements Store {
   /** The latest reply to TIME in a script. */
   private timeUs = 0;
 
-  /** The cluster's level has risen. */
+  /** Notes that the cluster's feature level has risen. */
   raiseFeatureLevel(level: FeatureLevel): void {
     this.featureLevel = level;
     if (level >= LEVEL_WITH.changeFeed) this.history.begin();
   }
 
   /**
-   * @param timeMs the leader's time in the entry; 0: the entry has none
-   * @param user whose command it is; null: `default`, whose rights never change
+   * Applies a command, and returns its reply.
+   * @param timeMs the leader's time in the entry; 0 if the entry has none
+   * @param user the user who sent it; null for `default`, whose permissions never change
    */
   apply(
     words: readonly string[],
@@ -125,7 +122,7 @@ export class ReferenceMachine implements Store {
     return reply;
   }
 
-  /** The keys that had expired when the last entry's command ran, but not in the entry before. */
+  /** The keys that expired between the previous entry and the last one. */
   get expired(): readonly string[] {
     return this.lastExpired;
   }
@@ -154,9 +151,10 @@ export class ReferenceMachine implements Store {
   }
 
   /**
-   * The same value as `StateMachine.hash`, computed from the whole state: a sum over all keys, then
-   * the revision, then the number of keys ever created.
-   * @param sessions what sessions add to the sum. Their replies show whether they are right.
+   * The same value as `StateMachine.hash`, computed from the whole state: a sum over all keys, then the
+   * revision, then the number of keys ever created.
+   * @param sessions the sessions' part of the sum. It isn't modelled, because replies already check
+   *   sessions.
    */
   hash(sessions = 0): number {
     let sum = sessions;
@@ -181,7 +179,8 @@ export class ReferenceMachine implements Store {
     return own ?? execute(this, words);
   }
 
-  /** ONCE session sequence ACK sequence [command …]. Without a command it cancels the sequence. */
+  /** Executes `ONCE session sequence ACK sequence [command …]`. Without a command, it cancels that
+   *  sequence number. */
   private once(words: readonly string[], index: number): ReplyText {
     const command = words.slice(5);
     return this.sessions.once(words, this.clockMs, index, () => {
@@ -220,9 +219,9 @@ export class ReferenceMachine implements Store {
   }
 
   /**
-   * SCAN cursor COUNT count [MATCH pattern] [TYPE type]: the next keys below the cursor, newest first.
-   * Expired keys count until they are removed, but aren't returned. From feature level 7 on, COUNT is a
-   * minimum.
+   * Executes `SCAN cursor COUNT count [MATCH pattern] [TYPE type]`, which returns the next keys below the
+   * cursor, newest first. Expired keys count towards COUNT until they are removed, but aren't returned.
+   * From feature level 7 on, COUNT is a minimum.
    */
   private scan(words: readonly string[]): ReplyText {
     const option = (name: string) =>
@@ -356,7 +355,7 @@ export class ReferenceMachine implements Store {
     return !this.gone.has(key) && this.isDue(this.values.get(key)!);
   }
 
-  /** The earliest due keys go first. Keys with the same deadline go in creation order. */
+  /** Removes expired keys, the earliest first. Keys with the same expiry time go in creation order. */
   private removeDue(keysMax: number): void {
     const item = (key: string) => this.values.get(key)!;
     const due = [...this.mortal].filter((key) => this.isDue(item(key)));

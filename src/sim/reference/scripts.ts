@@ -15,7 +15,7 @@ interface KnownScript {
   readonly sha: string;
   /** Whether the script can give its first key a TTL. */
   readonly isTimed: boolean;
-  /** @returns an error if the script fails. Then none of its changes remains. */
+  /** Does what the script does. @returns the reply; if that is an error, all changes are undone. */
   readonly run: (store: Store, keys: readonly string[], argv: readonly string[]) => ReplyText;
 }
 
@@ -28,7 +28,8 @@ const known = (
 const numberAt = (store: Store, key: string): number => Number(store.get(key) ?? '0');
 
 export const SCRIPTS = {
-  /** KEYS: a lock. ARGV: its holder, the time to live in ms. Returns whether the lock was free. */
+  /** Takes the lock KEYS[1] for the holder ARGV[1], with a TTL of ARGV[2] ms. Returns whether it was
+   *  free. */
   takeLock: known(
     "return redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])",
     (store, [lock], [holder, ms]) => {
@@ -38,7 +39,7 @@ export const SCRIPTS = {
     },
     { isTimed: true },
   ),
-  /** KEYS: a lock. ARGV: its holder. */
+  /** Releases the lock KEYS[1] if ARGV[1] holds it. */
   releaseLock: known(
     "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0",
     (store, [lock], [holder]) => {
@@ -47,7 +48,7 @@ export const SCRIPTS = {
       return ':1';
     },
   ),
-  /** KEYS: a counter. ARGV: its time to live in ms. Counts requests per period. */
+  /** Counts requests per period in KEYS[1]. ARGV[1] is the length of the period in ms. */
   countRequest: known(
     "local n = redis.call('INCR', KEYS[1]) " +
       "if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n",
@@ -59,16 +60,14 @@ export const SCRIPTS = {
     },
     { isTimed: true },
   ),
-  /** KEYS: a counter. */
+  /** Increments the counter KEYS[1]. */
   count: known("return redis.call('INCR', KEYS[1])", (store, [counter]) => {
     const count = numberAt(store, counter!) + 1;
     store.set(counter!, `${count}`, store.deadline(counter!));
     return `:${count}`;
   }),
-  /**
-   * KEYS: an account, another one, and the last payment. ARGV: an amount. Finds out at the end whether
-   * the first account had enough, and fails if it hadn't.
-   */
+  /** Pays the amount ARGV[1] from the account KEYS[1] to KEYS[2], and records the payment in KEYS[3]. It
+   *  checks the balance only at the end, so that a failure has changes to undo. */
   pay: known(
     "redis.call('DEL', KEYS[3]) redis.call('INCRBY', KEYS[2], ARGV[1]) " +
       "redis.call('SET', KEYS[3], ARGV[1]) " +
@@ -84,8 +83,9 @@ export const SCRIPTS = {
     },
   ),
   /**
-   * KEYS: a list of jobs, a hash, a sorted set, and a set. ARGV: a score. Moves the first job of the
-   * list to the others, and counts down. It fails when the count is too low, after all changes.
+   * Moves the first job of the list KEYS[1] to a hash, a sorted set and a set (KEYS[2] to KEYS[4]), with
+   * the score ARGV[1], and decrements a counter in the hash. If the counter is then a multiple of 3, the
+   * script fails after making all changes.
    */
   takeJob: known(
     "local job = redis.call('LPOP', KEYS[1]) if not job then return nil end " +
@@ -103,20 +103,20 @@ export const SCRIPTS = {
       return left % 3 === 0 ? '-BROKE' : job;
     },
   ),
-  /** KEYS: a key, which gets the time in µs. ARGV: "fail" if the script is to fail afterwards. */
+  /** Stores the time in µs in KEYS[1]. If ARGV[1] is "fail", the script fails afterwards. */
   stampTime: known(
     "local t = redis.call('TIME') local us = t[1] .. string.format('%06d', t[2]) " +
       "redis.call('SET', KEYS[1], us) " +
       "if ARGV[1] == 'fail' then error({ err = 'BROKE as asked' }) end return us",
     (store, [key], [wish]) => {
-      // A script that fails is undone, so it hasn't used up a time.
+      // A script that fails is undone, so its call of TIME doesn't advance the next reply to TIME.
       if (wish === 'fail') return '-BROKE';
       const us = `${store.takeTimeUs!()}`.padStart(7, '0');
       store.set(key!, us, null);
       return bulk(us);
     },
   ),
-  /** KEYS: any number. Returns the value of the last one, after it has deleted the others. */
+  /** Deletes all of its keys except the last, and returns the value of that one. */
   keepLast: known(
     "for i = 1, #KEYS - 1 do redis.call('DEL', KEYS[i]) end return redis.call('GET', KEYS[#KEYS])",
     (store, keys) => {
@@ -133,7 +133,7 @@ const BY_NAME: ReadonlyMap<string, KnownScript> = new Map(
   ]),
 );
 
-/** EVAL script count key … argument …, or EVALSHA with the script's SHA-1. */
+/** Parses `EVAL script count key … argument …`, or EVALSHA with the script's SHA-1. */
 function callOf([, name, count, ...words]: readonly string[]) {
   const script = BY_NAME.get(name!);
   if (script === undefined)
@@ -165,7 +165,10 @@ const isKnown = (words: readonly string[], level: FeatureLevel): boolean =>
 export class LoadedScripts {
   private readonly hashes = new Set<string>();
 
-  /** Answers the commands that need no script to run. @returns null if the command is to be executed */
+  /**
+   * Handles the commands that load or look up scripts.
+   * @returns the reply; null if the command still has to be executed
+   */
   replyTo(words: readonly string[], level: FeatureLevel): ReplyText | null {
     const [name, operand = ''] = words;
     switch (inCapitals(name!)) {
@@ -184,7 +187,7 @@ export class LoadedScripts {
   }
 }
 
-/** What a script has given a key; null: it has deleted the key. */
+/** The value that a script has given a key; null if it has deleted the key. */
 interface DraftItem {
   readonly text: string;
   readonly collection?: Collection | undefined;

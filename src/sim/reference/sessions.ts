@@ -8,19 +8,16 @@ interface Session {
 }
 
 /**
- * The sessions of clients (`ONCE`), from their documentation. A fresh id creates its session. A session
- * that wasn't used for long is forgotten, once its id isn't fresh any more; earlier if there are too
- * many.
+ * A model of client sessions (`ONCE`), written from their documentation. A recent id creates its session
+ * on first use. An idle session is forgotten once its id is too old to create it again, or earlier if
+ * there are too many sessions.
  */
 export class Sessions {
   limits: SessionLimits = defaultLimits.sessions;
   /** The sessions by id, ordered by the second in which each was last used. */
   private readonly byId = new Map<string, Session>();
 
-  /**
-   * ONCE session sequence ACK sequence command …
-   * @param run applies the command
-   */
+  /** Executes `ONCE session sequence ACK sequence command …`. @param run applies the command */
   once(
     [, id = '', sequenceText, , acknowledged]: readonly string[],
     clockMs: number,
@@ -59,10 +56,8 @@ export class Sessions {
     return reply;
   }
 
-  /**
-   * Whether an id is recent enough to create a session. It begins with the time and the log index at
-   * which a node made it, in little-endian bytes.
-   */
+  /** Whether an id is recent enough to create a session. An id begins with the time and the log index at
+   *  which a node made it, in little-endian bytes. */
   private isFresh(id: string, clockMs: number, index: number): boolean {
     const number = (from: number, bytes: number) => {
       const pairs = id.slice(2 * from, 2 * (from + bytes)).match(/../g)!;

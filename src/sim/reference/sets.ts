@@ -62,7 +62,8 @@ export function replyAboutSet(store: CollectionStore, words: readonly string[]):
   }
 }
 
-/** A set is sorted by number until it gets a member that is no integer, or becomes large. */
+/** Executes SADD. A set is sorted by number until it gets a member that is no integer, or becomes
+ *  large. */
 function add(store: CollectionStore, key: string, added: readonly string[]): number {
   const { entries, type } = store.collection(key) ?? { entries: [] };
   const members = new Set(entries.map(([member]) => member));

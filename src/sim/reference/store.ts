@@ -15,7 +15,7 @@ export interface Store extends CollectionStore {
    * clients.
    */
   get(key: string): string | undefined;
-  /** When the key expires; null: never, or it doesn't exist. */
+  /** When the key expires; null if it has no TTL or doesn't exist. */
   deadline(key: string): number | null;
   /** The revision of the key's last change. If it doesn't exist, that of the last removal in its hash
    *  slot, or 0. */

@@ -59,7 +59,7 @@ export function replyAboutStream(store: Store, words: readonly string[]): ReplyT
   };
   switch (command) {
     case 'XADD': {
-      // key MAXLEN length * field value …
+      // The arguments of XADD are `key MAXLEN length * field value …`.
       const [, , lengthMax, , ...fields] = others;
       const [ms, sequence] = stream.last;
       const id: Id = nowMs > ms ? [nowMs, 0] : [ms, sequence + 1];
@@ -70,7 +70,7 @@ export function replyAboutStream(store: Store, words: readonly string[]): ReplyT
     case 'XLEN':
       return `:${stream.entries.length}`;
     case 'XGROUP': {
-      // CREATE key group 0 MKSTREAM
+      // The arguments of XGROUP are `CREATE key group 0 MKSTREAM`.
       const name = others[2]!;
       if (stream.groups.some((group) => group.name === name)) return '-BUSYGROUP';
       const group = { name, last: [0, 0], read: null, consumers: [], pending: [] } as const;
@@ -78,7 +78,7 @@ export function replyAboutStream(store: Store, words: readonly string[]): ReplyT
       return OK;
     }
     case 'XREADGROUP': {
-      // GROUP group consumer COUNT count STREAMS key >
+      // The arguments of XREADGROUP are `GROUP group consumer COUNT count STREAMS key >`.
       const [, name, consumer, , count] = others;
       const group = stream.groups.find((group) => group.name === name);
       if (group === undefined) return '-NOGROUP';

@@ -20,7 +20,7 @@ export function replyAboutString(store: Store, words: readonly string[]): ReplyT
     case 'GETRANGE': {
       const length = BigInt(before.length);
       const fromStart = (at: bigint) => Number(at < 0n ? (at < -length ? 0n : at + length) : at);
-      // BigInt, because two different positions near 2^63 could be equal as Numbers.
+      // Positions are BigInts, because two different ones near 2^63 could be equal as Numbers.
       const [start, end] = [BigInt(operand), BigInt(value)];
       // As in Redis, the positions are compared before they are clamped to the string.
       if (start < 0 && end < 0 && start > end) return bulk('');

@@ -10,7 +10,7 @@ export class ReferenceUsers {
   private readonly rules = new Map<string, string>();
   private changes = 0;
 
-  /** ACL SETUSER name rule … and ACL DELUSER name; @returns null for other commands */
+  /** Executes `ACL SETUSER name rule …` and `ACL DELUSER name`. @returns null for other commands */
   replyTo(words: readonly string[]): ReplyText | null {
     const [command, subcommand, name] = words;
     if (command !== 'ACL') return null;

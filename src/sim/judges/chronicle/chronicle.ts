@@ -67,42 +67,40 @@ export interface AnsweredRead {
  * The history of a run, as no single node knows it: every log, in memory and on disk, the leader of
  * each term, and the ledger, which holds what was committed first at each index.
  *
- * It hears of each event before the judges, which read it as their evidence. A few violations
- * surface here already, where an event contradicts the history (S18, S21, S22).
+ * The chronicle sees each event before the judges, which use it as their evidence. It reports a violation
+ * itself if an event contradicts the history (S18, S21, S22).
  */
 export class Chronicle extends Observer {
   private readonly allRecords: NodeRecord[] = [];
   readonly ledger = new LogModel();
-  /** By term: the first node that won it. */
+  /** For each term, the first node that won its election. */
   readonly leaders = new Map<number, SimNode>();
   /**
    * Nodes with a corrupt log that no leader has repaired yet (docs/internals/suspect-mode.md). They
    * must not vote or acknowledge entries. Maintained by the judge in storage/suspects.ts.
    */
   readonly abstaining = new Set<SimNode>();
-  /** By node: the run in which the fault plan last damaged its log. */
+  /** For each node, the process (`SimNode.run`) during which a fault last damaged its log. */
   private readonly damagedRun = new Map<SimNode, number>();
   readonly interner = new CommandInterner();
-  /** By index: the command that was applied there; null for an entry that holds no command. */
+  /** For each log index, the command that was applied there; null for an entry that holds no command. */
   readonly commands: (InternedCommand | null)[] = [null];
-  /**
-   * By index: the reply of the first state machine that applied it, or of `reference` if it has
-   * skipped a read; '' for an entry without a command.
-   */
+  /** For each log index, the reply of the first node that applied the entry, or that of the reference
+   *  machine if the node skipped a read; '' for an entry without a command. */
   readonly replies: ReplyText[] = [''];
   /** The reads that were answered without a log entry, in the order of their answers. */
   readonly reads: AnsweredRead[] = [];
-  /** The state that the documentation promises after the last entry in `commands`. */
+  /** The reference machine: the state that the documentation promises after the last applied entry. */
   readonly reference = new ReferenceMachine();
-  /** By index: the keys that had expired when the entry's command ran, but not in the entry before. */
+  /** For each log index, the keys that expired between the previous entry and this one. */
   readonly expired: (readonly string[])[] = [[]];
-  /** By index: the changes that CHANGES can return after the entry, in `reference.history`. */
+  /** For each log index, the range of `reference.history` that CHANGES can return after that entry. */
   readonly histories: HistoryRange[] = [this.reference.history.range];
   /** The ids of the sessions that clients have opened. */
   private readonly clientSessions = new Set<string>();
   /** When a node first applied the last FLUSHALL. */
   flushedAtMs = Number.NEGATIVE_INFINITY;
-  /** The reply of `reference` to the last entry; UNKNOWN if it couldn't run the command. */
+  /** The reference machine's reply to the last entry; UNKNOWN if it couldn't run the command. */
   expected: ReplyText = '';
   private view: SimWorldView | null = null;
   private roster = new Roster([]);
@@ -110,8 +108,8 @@ export class Chronicle extends Observer {
   private readonly partial = new PartialReference(this.reference);
 
   /**
-   * @param typed for a run in which people send any command. Without it, a command that the reference
-   * machine doesn't implement is an error of the simulator.
+   * @param typed is given for a run in which people can type any command. Without it, a command that the
+   *   reference machine doesn't implement is an error of the simulator.
    */
   constructor(typed: TypedCommands | null = null) {
     super();
@@ -255,7 +253,10 @@ export class Chronicle extends Observer {
     this.histories.push(this.reference.history.range);
   }
 
-  /** Applies a command to the reference machine. @returns what `knownCommand` does */
+  /**
+   * Applies a command to the reference machine.
+   * @returns the command as its client sent it; null if it wasn't applied
+   */
   private follow({ index, record }: Entry, command: Command): readonly string[] | null {
     const words = wordsWithSession(command, sessionOf(record, ENTRY_HEADER_BYTES));
     const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
@@ -280,9 +281,9 @@ export class Chronicle extends Observer {
   }
 
   /**
-   * The command as its client sent it; null if it wasn't applied, because its user lost the permission
-   * before that, or the disks had no room. A follower forwards a write in a session of its own, which
-   * clients don't know. In such a session, only the first copy counts.
+   * The command as its client sent it. Null if it wasn't applied, because its user had lost the
+   * permission or the disks had no room. A follower wraps a forwarded write in a session of its own; that
+   * wrapper is removed here, and retries of such a write give null.
    */
   private knownCommand(words: readonly string[]): readonly string[] | null {
     if (this.expected === RIGHTS_CHANGED || this.expected === ABOVE_CEILING) return null;
@@ -290,7 +291,7 @@ export class Chronicle extends Observer {
     return this.reference.hasRunOnce ? words.slice(5) : null;
   }
 
-  /** Whether the last entry is another copy of a command that has run in its session. */
+  /** Whether the last entry is a retry of a command that has already run in its session. */
   commandRunsAgain = false;
 
   override invoked({ args }: SimOperation): void {

@@ -6,7 +6,7 @@ import { isRead } from '../../reference/commands.ts';
  * nothing in the log tells which client sent them.
  */
 export interface InternedCommand {
-  /** Counts from 0. Judges use it as an index into arrays. */
+  /** The command's sequential number, from 0. Judges use it as an index into arrays. */
   readonly number: number;
   /** The command's words in the form of the log: INCR becomes INCRBY, for example. */
   readonly words: readonly string[];
@@ -20,10 +20,8 @@ export const ENCODED_WRITE = '(WRITE)';
 export const isEncoded = ([first]: readonly string[]): boolean =>
   first === ENCODED_READ || first === ENCODED_WRITE;
 
-/**
- * Separates words in a text. Words are byte strings, so none contains it, and different commands
- * have different texts.
- */
+/** The character that separates words when a command is joined into one text. Words are byte strings, so
+ *  none contains it, and different commands have different texts. */
 const SEPARATOR = '\u0100';
 
 /**
@@ -35,7 +33,10 @@ export class CommandInterner {
   /** A cache by the identity of the word list, so that a second lookup needn't build the text again. */
   private readonly byWords = new Map<readonly string[], InternedCommand>();
 
-  /** @param words in the form of the log. */
+  /**
+   * Returns the shared object for a command.
+   * @param words the command in the form that the log stores.
+   */
   intern(words: readonly string[]): InternedCommand {
     let text = words[0]!;
     for (let at = 1; at < words.length; at++) text += SEPARATOR + words[at];
@@ -52,7 +53,10 @@ export class CommandInterner {
     return command;
   }
 
-  /** @param args as the client wrote them, or an interned command's words. */
+  /**
+   * Returns the shared object for a client's command.
+   * @param args the words as the client sent them, or those of an interned command.
+   */
   internOperation(args: readonly string[]): InternedCommand {
     let command = this.byWords.get(args);
     if (command === undefined) {

@@ -13,7 +13,7 @@ export class DurableFiles {
     this.files.set(inode, file);
   }
 
-  /** @param names must not change afterwards. */
+  /** Records the durable names of a directory. @param names must not change afterwards. */
   directory(names: ReadonlyMap<string, number>): void {
     const before = this.names;
     this.names = names;
@@ -32,7 +32,7 @@ export class DurableFiles {
     return this.names.get(name) ?? 0;
   }
 
-  /** The contents, valid until the file changes; null if there is no such file. */
+  /** The durable contents of a file, valid until it changes; null if there is no such file. */
   read(name: string): Uint8Array | null {
     const inode = this.names.get(name);
     return inode === undefined ? null : this.bytesOf(inode);

@@ -56,7 +56,8 @@ export class DurableImage {
   private salt = 0;
   /** The inodes of the segments read so far, to notice when a name points to another file. */
   private inodes: number[] = [];
-  /** Something already read has changed, so the next query reads the whole log again. */
+  /** Whether bytes that were already decoded have changed, so that the next query must reread the whole
+   *  log. */
   private isStale = false;
 
   /** @param ledger the committed entries. */
@@ -76,7 +77,8 @@ export class DurableImage {
     else this.advance();
   }
 
-  /** The log only writes after its end, so an earlier write means damage or a reused file. */
+  /** Whether a change affects bytes that were already decoded. The log only appends, so such a change
+   *  means damage or a reused file. */
   private touchesWhatWasRead({ offset, file }: DurableChange): boolean {
     return offset < this.offset || file.length < this.offset;
   }
@@ -225,7 +227,7 @@ export class DurableImage {
     return true;
   }
 
-  /** The header of the first segment names the entry before it. */
+  /** Checks the header of the first segment, which names the entry before that segment. */
   private beginsWith(bytes: Uint8Array): boolean {
     if (!isSegment(bytes)) return false;
     const [index, term] = [readU64(bytes, 48), readU64(bytes, 56)];
@@ -295,7 +297,7 @@ function decodeSlot(bytes: Uint8Array): SlotImage | null {
     readU32(bytes, 0) === native.crc32(bytes, 4, bytes.length, 0) &&
     byteString(bytes, 4, 12) === SLOT_MAGIC;
   if (!isWhole) return null;
-  // Fixed fields, the length of the node's name, the name, then term and vote.
+  // A hard-state slot has fixed fields, the length of the node's name, the name, and then term and vote.
   const nameBytes = bytes[96]! + 256 * bytes[97]!;
   const at = 98 + nameBytes;
   const [sequence, firstSegment] = [readU64(bytes, 16), readU64(bytes, 24)];

@@ -34,7 +34,7 @@ export class LogModel {
     return this.prefixAt(index) === other.prefixAt(index);
   }
 
-  /** @param crc of the whole record, which includes its index and term. */
+  /** Appends an entry. @param crc the checksum of its whole record, which includes its index and term. */
   append(term: number, crc: number): void {
     this.prefixes.push(mix(this.prefixes[this.prefixes.length - 1]!, crc));
     this.terms.push(term);
@@ -54,7 +54,7 @@ export class LogModel {
     this.prefixes.length = from;
   }
 
-  /** @param upTo the last entry to copy. */
+  /** Replaces this log with a copy of another one. @param upTo the last entry to copy. */
   becomeCopyOf(other: LogModel, upTo = other.lastIndex): void {
     this.truncate(1);
     while (this.lastIndex < upTo) this.extendBy(other);

@@ -18,17 +18,19 @@ const ALL = Number.POSITIVE_INFINITY;
  * until a plain SET replaces them. Commands on all other keys are still compared with the reference.
  */
 export class PartialReference {
-  /** The reference machine has missed no change, so its hash and its history can be compared, too. */
+  /** Whether the reference machine has missed no change, so that its hash and history can be compared
+   *  too. */
   isComplete = true;
   /** What the last entry has changed. The value of an unknown key is UNKNOWN. */
   changes: readonly Change[] = [];
-  /** The change feed has lost changes, so any key may be unknown. */
+  /** Whether the change feed has lost changes, so that any key may be unknown. */
   hasLostTrack = false;
   private readonly machine: ReferenceMachine;
   private readonly unknownKeys = new Set<string>();
   /** The revision of the real state before the next entry. */
   private revision = 0;
-  /** Users or limits were changed, so the nodes may refuse what the reference machine would run. */
+  /** Whether users or limits were changed, so that the nodes may refuse what the reference machine would
+   *  run. */
   private hasOtherSettings = false;
 
   constructor(machine: ReferenceMachine) {
@@ -40,8 +42,8 @@ export class PartialReference {
   }
 
   /**
-   * Follows an entry that `node` has just applied, as the first of all nodes.
-   * @param words null for a command of a session, which may or may not have run
+   * Updates the reference machine for an entry that `node` is the first to apply.
+   * @param words the entry's command; null for a command of a session, which may or may not have run
    * @returns the reply that the entry must have, or UNKNOWN
    */
   apply(node: SimNode, words: readonly string[] | null, timeMs: number, reply: Reply): ReplyText {
@@ -73,7 +75,7 @@ export class PartialReference {
 
   private canRun(words: readonly string[]): boolean {
     if (isEncoded(words) || this.hasLostTrack) return false;
-    // Revisions count the changes of all keys.
+    // IFREV can't be predicted after a missed change, because revisions count the changes of all keys.
     if (words.includes('IFREV') && !this.isComplete) return false;
     return isPlainSet(words) || keysOf(words).every((key) => !this.unknownKeys.has(key));
   }

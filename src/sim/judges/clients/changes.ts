@@ -25,7 +25,7 @@ const ALL = Number.POSITIVE_INFINITY;
  * to the one that the client is to continue from.
  */
 export class ChangesJudge extends Judge {
-  /** A node had wrong data (S25). Its clients may have read its changes before it stopped. */
+  /** Whether a node had wrong data (S25). Its clients may have read its changes before it stopped. */
   private hasWrongNode = false;
 
   override started(node: SimNode): void {
@@ -72,7 +72,7 @@ export class ChangesJudge extends Judge {
     const { histories, reference } = this.chronicle;
     const { begin, next, from, to } = histories[machine.lastApplied]!;
     const where = `${node.name} ${when} up to ${machine.lastApplied}, and its history`;
-    // No history begins before revision 1.
+    // Asking for revision 0, which no history has, makes the node tell where its history begins.
     const all = machine.changesFrom(EMPTY_BYTES, 0, ALL, ALL);
     if (!('begin' in all) || all.begin !== begin) {
       const own = 'begin' in all ? all.begin : 0;

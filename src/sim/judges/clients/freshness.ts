@@ -44,14 +44,15 @@ class Versions {
  */
 export class FreshnessJudge extends CommandJudge {
   private readonly versions = new Versions();
-  /** By the number of an interned write: the entry that carries it; 0 if there are several. */
+  /** For each interned write, the index of the log entry that carries it; 0 if there are several. */
   private readonly entryOf: (number | undefined)[] = [];
   /** The latest entry whose effect a client has certainly seen. */
   private seenIndex = 0;
-  /** By operation id: `seenIndex` when it was invoked. */
+  /** For each operation id, the latest entry that any client had seen when the operation was invoked. */
   private readonly floors = new Map<number, number>();
 
-  /** Any entry can change keys, if only because time passes. */
+  /** Records the new versions of keys after every entry, since even one without a command can expire
+   *  keys. */
   override applied(node: SimNode, entry: Entry): void {
     const { index } = entry;
     if (index > this.appliedIndex) {
@@ -88,7 +89,7 @@ export class FreshnessJudge extends CommandJudge {
     const versions = this.versions.of(keysOf(args)[0]!);
     const isUnknown = ({ value }: Version, at: number) =>
       value === UNKNOWN && (versions[at + 1]?.index ?? Number.POSITIVE_INFINITY) > floor;
-    // R3 still judges a read of a value that the reference machine doesn't know.
+    // A read of a value that the reference machine doesn't know is skipped here. R3 still checks it.
     const { changes, isReferenceComplete } = this.chronicle;
     if (!isReferenceComplete && (changes === null || versions.some(isUnknown))) return;
     for (let at = versions.length - 1; at >= -1; at--) {

@@ -37,9 +37,9 @@ export class LinearizabilityJudge extends Observer {
   private readonly invokedAt = new Map<SimOperation, number>();
   private readonly history: KeyOperation[] = [];
   private readonly flushes: KeyOperation[] = [];
-  /** By index, like `chronicle.commands`: when the first node applied the entry. */
+  /** For each log index, when the first node applied the entry. */
   private readonly appliedAt: number[] = [];
-  /** For each of `chronicle.reads`: when the node answered it. */
+  /** For each read in `chronicle.reads`, when the node answered it. */
   private readonly readAt: number[] = [];
   private now = 0;
 
@@ -129,9 +129,9 @@ export class LinearizabilityJudge extends Observer {
   }
 
   /**
-   * Removes operations of unknown outcome that never took effect. For each command the ledger tells
-   * how many entries are left after the answered operations. That many of the unknown ones stay: the
-   * earliest, which can take every place that a later one could.
+   * Removes the operations with an unknown outcome that never took effect. For each command, the ledger
+   * shows how many more entries it has than answered operations. That many of the unknown operations
+   * stay. The earliest are kept, because they can take every place in the order that a later one could.
    */
   private withoutThoseNeverApplied(
     part: readonly KeyOperation[],
@@ -158,7 +158,8 @@ export class LinearizabilityJudge extends Observer {
   private add({ client, args }: SimOperation, invokedAt: number, output: string | null): void {
     // A read without a reply constrains nothing.
     if (output === null && isRead(args)) return;
-    // It is unknown which attempt in the log belongs to an empty blocking pop. replies.ts judges those.
+    // A blocking pop that found nothing is left out, because it can't be matched with one attempt in the
+    // log. The judge in replies.ts checks it.
     if (findsNothing(args, output)) return;
     for (const key of keysWithNewDeadline(args)) {
       const input = [EXPIRED, key];
@@ -222,8 +223,9 @@ interface LedgerEntry {
 }
 
 /**
- * The ledger, and the reads without an entry, each after the last entry that its node had applied. A
- * client sent such a read before any node applied the next entry (R3).
+ * Yields the committed entries and the reads without an entry, in one order. Each read comes after the
+ * last entry that its node had applied. That is valid, because the client sent the read before any node
+ * applied the next entry (R3).
  */
 function* placesOf(
   chronicle: Chronicle,
@@ -260,8 +262,8 @@ function partsNotProvenByLedger(
       for (const key of keyspace.keysOf(input)) partOfKey.set(key, number);
     }
   }
-  // Only an unanswered read, which is in no history, can touch the keys of two parts. It affects
-  // neither.
+  // Each entry is assigned to one part of the history. Only an unanswered read can touch the keys of two
+  // parts, and it affects neither.
   const logs = parts.map((): LogEntry<readonly string[]>[] => []);
   for (const entry of ledger) {
     const { input } = entry;

@@ -9,9 +9,9 @@ import { Judge } from '../judge.ts';
  * Evidence: the clients' reports, and the reference machine at the end.
  */
 export class LockJudge extends Judge {
-  /** By the lock's name: the highest token that a client has. */
+  /** For each lock, the highest fencing token that a client has received. */
   private readonly highest = new Map<string, number>();
-  /** By the holder that is trying to take a lock: the lock's highest token when the attempt began. */
+  /** For each holder that is trying to take a lock, the lock's highest token when the attempt began. */
   private readonly floors = new Map<string, number>();
 
   /**

@@ -26,7 +26,7 @@ interface Answer {
 export class ReadIndexJudge extends CommandJudge {
   /** The answers that no client has received yet, by the number of the interned read. */
   private readonly undelivered: (Answer[] | undefined)[] = [];
-  /** By operation id: the last entry applied on any node when it was invoked. */
+  /** For each operation id, the last entry that any node had applied when the operation was invoked. */
   private readonly floors = new Map<number, number>();
   /** The last entry committed anywhere when a node received the read. */
   private readonly committed = new WeakMap<SimRead, number>();
@@ -65,7 +65,7 @@ export class ReadIndexJudge extends CommandJudge {
     const text = respText(outcome.value);
     const undelivered =
       this.undelivered[this.chronicle.interner.internOperation(args).number] ?? [];
-    // Takes the oldest possible answer, which leaves the later ones to reads invoked later.
+    // The oldest answer that fits is used, which leaves the later ones for reads invoked later.
     const at = undelivered.findIndex(
       (each) => each.next > floor && (each.text === text || each.text === UNKNOWN),
     );

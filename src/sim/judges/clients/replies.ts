@@ -9,13 +9,13 @@ import { CommandJudge } from './command-judge.ts';
 /** The counters shared by all operations with the same words. */
 interface Account {
   readonly words: readonly string[];
-  /** Operations that clients have started. */
+  /** How many operations with these words clients have started. */
   asked: number;
-  /** Operations that, according to the client's answer, will never be applied. */
+  /** How many of the operations were answered with an error that says they will never be applied. */
   denied: number;
-  /** Log entries with these words that had an effect. */
+  /** How many log entries with these words had an effect. */
   applied: number;
-  /** Replies of those entries that no client has received yet. */
+  /** The replies of the applied entries that no client has received yet. */
   readonly undelivered: string[];
   /** When an attempt of a blocking pop with these words last found nothing. */
   foundNothingAtMs: number;
@@ -73,7 +73,7 @@ export class ReplyJudge extends CommandJudge {
         if (!isCovered(account)) reportExcess(account, `operation ${id} got the reply (nil)`);
         return;
       case 'refused':
-        // The state machine refused it, or the node did before appending an entry.
+        // The error may come from the state machine, or from the node before it appended an entry.
         deliver(account.undelivered, `-${outcome.text}`);
         return;
       case 'unavailable':
@@ -115,10 +115,8 @@ function judgeTimeout(account: Account, { id, invokedAtMs }: SimOperation): void
   throw new Violation('R5', `${what}, timed out, but no attempt has found the lists empty`);
 }
 
-/**
- * After WATCH, EXEC returns null also if the transaction never reached the log, because the client has
- * to begin again either way.
- */
+/** Whether a null reply to EXEC needs no log entry. After WATCH, EXEC also returns null if the
+ *  transaction never reached the log, because the client has to begin again either way. */
 function isAbandoned({ words, undelivered }: Account, text: string): boolean {
   const isGuarded = words[0] === 'TRANSACTION' && words[1] === 'IFREV';
   return isGuarded && text === NIL && !undelivered.includes(text);
@@ -131,7 +129,8 @@ function isAbandoned({ words, undelivered }: Account, text: string): boolean {
 const isQuestion = ({ words }: InternedCommand): boolean =>
   words[0] === 'ONCE' && words.length === 5;
 
-/** Whether enough operations may have been applied to explain the entries. */
+/** Whether the log has no more copies of a command than clients sent, minus those reported as not
+ *  applied. */
 function isCovered({ applied, asked, denied }: Account): boolean {
   return applied <= asked - denied;
 }

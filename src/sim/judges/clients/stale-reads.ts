@@ -12,7 +12,7 @@ interface Version {
   readonly index: number;
   /** The value; undefined if the key doesn't exist. */
   readonly value: string | undefined;
-  /** The key has a TTL, so a node may treat it as expired before the log says so. */
+  /** Whether the key has a TTL, so that a node may treat it as expired before the log says so. */
   readonly isMortal: boolean;
 }
 
@@ -21,10 +21,8 @@ const ABSENT: Version = { index: 0, value: undefined, isMortal: false };
 /** A message that tells a node how recent its state is. */
 interface Arrival {
   readonly atMs: number;
-  /**
-   * How out of date the message was: for how long an entry that it doesn't report had been committed,
-   * because the message was delayed or its leader was deposed. 0: it reports all commits.
-   */
+  /** How out of date the message was on arrival: the time since the first commit that it doesn't report,
+   *  or 0 if it reports all. A message is out of date if it was delayed, or if its leader was deposed. */
   readonly lateMs: number;
 }
 
@@ -45,13 +43,13 @@ interface FormerState {
  */
 export class StaleReadJudge extends CommandJudge {
   private readonly versions = new Map<string, Version[]>();
-  /** By connection: the oldest state that its next read may show. */
+  /** For each connection, the index of the oldest state that its next read may show. */
   private readonly floors = new Map<number, number>();
   /** By index, when the entry was committed. */
   private readonly committedAtMs: number[] = [0];
   /** By term, when its leader was elected. */
   private readonly electedAtMs = new Map<number, number>();
-  /** By host: the messages that told the node how recent its state is. */
+  /** For each host, the messages that told the node how recent its state is. */
   private readonly arrivals = new Map<string, Arrival[]>();
   /** By host: the latest entry that the node has ever applied. */
   private readonly reached = new Map<string, number>();
@@ -157,7 +155,7 @@ export class StaleReadJudge extends CommandJudge {
     return this.committedAtMs.findLastIndex((atMs) => atMs < freshMs - lateMs);
   }
 
-  /** The first state from `floor` on in which all replies are true; null: there is none. */
+  /** The first state from `floor` on that explains all replies; null if there is none. */
   private oldestWith(seen: SimStaleRead['seen'], floor: number): number | null {
     let index = floor;
     for (let isSame = false; !isSame; ) {

@@ -18,7 +18,8 @@ interface Publication {
 interface Hearing {
   /** The last entry that the subscriber's node had applied when the subscriber last sent it a command. */
   askedAt: number;
-  /** The last committed entry when the node had answered the SUBSCRIBE; null: it hasn't. */
+  /** The last committed entry at the time when the node answered SUBSCRIBE; null until it has
+   *  answered. */
   since: number | null;
   /** The subscriber must get no message from this entry or an earlier one. */
   readonly after: number;
@@ -28,7 +29,7 @@ interface Hearing {
   last: number;
 }
 
-/** From this entry on, the user may use these channels. */
+/** The channels that a user may use from a certain log entry on. */
 interface ChannelRights {
   readonly from: number;
   readonly channels: readonly string[];

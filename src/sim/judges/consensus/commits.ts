@@ -13,7 +13,7 @@ import { Judge } from '../judge.ts';
  * disagrees with an earlier commit fails.
  */
 export class CommitJudge extends Judge {
-  /** By node id: the highest commit index in this run. */
+  /** For each node id, the highest commit index since the node's last start. */
   private readonly commitIndex: number[] = [];
 
   override started(node: SimNode, { recovered }: SimRecovery): void {

@@ -8,7 +8,7 @@ export class ConfigurationJudge extends Observer {
   override traced(node: SimNode, event: TraceEvent): void {
     const state = node.raftState;
     if (event.kind !== 'append' || state?.role !== 'leader') return;
-    // A leader appends one entry at a time.
+    // Checking the first appended entry is enough, because a leader appends one entry at a time.
     if (state.log.entryAt(event.from).type !== EntryType.Configuration) return;
     const wrong = wrongStep(state.log, state.commitIndex);
     if (wrong !== null) throw new Violation('S20', `${node.name} ${wrong}`);

@@ -14,7 +14,7 @@ import { Judge } from '../judge.ts';
  * is exempt from S2.
  */
 export class ElectionJudge extends Judge {
-  /** By node, then by term: the candidate it voted for. */
+  /** For each node and term, the candidate that the node voted for. */
   private readonly votes = new Map<NodeId, Map<number, NodeId>>();
 
   override traced(node: SimNode, event: TraceEvent): void {

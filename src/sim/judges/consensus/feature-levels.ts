@@ -12,7 +12,7 @@ import { Judge } from '../judge.ts';
 /** S23: the cluster's feature level only rises, and never above what every member's build supports
  *  at that moment. Replicas that have applied the same entries are at the same level. */
 export class FeatureLevelJudge extends Judge {
-  /** By node id: the level in its log, after the last event. */
+  /** For each node id, the feature level in the node's log after the last event. */
   private readonly levels: FeatureLevel[] = [];
   /** The committed entries that raised the level, each with the new level. */
   private readonly rises: { readonly from: Index; readonly level: FeatureLevel }[] = [];

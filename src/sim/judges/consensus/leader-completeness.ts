@@ -15,7 +15,7 @@ import { Judge } from '../judge.ts';
 export class LeaderCompletenessJudge extends Judge {
   /** Nodes whose log or commit index changed in this step. */
   private readonly changed = new Set<SimNode>();
-  /** By index: the term of the leader that committed it first. */
+  /** For each log index, the term of the leader that committed the entry first. */
   private readonly committedIn: number[] = [0];
 
   override started(node: SimNode): void {
@@ -75,7 +75,8 @@ export class LeaderCompletenessJudge extends Judge {
     return at;
   }
 
-  /** After a commit in this term: leaders of later terms must already have the new entries. */
+  /** Checks, after a commit in this term, that the leaders of later terms already have the new
+   *  entries. */
   private judgeGrowth(term: number): void {
     const { ledger, records } = this.chronicle;
     if (ledger.lastIndex < this.committedIn.length) return;

@@ -14,10 +14,10 @@ const BEHIND_MAX_MS = 60_000;
 const SETTLED_MS = 5000;
 
 /**
- * R8: times in the log never decrease, and are never far ahead of what the clocks of a majority
- * show. Those of entries that a leader appends after the faults aren't far behind either, unless too
- * few members are left to outvote a wrong clock. What counts is the time when the leader appends them:
- * afterwards, they may wait long for a majority.
+ * R8: the timestamps in the log never decrease, and are never far ahead of the clocks of a majority.
+ * After the faults have stopped, the timestamps of new entries aren't far behind either, unless too few
+ * members are left to outvote a wrong clock. An entry is compared with the clocks at the time when it is
+ * appended, because its commit may take long.
  */
 export class LogTimeJudge extends Observer {
   private world: SimWorldView | null = null;
@@ -67,7 +67,7 @@ export class LogTimeJudge extends Observer {
   }
 }
 
-/** The time that the clocks of a majority of all nodes have reached, if only `known` have clocks. */
+/** The time that the clocks of a majority of all nodes have reached. Only the clocks of `known` count. */
 function timeOfMajority(nodes: readonly SimNode[], known: readonly SimNode[]): number {
   const clocks = nodes.map((node) =>
     known.includes(node) ? node.wallMs : Number.NEGATIVE_INFINITY,

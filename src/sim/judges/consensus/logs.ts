@@ -16,13 +16,14 @@ import { Judge } from '../judge.ts';
  * entry.
  */
 export class LogJudge extends Judge {
-  /** By term, then by index: the hash of all entries up to there, which every log must share. */
+  /** For each term and index, the hash of all entries up to there, which every log must share. */
   private readonly seen = new Map<number, Map<number, number>>();
-  /** By node id: the first entry of the last truncation, until another takes its place. */
+  /** For each node id, the first entry that the last truncation removed, until another takes its
+   *  place. */
   private readonly removed: ({ readonly index: number; readonly term: number } | null)[] = [];
   /** By node id: the last entry that was checked. */
   private readonly checkedTo: number[] = [];
-  /** By node id: the terms of its log, which tell what a truncation removed. */
+  /** For each node id, the terms of the entries in its log, which tell what a truncation removed. */
   private readonly terms: number[][] = [];
 
   override started(node: SimNode, _recovery: SimRecovery): void {

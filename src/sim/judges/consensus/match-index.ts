@@ -57,8 +57,8 @@ export class MatchIndexJudge extends Judge {
     const isInTerm = first?.term === state.currentTerm && second?.term === state.currentTerm;
     const { damage, raftState } = follower.node;
     if (!isInTerm || this.chronicle.hasUnseenDamage(follower.node) || damage.lost) return;
-    // The follower has lost entries that it had acknowledged, and the leader hasn't heard from its
-    // new process yet.
+    // A follower that has lost acknowledged entries is exempt until the leader hears from its new
+    // process.
     const known = state.peer(follower.node.id)!.incarnation;
     if (damage.log && known !== raftState?.incarnation) return;
     if (follower.image.log.sharesPrefix(this.chronicle.of(node).log, matchIndex)) return;

@@ -7,13 +7,13 @@ import { Judge } from '../judge.ts';
 
 /** What an operator has asked for: the words after MEMBER. */
 interface Request {
-  /** ADD, REMOVE or MOVE. */
+  /** The kind of change: ADD, REMOVE or MOVE. */
   readonly action: string;
   /** Names the member that joins, leaves or moves. */
   readonly name: string;
   /** The member's address after the change. */
   readonly place: string | undefined;
-  /** The name of the member that leaves; undefined: none. */
+  /** The name of the member that leaves; undefined if none does. */
   readonly leaves: string | undefined;
   /** The members that may leave: all that had this name while the command was in flight. */
   readonly leaving: Set<NodeId>;
@@ -91,7 +91,8 @@ export class MemberJudge extends Judge {
 
   private findLeaving({ leaves, leaving }: Request): void {
     for (const { id, name } of this.members ?? []) if (name === leaves) leaving.add(id);
-    // The new member may replace a learner, and so also the voter that this learner was to replace.
+    // If the new member replaces a learner, it may also replace the voter that this learner was to
+    // replace.
     for (const earlier of this.requests.values()) {
       if (earlier.action !== 'ADD' || earlier.name !== leaves) continue;
       for (const id of earlier.leaving) leaving.add(id);

@@ -11,10 +11,8 @@ import { crcOf } from '../chronicle/log-model.ts';
 import { UNKNOWN } from '../chronicle/partial-reference.ts';
 import { Judge } from '../judge.ts';
 
-/**
- * The state is compared with the reference machine's once per this many entries, because that one hashes
- * its whole state, which is slow.
- */
+/** The state's hash is compared with the reference machine's once per this many entries, because the
+ *  reference machine hashes its whole state, which is slow. */
 const HASH_EVERY = 64;
 
 /**
@@ -33,7 +31,7 @@ const HASH_EVERY = 64;
  * a read has no reply, but must have the same state.
  */
 export class StateMachineJudge extends Judge {
-  /** By index: the state's hash after that entry, on the first node that applied it. */
+  /** For each log index, the hash of the state after that entry, on the first node that applied it. */
   private readonly hashes: number[] = [0];
   /** By node id: the last entry that the node has applied. */
   private readonly lastApplied: number[] = [];
@@ -43,7 +41,7 @@ export class StateMachineJudge extends Judge {
     return this.hashes[index];
   }
 
-  /** The state machine may start from a snapshot. */
+  /** Notes the entry at which a node's state machine starts, which may be that of a snapshot. */
   override started(node: SimNode): void {
     const { lastApplied } = node.machine!;
     this.lastApplied[node.id] = lastApplied;

@@ -10,9 +10,9 @@ import { Observer, type SimNode, type SimRecovery, Violation } from '../../obser
  * replaced. That a term is durable before it is announced is judged in storage/promises.ts (D1).
  */
 export class TermJudge extends Observer {
-  /** By node id: its term in memory. */
+  /** For each node id, the node's term in memory. */
   private readonly current: number[] = [];
-  /** By node id: the highest term in its messages. */
+  /** For each node id, the highest term in the node's messages. */
   private readonly announced: number[] = [];
 
   override started(node: SimNode, { state }: SimRecovery): void {

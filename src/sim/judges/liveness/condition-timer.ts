@@ -22,9 +22,10 @@ export class ConditionTimer {
   private readonly periods: (Period | null)[] = [];
 
   /**
-   * @param condition identifies the condition: another number starts a new one, and null means that
-   * there is none.
-   * @param nowMs true time.
+   * Returns how long a condition has lasted on this node.
+   * @param condition identifies the condition: another number starts a new one, and null means that there
+   *   is none.
+   * @param nowMs the true time.
    */
   elapsedMs(node: SimNode, condition: number | null, nowMs: number): number {
     const period = this.periods[node.id] ?? null;

@@ -3,7 +3,8 @@ import { type SimNode, Violation } from '../../observer.ts';
 import { Judge } from '../judge.ts';
 import { ConditionTimer } from './condition-timer.ts';
 
-/** The leader notices the deadline at a heartbeat, and timers may be slightly late. */
+/** How many heartbeats a transfer may overrun: its deadline is checked at heartbeats, which may be
+ *  late. */
 const SLACK_HEARTBEATS = 2;
 
 /**

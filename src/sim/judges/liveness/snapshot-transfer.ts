@@ -6,10 +6,8 @@ import { snapshotName } from '../../../storage/snapshot/snapshot-file.ts';
 import { type SimDamageReport, type SimNode, Violation } from '../../observer.ts';
 import { Judge } from '../judge.ts';
 
-/**
- * After the leader has taken this many snapshots, it keeps the one being sent only for the
- * transfer.
- */
+/** Once the leader has taken this many newer snapshots, only the transfer keeps the old one on its
+ *  disk. */
 const TAKEN_MIN = 2;
 /** How often a leader may send the same piece to one follower after the faults have stopped. */
 const ATTEMPTS_MAX = 100;
@@ -32,13 +30,14 @@ interface Transfer {
    * file.
    */
   taken: number;
-  /** A piece was sent after the last of those snapshots, so the file was still there. */
+  /** Whether a piece was sent after the leader's latest snapshot, which shows that the file was still
+   *  there. */
   hasSent: boolean;
-  /** The file may have become corrupt or unreadable, or the leader may have needed its space. */
+  /** Whether the file may have become corrupt or unreadable, or the leader may have needed its space. */
   mayBeGone: boolean;
-  /** The follower was silent for long, and the leader may have removed the file. */
+  /** Whether the follower was silent for so long that the leader may have removed the file. */
   isLapsed: boolean;
-  /** The snapshot that the leader started to send in its place. */
+  /** The snapshot that the leader has started to send instead; null if there is none. */
   replacement: SnapshotInfo | null;
 }
 
@@ -138,7 +137,8 @@ export class SnapshotTransferJudge extends Judge {
     );
   }
 
-  /** A follower's silence is measured when the leader hears from it again. */
+  /** Checks the progress of one transfer. A follower's silence is measured when the leader hears from it
+   *  again. */
   private judge(node: SimNode, state: RaftState, progress: Progress, transfer: Transfer): void {
     const isDone = progress.matchIndex >= transfer.snapshot.index;
     if (isDone || progress.state === 'replicate') {

@@ -2,7 +2,8 @@ import { type DurableChange, type SimNode, Violation } from '../../observer.ts';
 import { Judge } from '../judge.ts';
 import { ConditionTimer } from './condition-timer.ts';
 
-/** The leader checks at each heartbeat, and a late heartbeat is excused. */
+/** How many heartbeats late a leader may step down: it checks its disk at heartbeats, which may be
+ *  late. */
 const SLACK_HEARTBEATS = 3;
 
 /**

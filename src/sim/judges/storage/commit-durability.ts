@@ -15,7 +15,7 @@ import { Judge } from '../judge.ts';
  * For S12 a node that the leader knows to be a suspect never counts (D3).
  */
 export class CommitDurabilityJudge extends Judge {
-  /** A check is due, because some durable image may have lost entries in this step. */
+  /** Whether a check is due, because some node's disk may have lost entries in this step. */
   private isDue = false;
 
   override started(_node: SimNode, _recovery: SimRecovery): void {

@@ -55,25 +55,20 @@ interface Deviation {
 class DirectoryRecord {
   readonly node: SimNode;
   sampledMs = 0;
-  /**
-   * Up to this entry the log can be compacted; 0: unknown in this run.
-   */
+  /** The entry up to which the log can be compacted; 0 if that is unknown since the node's last start. */
   compactedTo = 0;
-  /**
-   * Snapshots that were being sent when the newest one was taken. They stay, with the log after
-   * them.
-   */
+  /** The snapshots that were being sent when the newest one was taken. The node keeps them, and the log
+   *  after them. */
   pins: readonly number[] = [];
   /** By a snapshot's last entry: when a piece of it was last sent. */
   readonly sentMs = new Map<number, number>();
-  /** Backups that have begun and may not have ended. Each may keep one snapshot, without its log. */
+  /** The number of backups that have begun and may not have ended. Each may keep one snapshot, but no
+   *  log. */
   backups = 0;
-  /**
-   * After damage it is unknown which two snapshots the node considers intact. This many more must be
-   * taken before it is known again.
-   */
+  /** How many more snapshots must be taken before the judge knows again which two the node keeps. After
+   *  damage, it can't tell which ones the node considers intact. */
   snapshotsInDoubt = 0;
-  /** Entries were truncated, and that isn't durable yet. */
+  /** Whether entries were truncated, and the truncation isn't durable yet. */
   isTruncating = false;
   /** Segments from this id on contain no truncated entries. */
   untruncatedFrom = 0;
@@ -205,7 +200,7 @@ export class DiskSpaceJudge extends Judge {
     if (record.snapshotsInDoubt > 0) record.snapshotsInDoubt--;
   }
 
-  /** The log was replaced, and continues after the snapshot. */
+  /** Notes that the node has replaced its log with an empty one that continues after the snapshot. */
   override snapshotInstalled(node: SimNode): void {
     const record = this.of(node);
     record.compactedTo = 0;
@@ -292,7 +287,8 @@ export class DiskSpaceJudge extends Judge {
     return kind;
   }
 
-  /** The truncation is durable once the log on disk is a prefix of the log in memory. */
+  /** Notes when a truncation has become durable: the log on disk is then a prefix of the log in
+   *  memory. */
   private noteTruncation(record: DirectoryRecord, { segments }: Contents): void {
     if (!record.isTruncating) return;
     const { image, log } = this.chronicle.of(record.node);
@@ -325,7 +321,10 @@ export class DiskSpaceJudge extends Judge {
     return `has been due to take a snapshot (over ${most} bytes of log after entry ${newest})`;
   }
 
-  /** @param what the current deviation; another text starts a new one, and null means none. */
+  /**
+   * Tracks how long a deviation, such as an obsolete file, has lasted.
+   * @param what describes the current deviation; another text starts a new one, and null means none.
+   */
   private track(
     record: DirectoryRecord,
     deviation: Deviation | null,
@@ -360,7 +359,7 @@ function obsoleteFiles(
   const obsolete = snapshots.slice(0, -2).filter((index) => !pins.includes(index));
   const names = obsolete.slice(backups).map((index) => snapshotName(index as Index));
   if (compactedTo === 0 || isTruncating) return names;
-  // The first segment to keep is the last one that starts at or before that entry, among those
+  // The first segment to keep is the last one that starts at or before the compaction point, among those
   // without truncated entries. A segment that starts at the same entry as the next one is empty.
   const first = segments.findLast(({ id, base }) => id >= untruncatedFrom && base <= compactedTo);
   const before = segments.filter(({ base }) => first !== undefined && base < first.base);

@@ -29,8 +29,8 @@ export class LogMemoryJudge extends Judge {
 
   private judgeWindow({ name }: SimNode, state: RaftState): void {
     const { uncommittedBytesMax, logWindowBytesMax, entryBytesMax } = this.chronicle.world.limits;
-    // Every limit leaves room for one largest entry, and the first entry of a term is always
-    // appended.
+    // Two extra entries are allowed: every limit leaves room for one entry of the largest size, and the
+    // first entry of a term is always appended.
     const most = uncommittedBytesMax + logWindowBytesMax + 2 * entryBytesMax;
     const { log, durability } = state;
     if (log.bytesInMemory <= most) return;
@@ -55,7 +55,7 @@ function judgeCount({ name }: SimNode, state: RaftState): void {
   );
 }
 
-/** Bytes of the entries from `from` on, as far as they are in memory. */
+/** The size of the entries from `from` on that are in memory, in bytes. */
 function bytesFrom({ log }: RaftState, from: number): number {
   let bytes = 0;
   let at = Math.max(from, log.firstIndexInMemory) as Index;

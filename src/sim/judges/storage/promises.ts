@@ -41,7 +41,7 @@ export class PromiseJudge extends Judge {
     }
   }
 
-  /** @param votedFor 0 if the message is no vote. */
+  /** Checks that a message's term and vote are durable. @param votedFor 0 if the message isn't a vote. */
   private judgeHardState(node: SimNode, message: Message, votedFor: number): void {
     let good = 0;
     for (const slot of this.chronicle.of(node).image.hardStates) {

@@ -6,11 +6,11 @@ import { Judge } from '../judge.ts';
 /** What a node has promised to other nodes, and must still know after a restart. */
 interface Promised {
   term: number;
-  /** The candidate it voted for in `term`, or 0. */
+  /** The candidate that the node voted for in `term`, or 0. */
   votedFor: number;
-  /** The last entry that it acknowledged and has not truncated since. */
+  /** The last entry that the node acknowledged and has not truncated since. */
   index: number;
-  /** The hash of its log up to `index`. */
+  /** The hash of the node's log up to `index`. */
   prefix: number;
 }
 
@@ -110,7 +110,7 @@ export class RecoveryJudge extends Judge {
     );
   }
 
-  /** Storage and judges have decoded the same bytes, so they must agree. */
+  /** Checks that the node has recovered what the judges' own decoder finds in the same bytes. */
   private judgeReading(node: SimNode, { recovered, state }: SimRecovery): void {
     const { image } = this.chronicle.of(node);
     const { log } = image;

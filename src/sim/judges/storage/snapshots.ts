@@ -44,7 +44,8 @@ export class SnapshotJudge extends Judge {
       );
     }
     const before = this.newest[node.id] ?? 0;
-    // The same index again means that the earlier snapshot was found to be corrupt.
+    // A second snapshot at the same index is allowed, because the first may have turned out to be
+    // corrupt.
     if (index < before) {
       throw new Violation(
         'S21',

@@ -15,9 +15,9 @@ import { Judge } from '../judge.ts';
  * start. Entries that a later leader removed, or a snapshot replaced, don't count as lost.
  */
 export class SuspectJudge extends Judge {
-  /** By damaged node: its log before the damage, until the next start. */
+  /** For each damaged node, its log before the damage. It is kept until the node's next start. */
   private readonly before = new Map<SimNode, { readonly index: number; readonly prefix: number }>();
-  /** By suspect: the last entry that was committed when its run began. */
+  /** For each suspect, the last entry that was committed when its process started. */
   private readonly committedBefore = new Map<SimNode, number>();
   /** Nodes that have stopped. */
   private readonly stoppedNodes = new Set<SimNode>();
