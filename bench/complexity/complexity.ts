@@ -15,9 +15,13 @@ import { MeteredServer } from './metered-server.ts';
 
 /** For the first size. V8 compiles the code of a command only once, so later sizes need no long
  *  warm-up. */
-const COLD: Effort = { warmUpMs: 60, roundMs: 8, rounds: 3 };
-const WARM: Effort = { ...COLD, warmUpMs: 6 };
-const RATIO: Effort = { warmUpMs: 600, roundMs: 40, rounds: 5 };
+const COLD: Effort = { warmUpMs: 150, roundMs: 20, rounds: 4, requestsMax: 4096 };
+const WARM: Effort = { warmUpMs: 20, roundMs: 15, rounds: 3, requestsMax: 1024 };
+const RATIO: Effort = { warmUpMs: 400, roundMs: 60, rounds: 7, requestsMax: 65_536 };
+
+/** V8 optimizes a function at once instead of in another thread. So the warm-up ends after the same
+ *  requests, however busy the machine is. The code that it produces is the same. */
+const NODE = [process.execPath, '--no-concurrent-recompilation'] as const;
 
 export const complexity: Benchmark = {
   name: 'complexity',
@@ -79,7 +83,7 @@ async function startServers(context: BenchContext, against: Checkout | null): Pr
     const place = { ...context, directory: join(context.directory, name), port };
     const cluster = await BenchCluster.start(place, {
       nodes: 1,
-      program: [process.execPath, dkvs],
+      program: [...NODE, dkvs],
     });
     await cluster.steady();
     return await MeteredServer.open(context, name, { port, pid: cluster.pids[0]! });
@@ -171,10 +175,12 @@ async function measureGrowth(
       progress(`${family.name}, size ${size}`);
       await withData(servers, family, size, async () => {
         for (const one of cases.filter((each) => each.family === family)) {
-          const rounds = await measure(servers, one.requests(size), effort);
-          // The best round counts, because a snapshot or the compiler may have run during the others.
-          for (const [i, costs] of rounds.entries())
-            if (costs !== null) columns.get(one)![i]!.push(Math.min(...costs));
+          const earlier = columns.get(one)!;
+          let costs = await lowestCosts(servers, one.requests(size), effort);
+          // A snapshot can take longer than all rounds, so a mark needs a second measurement.
+          if (isSuspect(earlier, costs))
+            costs = await lowestCosts(servers, one.requests(size), COLD);
+          for (const [i, cost] of costs.entries()) if (cost !== null) earlier[i]!.push(cost);
         }
       });
     }
@@ -212,6 +218,19 @@ async function measureGrowth(
     ],
     results: { sizes, growth: found },
   };
+}
+
+/** The best round counts, because the compiler or a snapshot may have run during the others. */
+const lowestCosts = async (servers: Servers, requests: Requests, effort: Effort) =>
+  (await measure(servers, requests, effort)).map((costs) => costs && Math.min(...costs));
+
+/** Whether these costs would mark a case. @param earlier the columns of each server so far */
+function isSuspect(earlier: readonly number[][], costs: readonly (number | null)[]): boolean {
+  const [own, redis] = earlier.map(([first], i) => {
+    const cost = costs[i] ?? null;
+    return first === undefined || cost === null ? null : { bySize: [first], beside: cost };
+  });
+  return own != null && causesOfGrowth(own, redis ?? null).length > 0;
 }
 
 const costsIn = (columns: readonly number[]): Costs | null =>

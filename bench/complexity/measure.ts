@@ -10,10 +10,9 @@ export interface Effort {
   readonly warmUpMs: number;
   readonly roundMs: number;
   readonly rounds: number;
+  /** The most requests in a round, or in a step of the warm-up. */
+  readonly requestsMax: number;
 }
-
-/** A warm-up also ends once it sends this many requests at a time. */
-const WARM_UP_REQUESTS_MAX = 32_768;
 
 /** Higher than the ID of every entry that a family adds to a stream. */
 let unused = 1_000_000_000;
@@ -38,29 +37,33 @@ export function requestsOf(commands: string, size: number): Requests {
 export async function measure(
   servers: readonly MeteredServer[],
   requests: Requests,
-  { warmUpMs, roundMs, rounds }: Effort,
+  effort: Effort,
 ): Promise<readonly (readonly number[] | null)[]> {
   const turns = [];
   for (const server of servers) {
-    const costUs = await warmUp(server, requests, warmUpMs).catch(unlessUnknown);
-    const count = costUs === null ? null : Math.ceil((1000 * roundMs) / costUs);
-    turns.push({ server, count, costs: [] as number[] });
+    const warmUs = await warmUp(server, requests, effort).catch(unlessUnknown);
+    turns.push({ server, warmUs, costs: [] as number[] });
   }
-  for (let round = 0; round < rounds; round++) {
-    for (const { server, count, costs } of round % 2 === 0 ? turns : turns.toReversed())
-      if (count !== null) costs.push(await costOf(server, requests, count));
+  for (let round = 0; round < effort.rounds; round++) {
+    for (const { server, warmUs, costs } of round % 2 === 0 ? turns : turns.toReversed()) {
+      if (warmUs === null) continue;
+      const count = Math.ceil((1000 * effort.roundMs) / Math.min(warmUs, ...costs));
+      costs.push(await costOf(server, requests, Math.min(count, effort.requestsMax)));
+    }
   }
-  return turns.map(({ count, costs }) => (count === null ? null : costs));
+  return turns.map(({ warmUs, costs }) => (warmUs === null ? null : costs));
 }
 
-/** Sends more and more requests. @returns the µs per request at the end */
-async function warmUp(server: MeteredServer, requests: Requests, ms: number): Promise<number> {
+/** Sends more and more requests. @returns the lowest µs per request */
+async function warmUp(server: MeteredServer, requests: Requests, effort: Effort): Promise<number> {
   let spentUs = 0;
-  for (let count = 1; ; count *= 2) {
+  let lowestUs = Number.POSITIVE_INFINITY;
+  for (let count = 1; count <= effort.requestsMax && spentUs < 1000 * effort.warmUpMs; count *= 4) {
     const costUs = await costOf(server, requests, count);
     spentUs += count * costUs;
-    if (spentUs >= 1000 * ms || count >= WARM_UP_REQUESTS_MAX) return costUs;
+    lowestUs = Math.min(lowestUs, costUs);
   }
+  return lowestUs;
 }
 
 const costOf = async (server: MeteredServer, requests: Requests, count: number): Promise<number> =>

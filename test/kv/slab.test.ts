@@ -79,5 +79,6 @@ test('at most an eighth of a cell is unused', () => {
     assert.ok(!slab.fits(bytes, 100_000));
   }
   assert.ok(slab.fits(100_000, 100_000));
+  assert.ok(slab.fits(1_000_000, 1_000_100));
   assert.ok(!slab.fits(100_000, 101_000));
 });

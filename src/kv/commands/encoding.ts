@@ -1,5 +1,5 @@
 import { unreachable } from '../../base/assert.ts';
-import { readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
+import { copyBytes, EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
 import { type Int64, readInt64, writeInt64 } from '../../base/int64.ts';
 
 /**
@@ -70,18 +70,17 @@ type AnyValues = { readonly [name: string]: FieldTypes[FieldType] };
 
 /** The encoding of a command that consists of these fields. */
 export function fields<const F extends Fields>(types: F): Encoding<FieldValues<F>> {
-  const names = Object.keys(types);
+  const list = Object.entries(types).map(([name, type]) => ({ name, type }));
   return {
     fields: types,
     bytes(command) {
       let bytes = 0;
-      for (const name of names) bytes += fieldBytes(types[name]!, (command as AnyValues)[name]!);
+      for (const { name, type } of list) bytes += fieldBytes(type, (command as AnyValues)[name]!);
       return bytes;
     },
     write(record, from, command) {
       let at = from;
-      for (const name of names) {
-        const type = types[name]!;
+      for (const { name, type } of list) {
         const value = (command as AnyValues)[name]!;
         encodeField(record, at, type, value);
         at += fieldBytes(type, value);
@@ -90,8 +89,7 @@ export function fields<const F extends Fields>(types: F): Encoding<FieldValues<F
     read<K extends string>(kind: K, bytes: Uint8Array, from: number) {
       const command: Record<string, unknown> = { kind };
       let at = from;
-      for (const name of names) {
-        const type = types[name]!;
+      for (const { name, type } of list) {
         const value = decodeField(bytes, at, type);
         if (value === null) return null;
         command[name] = value;
@@ -164,8 +162,7 @@ function encodeField(
       writeInt64(record, at, value as Int64);
       return;
     case 'bytes':
-      writeU32(record, at, (value as Uint8Array).length);
-      record.set(value as Uint8Array, at + 4);
+      writeBytes(record, at, value as Uint8Array);
       return;
     case 'rest':
       record.set(value as Uint8Array, at);
@@ -222,11 +219,7 @@ function keysBytes(keys: FieldTypes['keys']): number {
 function encodeKeys(record: Uint8Array, at: number, keys: FieldTypes['keys']): void {
   writeU32(record, at, keys.length);
   let to = at + 4;
-  for (const key of keys) {
-    writeU32(record, to, key.length);
-    record.set(key, to + 4);
-    to += 4 + key.length;
-  }
+  for (const key of keys) to = writeBytes(record, to, key);
 }
 
 /** @returns null unless the keys fill the bytes exactly. */
@@ -253,11 +246,7 @@ function encodePairs(record: Uint8Array, at: number, pairs: FieldTypes['pairs'])
   writeU32(record, at, pairs.length);
   let to = at + 4;
   for (const { key, value } of pairs) {
-    for (const bytes of [key, value]) {
-      writeU32(record, to, bytes.length);
-      record.set(bytes, to + 4);
-      to += 4 + bytes.length;
-    }
+    to = writeBytes(record, writeBytes(record, to, key), value);
   }
 }
 
@@ -275,6 +264,12 @@ function readPairs(bytes: Uint8Array, at: number): Pair[] | null {
   return pairs;
 }
 
+/** Writes a u32 length and the bytes. @returns where they end */
+function writeBytes(record: Uint8Array, at: number, bytes: Uint8Array): number {
+  writeU32(record, at, bytes.length);
+  return copyBytes(bytes, 0, bytes.length, record, at + 4);
+}
+
 function readBytes(bytes: Uint8Array, at: number): Uint8Array | null {
   if (bytes.length - at < 4) return null;
   const length = readU32(bytes, at);
@@ -283,5 +278,6 @@ function readBytes(bytes: Uint8Array, at: number): Uint8Array | null {
 
 /** Like `subarray`, but never a Buffer, so that the code that reads it stays monomorphic. */
 export function slice(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  if (from === to) return EMPTY_BYTES;
   return new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
 }

@@ -93,7 +93,7 @@ export class Slab {
   /** Returns a cell of at least this size. Its content is undefined. */
   allocate(bytes: number): Address {
     const units = (bytes + UNIT_BYTES - 1) >> UNIT_BITS;
-    if (units > SHARED_UNITS_MAX) return this.allocateAlone(units);
+    if (units > SHARED_UNITS_MAX) return this.allocateAlone(roundedUp(units));
     const sizeClass = CLASS_OF_UNITS[units]!;
     const page = this.roomy[sizeClass] ?? this.openPage(sizeClass);
     let place = page.freePlace;
@@ -132,7 +132,8 @@ export class Slab {
   fits(had: number, wanted: number): boolean {
     const hadUnits = (had + UNIT_BYTES - 1) >> UNIT_BITS;
     const units = (wanted + UNIT_BYTES - 1) >> UNIT_BITS;
-    if (hadUnits > SHARED_UNITS_MAX || units > SHARED_UNITS_MAX) return hadUnits === units;
+    if (hadUnits > SHARED_UNITS_MAX || units > SHARED_UNITS_MAX)
+      return roundedUp(hadUnits) === roundedUp(units);
     return CLASS_OF_UNITS[hadUnits] === CLASS_OF_UNITS[units];
   }
 
@@ -211,6 +212,13 @@ export function pageOf(address: Address): number {
 /** The start of the cell within its page, in bytes. */
 export function offsetOf(address: Address): number {
   return (address & PLACE_MASK) << UNIT_BITS;
+}
+
+/** The size of a cell that has a page of its own: up to 1/256 more than it needs, so that APPEND doesn't
+ *  allocate a page for every few bytes. */
+function roundedUp(units: number): number {
+  const step = 2 ** Math.max(0, 23 - Math.clz32(units));
+  return Math.ceil(units / step) * step;
 }
 
 function makeClasses(): number[] {

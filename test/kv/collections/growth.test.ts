@@ -101,10 +101,12 @@ test('commands that stop early cost the same for any size', () => {
     kv.runWords(['ZADD', 'sorted', ...members.flatMap((member) => ['1', member])]);
     kv.runWords(['RPUSH', 'list', 'x', 'a', 'x', ...members, 'y', 'a', 'y']);
     kv.run('SADD few a b c');
+    kv.run(`SET bits ${members.join('')}`);
     const lines = [
       ...['SINTERCARD 2 set set LIMIT 1', 'ZINTERCARD 2 sorted set LIMIT 1'],
       ...['SINTER set few', 'SDIFF few set', 'ZINTER 2 sorted few', 'ZDIFF 2 few sorted'],
       ...['LREM list 2 x', 'LREM list -2 y'],
+      ...['BITCOUNT bits 0 9', 'BITPOS bits 1', 'BITFIELD bits GET u8 0'],
     ];
     return new Map(lines.map((line) => [line, workOf(kv, line)]));
   };

@@ -8,7 +8,7 @@ import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';
-import { bitAt, openBits, parseBitOffset, writeBit } from './bits.ts';
+import { bitAt, openBits, parseBitOffset, spendOnPart, writeBit } from './bits.ts';
 
 /** BITFIELD keeps integers of any width in the bits of a value. */
 
@@ -99,11 +99,11 @@ const narrow = (value: bigint): Reply =>
 function runSteps(state: CommandContext, key: Uint8Array, steps: readonly Step[]): Reply {
   const writes = steps.filter(({ action }) => action !== 'get');
   const bits = Math.max(0, ...writes.map(({ at, width }) => at + width));
-  const lengthBefore = state.keyspace.get(key)?.valueLength ?? 0;
-  const bytes = openBits(state, key, bits);
-  state.spendOnBytes(bytes.length);
+  const stored = state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
+  const bytes = writes.length === 0 ? stored : openBits(state, key, bits);
+  spendOnPart(state, bytes, writes.length === 0 ? 0 : bytes.length);
   state.spend(steps.length);
-  let hasChanged = bytes.length > lengthBefore;
+  let hasChanged = bytes.length > stored.length;
   const replies = steps.map((step) => {
     const before = read(bytes, step);
     if (step.action === 'get') return narrow(before);
@@ -132,7 +132,7 @@ export const bitfield = defineCommand({
   examples: ['bitfield counters INCRBY u8 0 1'],
   access: READ_WRITE,
   flags: ['write'],
-  complexity: 'O(N) where N is the length of the value, and O(1) for each subcommand.',
+  complexity: 'O(1) for each subcommand. A change stores the whole value again, in O(N).',
   remark: 'Limited to --value-bytes-max.',
   opcode: 65,
   encoding,

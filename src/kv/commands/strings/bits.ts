@@ -1,4 +1,5 @@
-import { byteString, bytesOf, EMPTY_BYTES } from '../../../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import { type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
@@ -44,6 +45,11 @@ const isPlace = (offset: Int64, bytesMax: number): offset is number =>
 /** The value of a key, to be changed. It has room for this many bits. */
 export const openBits = (state: CommandContext, key: Uint8Array, bits: number): Uint8Array =>
   openString(state, key, Math.ceil(bits / 8));
+
+/** Estimates the cost of reading `partBytes` of a value. Older builds charge for the whole value. */
+export function spendOnPart(state: CommandContext, value: Uint8Array, partBytes: number): void {
+  state.spendOnBytes(state.featureLevel >= LEVEL_WITH.measuredWork ? partBytes : value.length);
+}
 
 export const bitAt = (bytes: Uint8Array, at: number): number =>
   ((bytes[at >>> 3] ?? 0) >>> (7 - (at & 7))) & 1;
@@ -171,6 +177,16 @@ const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
   return ones;
 });
 
+/** How many of the bits [from, to) are 1. */
+function countOnes(bytes: Uint8Array, from: number, to: number): number {
+  let count = 0;
+  let [start, end] = [from, to];
+  while (start < end && start % 8 !== 0) count += bitAt(bytes, start++);
+  while (start < end && end % 8 !== 0) count += bitAt(bytes, --end);
+  for (let at = start / 8; at < end / 8; at++) count += ONES[bytes[at]!]!;
+  return count;
+}
+
 export const bitcount = defineCommand({
   ...bitCommand,
   name: 'bitcount',
@@ -191,18 +207,10 @@ export const bitcount = defineCommand({
   },
   apply(state, { key, ...part }) {
     const bytes = state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
-    state.spendOnBytes(bytes.length);
-    if (part.start < 0 && part.end < 0 && part.start > part.end) return integer(0);
     const [from, to] = bitsOf(bytes, part);
-    let count = 0;
-    let at = from;
-    while (at < to) {
-      if (at % 8 === 0 && to - at >= 8) {
-        count += ONES[bytes[at / 8]!]!;
-        at += 8;
-      } else count += bitAt(bytes, at++);
-    }
-    return integer(count);
+    spendOnPart(state, bytes, Math.max(0, to - from) / 8);
+    const isEmpty = part.start < 0 && part.end < 0 && part.start > part.end;
+    return integer(isEmpty ? 0 : countOnes(bytes, from, to));
   },
 });
 
@@ -231,7 +239,6 @@ export const bitpos = defineCommand({
   apply(state, { isSet, hasEnd, key, ...part }) {
     const bytes = state.keyspace.get(key)?.valueBytes;
     if (bytes === undefined) return integer(isSet ? -1 : 0);
-    state.spendOnBytes(bytes.length);
     const [from, to] = bitsOf(bytes, part);
     const bit = isSet ? 1 : 0;
     const other = isSet ? 0 : 0xff;
@@ -240,6 +247,7 @@ export const bitpos = defineCommand({
       // Skips a whole byte if none of its bits is the one to find.
       at += at % 8 === 0 && bytes[at / 8] === other ? 8 : 1;
     }
+    spendOnPart(state, bytes, (at - from) / 8);
     if (at < to) return integer(at);
     // The value counts as followed by zeros, unless the range has an explicit end.
     return integer(isSet || hasEnd || from >= to ? -1 : to);
@@ -285,7 +293,10 @@ function combine(operator: Operator, values: readonly Uint8Array[]): Uint8Array 
   const [first = EMPTY_BYTES, ...others] = values;
   const result = new Uint8Array(Math.max(0, ...values.map(({ length }) => length)));
   for (let i = 0; i < result.length; i++) {
-    let [any, every, odd, two] = [0, 0xff, 0, 0];
+    let any = 0;
+    let every = 0xff;
+    let odd = 0;
+    let two = 0;
     for (const other of others) {
       const byte = other[i] ?? 0;
       two |= any & byte;
@@ -328,7 +339,7 @@ export const bitop = defineCommand({
     const bytes = lengths.reduce((sum, length) => sum + length, 0);
     if (bytes > COMBINED_BYTES_MAX && keys.length > 1) return TOO_LONG_TOGETHER;
     state.spendOnBytes(bytes);
-    const values = keys.map((key) => bytesOf(state.keyspace.value(key) ?? ''));
+    const values = keys.map((key) => state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES);
     // A faulty leader could have written an operator that doesn't exist.
     const result = combine(OPERATORS[operator] ?? OPERATORS[0]!, values);
     if (result.length === 0) state.delete(destination);
