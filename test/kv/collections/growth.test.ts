@@ -44,12 +44,15 @@ test('changes of one collection beside many others rarely delete from a Map', ()
   const kv = newMachine();
   const long = 'x'.repeat(1100);
   for (const key of numbers(1000)) kv.run(`HSETEX ${key} EX 100 FIELDS 1 a ${long}`);
+  const failing = "redis.call('HSET', '1', 'b', 'c') error('undone')";
+  // The cache of scripts that aren't loaded reorders its Map, which has at most 500 entries.
+  kv.runWords(['SCRIPT', 'LOAD', failing]);
   const requests = [
     ['RPUSH', 'list', long],
     ['HSET', '0', 'b', 'c'],
     ['HPERSIST', '0', 'FIELDS', '1', 'a'],
     ['HEXPIRE', '0', '100', 'FIELDS', '1', 'a'],
-    ['EVAL', "redis.call('HSET', '1', 'b', 'c') error('undone')", '0'],
+    ['EVAL', failing, '0'],
   ];
   const deletions = countCalls(
     Map.prototype,
