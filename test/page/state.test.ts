@@ -123,6 +123,20 @@ describe('what happened before the page was opened', () => {
     );
   });
 
+  it('includes the election of a leader whose first answer is late', () => {
+    const silent = (name: string) => down(name, 'runs');
+    const events = new EventDetector();
+    events.compare(clusterOf(silent('n1'), silent('n2'), silent('n3')), 0);
+    events.compare(clusterOf(node('n1'), silent('n2'), node('n3')), 20);
+    assert.deepEqual(events.compare(calm, 40), []);
+  });
+
+  it('does not include an election that was in progress', () => {
+    const events = new EventDetector();
+    events.compare(election, 0);
+    assert.equal(events.compare(elected, 40).at(-1)!.text, 'n3 was elected in term 6');
+  });
+
   it('has no time for an election that no node remembers', () => {
     const text = 'n2 was elected in term 5';
     assert.deepEqual(new EventDetector().earlier([], calm), [{ at: null, kind: 'election', text }]);

@@ -26,6 +26,11 @@ export class EventDetector {
   /** The last known leader and its term. */
   private leader: { readonly name: string; readonly term: number | null } | null = null;
   private leaderlessSinceMs: number | null = null;
+  /**
+   * The highest term whose leader the nodes knew while the page saw no leader. Infinity until a majority
+   * has answered, because the leader's own answer may only be late.
+   */
+  private ledTerm = Number.POSITIVE_INFINITY;
   /** The terms of the elections that `compare` has reported. */
   private readonly reportedTerms = new Set<number | null>();
 
@@ -63,6 +68,9 @@ export class EventDetector {
     const leader = leaderOf(cluster);
     if (leader === null) {
       this.leaderlessSinceMs ??= nowMs;
+      const answered = cluster.nodes.filter(({ term }) => term !== null);
+      const terms = answered.map((node) => (node.leader === null ? 0 : node.term!));
+      if (answered.length > cluster.nodes.length / 2) this.ledTerm = Math.max(...terms);
       return null;
     }
     const { name, term } = leader;
@@ -71,7 +79,8 @@ export class EventDetector {
     this.leader = { name, term };
     this.leaderlessSinceMs = null;
     if (last?.name === name && last.term === term) return null;
-    if (this.before === null) return null;
+    // The first leader that the page sees may have been elected long ago.
+    if (last === null && (term ?? 0) <= this.ledTerm) return null;
     this.reportedTerms.add(term);
     // If the page has never seen a leader, it doesn't know when the pause began.
     const pause =
