@@ -22,7 +22,10 @@ export interface HttpServer {
   close(): void;
 }
 
-/** @throws Error with a code such as EADDRINUSE as its message */
+/**
+ * Starts the HTTP server.
+ * @throws Error with a code such as EADDRINUSE as its message
+ */
 export async function listenHttp(
   address: Address,
   tls: HttpTls | null,
@@ -65,8 +68,8 @@ function makeServer(tls: HttpTls | null): Server | SecureServer {
   const server = tls === null ? createServer(options) : makeSecureServer(tls);
   server.maxConnections = httpLimits.connectionsMax;
   server.maxHeadersCount = httpLimits.headersMax;
-  // A connection that can't be accepted is lost, but the server keeps listening. `NodeListener` handles
-  // errors of the start.
+  // An error while accepting a connection is ignored: that connection is lost, but the server keeps
+  // listening. `NodeListener` handles errors at startup.
   server.on('error', () => {});
   return server;
 }

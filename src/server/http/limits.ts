@@ -11,17 +11,15 @@ export const httpLimits = {
   /** A request must arrive within this time. */
   requestMs: 5000,
   idleMs: 5000,
-  /** How long connections with the login of a visitor are used for new requests. After a password has
-   *  changed, the old one is valid for this time at most. */
+  /** How long the connections with a visitor's login are reused for new requests. After a password has
+   *  changed, the old one stays valid for at most this long. */
   loginMs: 60_000,
   /** The timeout of a request to a node. */
   askMs: 500,
-  /**
-   * The timeout of such a request for the live page, which shows the other nodes meanwhile. With
-   * TLS, the first reply of a distant node takes five round trips.
-   */
+  /** The timeout of the live page's requests to a node. It is long, because the page shows the other
+   *  nodes meanwhile, and with TLS the first reply of a distant node takes five round trips. */
   distantMs: 2500,
-  /** Before the first answer, the page says nothing about a node for this time. */
+  /** How long the live page waits for a node's first answer before it shows the node as silent. */
   firstAnswerMs: 2000,
   /** How long it may take to check a password, which is slow on purpose. */
   passwordMs: 4000,

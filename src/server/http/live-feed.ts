@@ -26,7 +26,7 @@ const CONDITION_TEXTS: Record<Exclude<LocalCondition, 'cut-off'>, string> = {
 export class LiveFeed {
   private readonly site: Site;
   private readonly visit: Visit;
-  /** Whether each page may act on the nodes. */
+  /** The open live pages, each with whether its visitor may act on the nodes. */
   private readonly pages = new Map<LivePage, boolean>();
   /** One poller for each node, by its address. */
   private readonly watches = new Map<string, NodeWatch>();
@@ -49,7 +49,10 @@ export class LiveFeed {
     if (this.sent !== '') this.sendTo(page, canAct);
   }
 
-  /** @returns whether it was the last page; then the feed has ended */
+  /**
+   * Removes a closed page.
+   * @returns whether it was the last page; then the feed has ended
+   */
   remove(page: LivePage): boolean {
     this.pages.delete(page);
     if (this.pages.size > 0) return false;
@@ -95,8 +98,10 @@ export class LiveFeed {
     page.send(`{"nodes":${this.sent},${JSON.stringify(rest).slice(1)}`);
   }
 
-  /** The node that has applied the most knows the members best.
-   *  @returns whether there are new ones, which are asked now */
+  /**
+   * Takes the list of members from the node that has applied the most entries.
+   * @returns whether there are new members, which are polled at once
+   */
   private learnMembers(): boolean {
     const answering = [...this.watches.values()].filter(isAnswering);
     const [best] = answering.sort((a, b) => appliedBy(b) - appliedBy(a));
@@ -106,7 +111,10 @@ export class LiveFeed {
     return this.watchMembers();
   }
 
-  /** @returns whether there are new members */
+  /**
+   * Starts polling new members, and stops polling removed ones.
+   * @returns whether there are new members
+   */
   private watchMembers(): boolean {
     const addresses = new Set(this.members.map((member) => this.near(member)));
     for (const address of this.watches.keys()) {
@@ -121,7 +129,7 @@ export class LiveFeed {
     return added.length > 0;
   }
 
-  /** Where this process reaches the member. */
+  /** The address at which this process reaches the member. */
   private near({ address, name }: NamedMember): string {
     return this.site.nodes.find((node) => node.name === name)?.address ?? address;
   }

@@ -27,7 +27,10 @@ export class LivePage {
     response.once('close', () => clearInterval(this.timer));
   }
 
-  /** @param data must not contain line ends */
+  /**
+   * Sends a state to the page.
+   * @param data must not contain line ends
+   */
   send(data: string): void {
     if (this.isFull) this.waiting = data;
     else this.isFull = !this.response.write(`data: ${data}\n\n`);

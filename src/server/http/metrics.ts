@@ -14,7 +14,10 @@ export interface NodeFigures {
   readonly info: ReadonlyMap<string, string>;
 }
 
-/** @throws as `Client.command` does */
+/**
+ * Asks a node for its STATUS and INFO.
+ * @throws as `Client.command` does
+ */
 export async function figuresOf(client: Client, node: SiteNode): Promise<NodeFigures> {
   const options = { deadlineMs: httpLimits.askMs };
   const [status, reply] = await Promise.all([
@@ -31,7 +34,7 @@ export async function figuresOf(client: Client, node: SiteNode): Promise<NodeFig
 }
 
 type Labels = Readonly<Record<string, string>>;
-/** Numbers with their labels, in addition to the name of the node. */
+/** The values of a metric, each with the labels that it has besides the node's name. */
 type Samples = readonly (readonly [Labels, number | null])[];
 
 interface Metric {

@@ -4,7 +4,10 @@ import type { LiveNode, LiveTraffic } from '../../page/live-cluster.ts';
 import { httpLimits } from './limits.ts';
 import type { SiteNode } from './site.ts';
 
-/** @throws as `Client.command` does */
+/**
+ * Asks the node at this address for its STATUS.
+ * @throws as `Client.command` does
+ */
 export async function askStatus(
   client: Client,
   address: string,

@@ -9,7 +9,7 @@ type Facts = ReturnType<typeof liveFacts>;
 
 /** Polls one node for its status, with at most one request in flight. */
 export class NodeWatch {
-  /** Null: there was no answer yet. */
+  /** What the live page shows about the node; null before the first answer. */
   facts: Facts | null = null;
   /** The members that the node named last. */
   members: readonly NamedMember[] = [];
@@ -37,7 +37,7 @@ export class NodeWatch {
     const askedAtMs = performance.now();
     const { askMs, distantMs, firstAnswerMs } = httpLimits;
     const patienceMs = this.usualMs === null ? firstAnswerMs : this.usualMs + askMs;
-    // A late answer still counts.
+    // The timer only marks the node as late. The request goes on, and its answer is still used.
     const late = setTimeout(() => this.isLate(), patienceMs);
     try {
       const status = await askStatus(this.client, this.address, distantMs);

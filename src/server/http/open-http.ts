@@ -14,14 +14,18 @@ export interface NodeHttp {
 
 const NONE: NodeHttp = { show: () => {}, close: () => {} };
 
-/** @throws CliError if it can't listen */
+/**
+ * Starts a node's HTTP server.
+ * @throws CliError if it can't listen
+ */
 export async function openHttp(settings: ServeSettings, tls: ServerTls | null): Promise<NodeHttp> {
   const { http, listen, log, self } = settings;
   if (http === null) return NONE;
   let node: RunningServer | null = null;
   const needsClientCertificate = settings.tls?.needsClientCertificate ?? false;
   const security = tls === null ? null : { credentials: tls.credentials, needsClientCertificate };
-  // Behind NAT, a node can't reach the address that the others use.
+  // The HTTP server reaches its own node at the listening address, because behind NAT a node can't reach
+  // the address that the others use.
   const near = EVERY_ADDRESS.get(listen.host) ?? listen.host;
   const site = {
     transport: transportWith(tls === null ? null : tls.policyWith(new Map([[near, self.host]]))),

@@ -6,8 +6,8 @@ import { TOKEN_HEADER } from '../../page/delivery.ts';
 import { HttpError } from './reply.ts';
 
 /**
- * A page of another site can make its own name point to this server, and then read its replies in the
- * visitor's browser (DNS rebinding). The header `Host` gives it away, because it has that name.
+ * Refuses a request for an unknown host name, to prevent DNS rebinding. In that attack, another site
+ * makes its own name point to this server, and then reads the replies in the visitor's browser.
  * @throws HttpError
  */
 export function checkHost(request: IncomingMessage, names: readonly string[]): void {

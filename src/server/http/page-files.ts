@@ -12,7 +12,8 @@ export interface LoadedFile {
 
 const MISSING = '<!doctype html><title>DKVS</title>The files of the live page are missing.';
 
-/** The files of the page by their path. Monitoring works without them. */
+/** The files of the live page, by their path. The metrics and health checks work even if these files are
+ *  missing. */
 export function loadPageFiles(): ReadonlyMap<string, LoadedFile> {
   const files = new Map([['/', loaded('text/html; charset=utf-8', Buffer.from(MISSING))]]);
   for (const { path, file, type } of pageFiles) {
@@ -22,7 +23,7 @@ export function loadPageFiles(): ReadonlyMap<string, LoadedFile> {
   return files;
 }
 
-/** Where the build puts the playground, and where pages find it. */
+/** The folder into which the build puts the playground, and the path under which it is served. */
 const PLAYGROUND = new URL('build/playground/', packageRoot);
 export const PLAYGROUND_PATH = '/playground/';
 

@@ -8,8 +8,10 @@ import { accessErrorOf } from './visitors.ts';
 /** Reports of different nodes within this time are about the same event. */
 const SAME_MS = 2000;
 
-/** What the members that answer remember, oldest first. @throws ReplyError if the visitor may not see
- *  it */
+/**
+ * The recent events that the reachable members remember, oldest first.
+ * @throws ReplyError if the visitor may not see them
+ */
 export async function pastEvents(
   client: Client,
   nodes: readonly SiteNode[],

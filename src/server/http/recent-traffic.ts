@@ -15,10 +15,13 @@ interface Sample {
 
 /** What a node did in the last second, by the difference of its counters. */
 export class RecentTraffic {
-  /** Oldest first. Only one sample that is at least a second old is kept. */
+  /** The recent samples, oldest first. Only one that is at least a second old is kept. */
   private samples: Sample[] = [];
 
-  /** @returns null if it isn't known yet, and for older builds, which don't count commands */
+  /**
+   * Adds a sample, and returns the node's traffic in the last second.
+   * @returns null if it isn't known yet, and for older builds, which don't count commands
+   */
   add(status: NodeStatus, nowMs: number): LiveTraffic | null {
     const count = (name: string) => status.count(name) ?? 0;
     if (status.count('commands') === null) return null;

@@ -54,7 +54,10 @@ export const sendText = (response: ServerResponse, text: string, status = 200): 
 export const sendJson = (response: ServerResponse, value: unknown): void =>
   send(response, 'application/json', JSON.stringify(value));
 
-/** @throws HttpError if the body is too long */
+/**
+ * Reads the body of a request.
+ * @throws HttpError if the body is too long
+ */
 export async function bodyOf(
   request: IncomingMessage,
   bytesMax: number = httpLimits.bodyBytesMax,

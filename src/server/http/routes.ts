@@ -83,7 +83,7 @@ export class Routes {
     this.visitors.close();
   }
 
-  /** Never rejects. */
+  /** Answers one HTTP request. The returned promise never rejects. */
   async answer(request: IncomingMessage, response: Reply): Promise<void> {
     setCommonHeaders(response);
     try {
@@ -280,7 +280,7 @@ const pathOf = ({ url = '' }: IncomingMessage): string =>
 
 const isAction = (text: string): text is NodeAction => Object.hasOwn(ACTIONS, text);
 
-/** Returns an error about the login or the permissions of the visitor. @throws any other */
+/** Returns an error if it is about the visitor's login or permissions, and throws any other error. */
 function refusalOnly(error: unknown): unknown {
   if (accessErrorOf(error) === null) throw error;
   return error;

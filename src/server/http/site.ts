@@ -8,28 +8,32 @@ export interface Site {
   readonly transport: Transport;
   /** The nodes that this server reports on. It learns the other members from them. */
   readonly nodes: readonly SiteNode[];
-  /** The host names under which visitors may reach it, besides `localhost` and IP addresses. */
+  /** The host names under which visitors may reach this server, besides `localhost` and IP addresses. */
   readonly hostNames: readonly string[];
   /** Null if a client can write now; otherwise the reason, as a sentence. */
   whyNotReady(): string | null | Promise<string | null>;
-  /** Null if the node also has the data and a vote. Absent: the site stands for a whole cluster. */
+  /** Null if the node has the data and a vote; otherwise the reason why not. Absent if the site stands
+   *  for a whole cluster. */
   whyNotVoting?(): string | null;
-  /** Null: the page can't act on the nodes. */
+  /** The local cluster whose processes the live page can control; null if there is none. */
   readonly local: LocalCluster | null;
 }
 
 export interface SiteNode {
   readonly name: string;
-  /** `host:port` for clients, as this process reaches it. */
+  /** The node's client address, as `host:port`, at which this process reaches it. */
   readonly address: string;
 }
 
 /** What visitors with the token may do to the processes of a local cluster. */
 export interface LocalCluster {
   readonly token: string;
-  /** Null: the page has done nothing to this node. */
+  /** What the live page has done to this node's process; null if it has done nothing. */
   conditionOf(name: string): LocalCondition | null;
-  /** @throws Error with a reason for the visitor */
+  /**
+   * Carries out a visitor's action on a node's process.
+   * @throws Error with a reason for the visitor
+   */
   act(name: string, action: NodeAction): Promise<void>;
   /** Runs a typed line, and returns what the prompt would print. */
   command(client: Client, line: string): Promise<string>;

@@ -41,7 +41,10 @@ export class Visitors {
     this.site = site;
   }
 
-  /** @throws HttpError, also if the nodes refuse the login */
+  /**
+   * Returns a client with the login in this Authorization header.
+   * @throws HttpError, also if the nodes refuse the login
+   */
   async visit(authorization: string): Promise<Visit> {
     const entry = this.entries.get(authorization) ?? this.open(authorization);
     const release = () => {
@@ -96,8 +99,8 @@ export class Visitors {
   }
 
   /**
-   * A proxy in front of this server may have a login of its own, and pass it on. If the nodes don't know
-   * it, the visitor gets anonymous access.
+   * Logs in with a visitor's credentials. If the nodes don't know them, the visitor gets anonymous
+   * access, because a proxy in front of this server may have passed on a login of its own.
    * @throws HttpError if the nodes allow no anonymous access
    */
   private async logIn(login: Login): Promise<Access> {
@@ -117,7 +120,8 @@ export class Visitors {
     throw refusal;
   }
 
-  /** The user `default` accepts every password, unless the nodes refuse clients without a login. */
+  /** Whether a successful login proves nothing about the visitor. That is so for the user `default` if
+   *  the nodes also accept clients without a login, because it then accepts every password. */
   private async provesNothing({ user }: Login): Promise<boolean> {
     if (user !== DEFAULT_USER) return false;
     const anonymous = this.clientWith(null);
@@ -146,7 +150,7 @@ function closeIfUnused({ access, isForgotten, users }: Entry): void {
   if (isForgotten && users === 0) void close(access);
 }
 
-/** Closes the client. One whose login was refused is closed already. */
+/** Closes a visitor's client. If its login was refused, the client is closed already. */
 const close = (access: Promise<Access>): Promise<void> => {
   return access.then(
     ({ client }) => client.close(),
@@ -169,7 +173,7 @@ export const loginOf = ({ headers }: IncomingMessage): string => headers.authori
 export const needsLogin = (message: string): HttpError =>
   new HttpError(401, message, { 'WWW-Authenticate': 'Basic realm="DKVS", charset="UTF-8"' });
 
-/** The user is known, but may not do this. */
+/** Whether an error says that the user is logged in, but lacks a permission. */
 const isMissingRight = (error: unknown): boolean =>
   error instanceof ReplyError && error.replyCode === 'NOPERM';
 

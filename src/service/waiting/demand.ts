@@ -6,7 +6,7 @@ import type { Command, ReplicatedCommand } from '../../kv/commands/definitions.t
 
 /** What a blocking command waits for. */
 export interface Demand {
-  /** Each key, as a byte string, with what the command wants of it. */
+  /** Each awaited key, as a byte string, with what the command is waiting for at that key. */
   readonly wants: readonly (readonly [key: string, want: Want])[];
   /** How many elements one attempt is expected to take from a key. */
   readonly portion: number;
@@ -19,7 +19,8 @@ export function demandOf(
 ): Demand {
   if (parsed.kind === 'xread') {
     const wants = parsed.streams.map(({ key, value }) => {
-      // Nothing comes after `$`, and `+` stands for any last entry.
+      // Until the ID behind `$` is known, no entry counts as coming after it. With `+`, any entry will
+      // do.
       const after = parseId(value) ?? (byteString(value) === '$' ? ID_MAX : 0n);
       return [byteString(key), { kind: 'entries', after }] as const;
     });

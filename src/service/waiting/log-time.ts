@@ -20,7 +20,7 @@ export class LogTime {
     this.seenAtMs = nowMs;
   }
 
-  /** @returns ms since 1970 */
+  /** The estimated time of the log, in ms since 1970. */
   estimate(nowMs: number): number {
     return this.clockMs + nowMs - this.seenAtMs;
   }

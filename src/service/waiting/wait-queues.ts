@@ -6,11 +6,12 @@ import type { Want } from '../../kv/commands/blocking/supply.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { WaitingCommand } from './waiting-command.ts';
 
-/** The commands that want the same of one key. One look at the key answers for all of them. */
+/** The blocking commands that wait for the same thing at one key. One check of the key serves all of
+ *  them. */
 export interface WaitQueue {
   readonly key: string;
   readonly want: Want;
-  /** Oldest first. A queue without commands has been removed. */
+  /** The waiting commands, oldest first. A queue is removed when it becomes empty. */
   readonly commands: Set<WaitingCommand>;
   /** Fires when a pending entry has been idle long enough for XREADGROUP … CLAIM. */
   claimTimer: Timer | null;
@@ -22,7 +23,8 @@ interface KeyQueues {
   byGroup: Map<string, Set<WaitQueue>> | null;
 }
 
-/** A text that only equal wants share. */
+/** Encodes what a command waits for as a text, so that commands that wait for the same thing share a
+ *  queue. */
 function nameOf(want: Want): string {
   switch (want.kind) {
     case 'elements':
@@ -56,7 +58,10 @@ export class WaitQueues {
     return this.byKey.get(key)?.byWant.get(nameOf(want));
   }
 
-  /** The queues that a change of a key concerns. @param groups see `KeyNews` */
+  /**
+   * The queues that must be checked after a change of a key.
+   * @param groups the consumer groups that the change affects, as in `KeyNews`
+   */
   concernedBy(key: string, groups: ReadonlySet<string> | 'all'): readonly WaitQueue[] {
     const own = this.byKey.get(key);
     if (own === undefined) return [];

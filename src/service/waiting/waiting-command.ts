@@ -89,7 +89,7 @@ export class WaitingCommand implements Deferred, Requester {
   readonly wakeAtMs = Number.POSITIVE_INFINITY;
   readonly client: RequestingClient;
   command: BlockingCommand;
-  /** The queues that it has joined. `WaitingCommands` sets them. */
+  /** The wait queues that this command has joined. `WaitingCommands` sets them. */
   queues: readonly WaitQueue[] = [];
   /** The `$` arguments whose IDs aren't known yet. */
   private lastIds: readonly LastId[];
@@ -101,7 +101,7 @@ export class WaitingCommand implements Deferred, Requester {
   /** Why the wait ends after the current attempt: it has timed out, or the client has half-closed the
    *  connection and may be gone. Null if the wait continues. */
   private ending: 'timeout' | 'input-ended' | null = null;
-  /** The reply if the time is up. */
+  /** The reply if the command times out. */
   private nothing: Reply = NULL_ARRAY;
   private reply: Reply | null = null;
   private readonly services: Services<RequestParts>;
@@ -136,7 +136,7 @@ export class WaitingCommand implements Deferred, Requester {
     return this.isTrying && this.state === 'untried';
   }
 
-  /** Called when one of its keys may have an element for it. */
+  /** Called when one of the command's keys may have an element for it. */
   wake(): void {
     if (this.isTrying) this.hasNews = true;
     else this.try();
@@ -155,7 +155,8 @@ export class WaitingCommand implements Deferred, Requester {
     const args = this.lastIds.length === 0 ? given : lastEntries(this.command, this.lastIds);
     const request = refusal ?? newRequest(client, services, spec, args, inline, null, this);
     if ('kind' in request) {
-      // The command may have been woken for an element. Another waiting command can take that.
+      // This command fails, but may have been woken for an element. Let another waiting command take that
+      // element.
       this.others.recheck(this);
       this.end(request);
       return;
@@ -177,7 +178,8 @@ export class WaitingCommand implements Deferred, Requester {
       return;
     }
     const isNothing = reply.kind === 'null' || reply.kind === 'null-array';
-    // A key may still have an element for which no other waiting command was woken.
+    // Check the keys again if one of them may still have an element for which no other waiting command
+    // was woken.
     const mayBeLeft = this.hasNews || request.isWithdrawn || (!isNothing && this.queues.length > 1);
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
     if (this.isOver) return;
@@ -200,7 +202,7 @@ export class WaitingCommand implements Deferred, Requester {
   private learnLastIds(found: Reply): void {
     const { command, lastIds, services } = this;
     const args = [...command.args];
-    // A reply that is too long lacks the last streams.
+    // If the reply is above the size limit, it has been cut short and lacks the last streams.
     const isCut = replyBytes(found) > REPLY_BYTES_MAX;
     const ids = lastIdsFound(found);
     this.lastIds = lastIds.filter(({ at, key }) => {
@@ -215,10 +217,8 @@ export class WaitingCommand implements Deferred, Requester {
     this.others.enqueue(this);
   }
 
-  /**
-   * Called at the timeout. A null reply is true only after an attempt has found nothing, so a
-   * command without an attempt makes one first.
-   */
+  /** Called at the timeout. The null reply is only correct after an attempt has found nothing, so a
+   *  command that has made no attempt makes one first. */
   expire(): void {
     this.ending ??= 'timeout';
     if (this.isTrying || this.isOver) return;
@@ -233,7 +233,7 @@ export class WaitingCommand implements Deferred, Requester {
   leaderChanged(): void {
     const { client, command, services } = this;
     if (routeOf(client, services) === 'proxy') return;
-    // This node answers such a read itself, whichever node leads.
+    // A read that needs no log entry isn't redirected, because this node answers it whichever node leads.
     if (command.spec.isRead && readLevelOf(client, services, null) !== 'log') return;
     const slot = commandSlot(command.spec, command.args);
     const elsewhere = services.router.redirectTo(

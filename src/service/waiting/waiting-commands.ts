@@ -17,10 +17,10 @@ import { WaitingCommand } from './waiting-command.ts';
 const CLAIM_DELAY_MIN_MS = 10;
 
 /**
- * Schedules the blocking commands of this node's clients. The commands that want the same of a key
- * form a queue, oldest first. When the key gets N elements, as many commands are woken as can take
- * them, and each tries that through the log. So waiting causes no log entries, and a change costs
- * nothing for the commands that keep waiting.
+ * Schedules the blocking commands of this node's clients. The commands that wait for the same thing at a
+ * key form a queue, oldest first. When the key gets N elements, as many commands are woken as can take
+ * them, and each tries that through the log. So waiting causes no log entries, and a change costs nothing
+ * for the commands that keep waiting.
  *
  * No element is overlooked: either an attempt began after the element arrived, or the key is
  * checked again when an earlier attempt ends.
@@ -37,7 +37,8 @@ export class WaitingCommands {
   /** The queues to look at in this turn, besides those whose keys have changed. */
   private toCheck = new Set<WaitQueue>();
   private due: WaitingCommand[] = [];
-  /** The commands whose clients have to act: they have their reply, or have begun to wait. */
+  /** The commands whose connections must be resumed, because they have their reply or have begun to
+   *  wait. */
   private toProceed: WaitingCommand[] = [];
 
   constructor(context: ServiceContext) {
@@ -70,8 +71,9 @@ export class WaitingCommands {
     const command = { spec, args: kept, inline, demand };
     const waits = new WaitingCommand(client, services, this, command);
     const { machine, view } = this.context;
-    // Earlier commands wait for all these keys, so the keys are empty and those commands are served
-    // first. Only a key of another type needs an attempt, to get its error.
+    // If earlier commands wait for all these keys, the keys are empty and those commands are served
+    // first. So this command needs no first attempt, unless a key has another type and must cause an
+    // error.
     const isBehind =
       (view.role === 'leader' || routeOf(client, services) === 'proxy') &&
       demand.wants.every(
@@ -98,7 +100,7 @@ export class WaitingCommands {
 
   // The methods that a `WaitingCommand` calls.
 
-  /** Puts a command into the queues for its demand, instead of those that it was in. */
+  /** Moves a command from its current queues to those for the keys that it waits for. */
   enqueue(waits: WaitingCommand): void {
     for (const queue of waits.queues) this.queues.leave(queue, waits);
     const { wants } = waits.command.demand;
@@ -121,7 +123,8 @@ export class WaitingCommands {
    * there.
    */
   recheck(waits: WaitingCommand): void {
-    // A command that has ended is in no queue, and its queues may have been replaced since.
+    // The queues are looked up again, because a command that has ended is in no queue, and its former
+    // queues may have been replaced.
     for (const [key, want] of waits.command.demand.wants) {
       const queue = this.queues.find(key, want);
       if (queue !== undefined) this.toCheck.add(queue);
@@ -201,7 +204,8 @@ export class WaitingCommands {
   private serve(queue: WaitQueue, { count, claimableAtMs }: Supply, nowMs: number): void {
     const claimDelayMs = claimableAtMs - this.logTime.estimate(nowMs);
     this.checkAfter(queue, claimDelayMs, nowMs);
-    // A claim changes the key, which then wakes the next command if more can be claimed.
+    // If a pending entry can be claimed, at least one command is woken. Its claim changes the key, which
+    // wakes the next command if more can be claimed.
     let left = claimDelayMs <= 0 ? Math.max(count, 1) : count;
     for (const waits of queue.commands) {
       if (left <= 0) return;

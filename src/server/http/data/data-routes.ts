@@ -101,7 +101,10 @@ export class DataRoutes {
     return { user, canRead: canEdit || user !== null, canEdit };
   }
 
-  /** @throws HttpError unless the visitor may ask for data */
+  /**
+   * Runs `use` with the visitor's client.
+   * @throws HttpError unless the visitor may read data
+   */
   private async asReader<T>(
     request: IncomingMessage,
     use: (visit: Visit) => Promise<T>,
@@ -110,7 +113,8 @@ export class DataRoutes {
     const visit = await this.visitors.visit(login);
     try {
       if (visit.user !== null || this.hasToken(request)) return await use(visit);
-      // The user may be created in a moment, so the next request logs in again.
+      // The login is dropped from the cache, so that the next request tries it again: its user may be
+      // created in a moment.
       if (login !== '') this.visitors.forget(login);
       throw needsLogin('Data is shown only to a user who has logged in.');
     } catch (error) {
@@ -121,7 +125,8 @@ export class DataRoutes {
   }
 }
 
-/** A list of keys may have one that the user can't see, or that is too long to exist. */
+/** Returns null for the error about a key that the user may not see, or that is too long to exist, so
+ *  that one such key doesn't fail a whole list. Other errors are thrown. */
 function hiddenIfRefused(error: unknown): null {
   const { message } = error as Error;
   if (error instanceof ReplyError && /^(NOPERM No perm|ERR .*\bkey\b)/.test(message)) return null;

@@ -15,8 +15,11 @@ import { argumentsOf, hasCode, NodeReader, plainOf } from './node-reader.ts';
 
 const TRANSACTION_TRIES = 2;
 
-/** ARGV has the number of checks, and then lists of words, each after its length. A check is two lists:
- *  the command, and the expected reply, which is empty for null. */
+/**
+ * The script that runs an edit's checks and commands together. ARGV has the number of checks, and then
+ * lists of words, each after its length. A check is two lists: the command, and the expected reply, which
+ * is empty for null.
+ */
 const SCRIPT = `
 local at = 2
 local function words()
@@ -33,7 +36,11 @@ end
 while at <= #ARGV do redis.call(words()) end
 return false`;
 
-/** @returns null if the edit was applied @throws as `Client.command` does */
+/**
+ * Applies a visitor's edit.
+ * @returns null if the edit was applied
+ * @throws as `Client.command` does
+ */
 export async function applyEdit(client: Client, edit: Edit): Promise<Conflict | null> {
   const reader = new NodeReader(client);
   const keys = [...new Set(edit.checks.map(({ command }) => command[1]!))];

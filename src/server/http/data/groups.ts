@@ -27,7 +27,10 @@ export async function groupsOf(
   }));
 }
 
-/** @returns null if the group doesn't exist */
+/**
+ * Reads the details of a consumer group.
+ * @returns null if the group doesn't exist
+ */
 async function detailsOf(
   reader: NodeReader,
   key: Bytes,

@@ -16,7 +16,11 @@ export async function scanKeys(
   return { keys, cursor, total: numberOrNull(total) };
 }
 
-/** @returns null if the key doesn't exist @throws ReplyError if the user may not see it */
+/**
+ * Reads the type, size and TTL of a key.
+ * @returns null if the key doesn't exist
+ * @throws ReplyError if the user may not see it
+ */
 export async function factsOf(reader: NodeReader, key: Bytes): Promise<KeyFacts | null> {
   const [type, ttl, bytes] = await Promise.all([
     reader.read<KeyType | 'none'>('TYPE', key),

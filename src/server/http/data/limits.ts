@@ -4,13 +4,13 @@ export const dataLimits = {
   scanCount: 1000,
   /** The most keys whose type, size and TTL one request asks for. */
   factsMax: 100,
-  /** The elements on one page of a collection. */
+  /** The number of elements on one page of a collection. */
   pageRows: 50,
-  /** The failed jobs on one page of a queue. */
+  /** The number of failed jobs on one page of a queue. */
   pageJobs: 20,
-  /** A page ends early when its elements are this long. */
+  /** A page ends early when its elements have this many bytes in total. */
   pageBytes: 256 * 1024,
-  /** The elements that one command reads from a collection that is longer than a page. */
+  /** How many elements one command reads from a collection that is longer than a page. */
   stepRows: 10,
   /** The most commands that read the elements of one page. */
   stepsMax: 10,
@@ -20,22 +20,23 @@ export const dataLimits = {
   /** The most groups of a stream, and the most consumers and pending entries of a group. */
   groupsMax: 50,
   queryBytesMax: 1024 * 1024,
-  /** An edit has the old and the new value, and JSON needs up to six characters for a byte. */
+  /** The maximum size of an edit request. It has the old and the new value, and JSON needs up to six
+   *  characters for a byte. */
   editBytesMax: 16 * 1024 * 1024,
   /** The most requests that wait for their turn. */
   waitingMax: 32,
-  /** The cost that requests may have after a quiet time, before they are delayed. */
+  /** After a quiet time, requests with this total cost in ms run without being delayed. */
   burstMs: 1000,
 } as const;
 
-/** How long the next request has to wait for each part of a request. All pages of a server share this
- *  time. */
+/** The cost of each part of a request, as the time by which it delays the next request. All open pages of
+ *  a server share one budget. */
 export const dataCosts = {
   requestMs: 5,
   commandMs: 0.5,
   scanMs: 10,
-  /** For each key or element in a reply. */
+  /** The cost of each key or element in a reply. */
   itemMs: 0.01,
-  /** This allows 2 MB per second. */
+  /** The cost of each byte in a reply, which allows 2 MB per second. */
   byteMs: 0.0005,
 } as const;

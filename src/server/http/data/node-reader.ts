@@ -36,7 +36,7 @@ const addItems = (sum: number, reply: Plain): number => sum + itemsIn(reply);
  * and add nothing to the log.
  */
 export class NodeReader {
-  /** See `dataCosts`. */
+  /** The cost of the reads so far, as the time by which they delay the next request (`dataCosts`). */
   costMs = 0;
   private readonly client: Client;
 
@@ -44,7 +44,10 @@ export class NodeReader {
     this.client = client;
   }
 
-  /** @throws as `Client.command` does */
+  /**
+   * Sends one read, and adds its cost.
+   * @throws as `Client.command` does
+   */
   async read<Reply extends Plain = Bytes>(...command: Command): Promise<Reply> {
     this.costMs += command[0]!.endsWith('SCAN') ? dataCosts.scanMs : dataCosts.commandMs;
     const reply = plainOf(await this.client.command(['READS', 'INDEX', ...argumentsOf(command)]));

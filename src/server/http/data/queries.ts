@@ -49,7 +49,10 @@ const FORMS: Record<keyof DataCalls, Test> = {
   }),
 };
 
-/** @throws HttpError if the body isn't a query of this kind */
+/**
+ * Parses and validates a query of the data page.
+ * @throws HttpError if the body isn't a query of this kind
+ */
 export function queryIn<Name extends keyof DataCalls>(name: Name, body: string): QueryOf<Name> {
   try {
     const query = JSON.parse(body);

@@ -49,7 +49,8 @@ export async function readQueue(
   return { counts, failed };
 }
 
-/** Any client may have written the state. If it has another form, it is shown as the error. */
+/** Extracts the attempts and the error from a failed job's stored state. Any client may have written that
+ *  state, so one of another form is shown as the error. */
 function failureIn(state: Bytes): Pick<FailedJob, 'attempts' | 'error'> {
   try {
     const { attempts, error = '' }: JobState = JSON.parse(Buffer.from(state, 'latin1').toString());
@@ -59,7 +60,10 @@ function failureIn(state: Bytes): Pick<FailedJob, 'attempts' | 'error'> {
   }
 }
 
-/** Runs a script of the client library. @returns null if the job was there */
+/**
+ * Edits a job by running a script of the client library.
+ * @returns null if the job was there
+ */
 export async function editJob(
   client: Client,
   { queue, id, action }: JobEdit,

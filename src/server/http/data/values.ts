@@ -67,7 +67,7 @@ const sortedSetStep: Stepper = async (reader, query, count, length) => {
 
 const streamStep: Stepper = async (reader, { key, from, isReversed }, count) => {
   const [command, start, end] = isReversed ? ['XREVRANGE', '+', '-'] : ['XRANGE', '-', '+'];
-  // The additional entry is the start of the next step.
+  // One more entry is read than is shown, because its ID is where the next step starts.
   const range = [from || start, end, 'COUNT', String(count + 1)];
   const entries = await reader.read<[string, Bytes[]][]>(command, key, ...range);
   const rows = entries.slice(0, count).map(([id, fields]) => [id, ...fields]);
@@ -82,7 +82,11 @@ const COLLECTIONS: Record<Exclude<KeyType, 'string'>, { length: string; step: St
   stream: { length: 'XLEN', step: streamStep },
 };
 
-/** @returns null if the key doesn't exist @throws as `Client.command` does */
+/**
+ * Reads one page of a key's value.
+ * @returns null if the key doesn't exist
+ * @throws as `Client.command` does
+ */
 export async function readValue(reader: NodeReader, query: ValueQuery): Promise<ValuePage | null> {
   const { key } = query;
   const facts = await factsOf(reader, key);
@@ -110,7 +114,8 @@ async function contentOf(reader: NodeReader, query: ValueQuery, facts: KeyFacts)
   const length = Number(await reader.read(lengthCommand, query.key));
   const needsLookup = query.from === '' && length > dataLimits.scanCount;
   const named = needsLookup ? await elementNamed(reader, query, type) : null;
-  // The next page begins the scan.
+  // An element with exactly the searched name is shown at once, on its own page. The scan begins with the
+  // next page.
   if (named !== null) return { length, rows: [{ cells: named }], next: '0' };
   const count = stepCount(facts, length, query.pattern !== '');
   // An element can come twice if a client moves it between two steps.
