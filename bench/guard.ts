@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process';
 import process from 'node:process';
+import { usageError } from '../src/host/exit.ts';
 import { fill, type LoadOrder, runClean } from './load/load.ts';
 import { changeOf, type Interval, medianInterval } from './measure/confidence.ts';
 import { canCountInstructions, countInstructions } from './measure/instructions.ts';
@@ -19,22 +21,29 @@ const HTTP_PORTS = 40;
 
 interface Case extends Pick<LoadOrder, 'connections' | 'pipeline' | 'getPercent'> {
   readonly title: string;
+  readonly firstCommand?: readonly string[];
   /** V8 has to see some thousand commands before it optimizes their code. */
   readonly warmUpSeconds: number;
 }
 
-const cases: readonly Case[] = [
+const indexReads = { pipeline: 1, getPercent: 100, firstCommand: ['READS', 'index'] };
+
+const CASES: readonly Case[] = [
   { title: 'SET -c 1', connections: 1, pipeline: 1, getPercent: 0, warmUpSeconds: 6 },
   { title: 'SET -c 64', connections: 64, pipeline: 1, getPercent: 0, warmUpSeconds: 1 },
   { title: 'SET -c 64 -P 16', connections: 64, pipeline: 16, getPercent: 0, warmUpSeconds: 1 },
   { title: 'GET -c 64', connections: 64, pipeline: 1, getPercent: 100, warmUpSeconds: 1 },
+  { title: 'GET index -c 64', connections: 64, ...indexReads, warmUpSeconds: 1 },
+  { title: 'GET index -c 1', connections: 1, ...indexReads, warmUpSeconds: 1 },
 ];
 
 export const guard: Benchmark = {
   name: 'guard',
   summary: 'Has the working tree become faster or slower than another commit?',
   options: [
-    text('against', 'COMMIT', 'commit to compare with', 'HEAD~1'),
+    text('against', 'COMMIT', 'commit to compare with; `.` is the working tree', 'HEAD~1'),
+    text('node', 'FILE', 'run the working tree with this Node.js'),
+    text('only', 'PATTERN', 'only the cases whose names match this regular expression'),
     count('rounds', 'N', 'pairs of new clusters; at least 6 for a confidence of 95 %', 8),
     count('seconds', 'S', 'duration of a measurement', 2),
     flag(
@@ -46,6 +55,7 @@ export const guard: Benchmark = {
   examples: [
     '--against HEAD~5',
     '--against HEAD --watched',
+    '--against . --node /opt/node-26/bin/node --only SET',
     '--against main --rounds 12 --seconds 4',
   ],
   run: compare,
@@ -72,8 +82,12 @@ async function compare(context: BenchContext): Promise<Report> {
   const { settings, progress } = context;
   const rounds = settings.count('rounds', 1, 1000);
   const seconds = settings.count('seconds', 1, 600);
-  progress(`building ${settings.text('against')}`);
-  const against = await checkOut(context, settings.text('against'));
+  const only = new RegExp(settings.has('only') ? settings.text('only') : '');
+  const cases = CASES.filter(({ title }) => only.test(title));
+  if (cases.length === 0) throw usageError(`--only ${only.source} matches no case`);
+  const commit = settings.text('against');
+  if (commit !== '.') progress(`building ${commit}`);
+  const against = commit === '.' ? here : await checkOut(context, commit);
   const counts = await canCountInstructions();
   const pairs = new Map(cases.map((one) => [one, [] as Pair[]]));
   for (let round = 0; round < rounds; round++) {
@@ -91,8 +105,14 @@ async function compare(context: BenchContext): Promise<Report> {
       }
     });
   }
-  return report(against, pairs, counts, { rounds, seconds });
+  const node = nodeOf(context, 'after');
+  const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
+  const after = version === process.version ? '' : `; after: with Node ${version.slice(1)}`;
+  return report(against.title + after, pairs, counts, { rounds, seconds });
 }
+
+const nodeOf = ({ settings }: BenchContext, side: Side): string =>
+  side === 'after' && settings.has('node') ? settings.text('node') : process.execPath;
 
 /** Both clusters run all the time. The idle one only sends heartbeats. */
 async function startBoth(
@@ -105,7 +125,7 @@ async function startBoth(
     const place = { ...context, directory: `${context.directory}/${side}`, port };
     const hasPage = isWatched && side === 'after';
     const cluster = await BenchCluster.start(place, {
-      program: [process.execPath, dkvs],
+      program: [nodeOf(context, side), dkvs],
       flags: ({ name }) => (hasPage && name === 'n1' ? [`--http=${http}`] : []),
     });
     await cluster.run((port) => fill(context, port, KEYS, 256));
@@ -131,10 +151,10 @@ async function measureAt(
   context: BenchContext,
   cluster: BenchCluster,
   port: number,
-  { connections, pipeline, getPercent, warmUpSeconds }: Case,
+  { connections, pipeline, getPercent, firstCommand = [], warmUpSeconds }: Case,
   { seconds, counts }: { readonly seconds: number; readonly counts: boolean },
 ): Promise<Run> {
-  const order = { port, keys: KEYS, connections, pipeline, getPercent };
+  const order = { port, keys: KEYS, connections, pipeline, getPercent, firstCommand };
   await runClean(context, { ...order, seconds: warmUpSeconds });
   const { pids } = cluster;
   const load = () => runClean(context, { ...order, seconds });
@@ -186,7 +206,7 @@ interface Compared {
 }
 
 function report(
-  against: Checkout,
+  against: string,
   pairs: ReadonlyMap<Case, readonly Pair[]>,
   counts: boolean,
   { rounds, seconds }: { readonly rounds: number; readonly seconds: number },
@@ -208,7 +228,7 @@ function report(
   const isSure = confidence >= CONFIDENCE;
   return {
     lines: [
-      `before: ${against.title}`,
+      `before: ${against}`,
       `${roundsOf(rounds, seconds)}, each with a new pair of clusters that take turns; medians, and the`,
       `interval of the median ratio with a confidence of ${(confidence * 100).toFixed(1)} %` +
         (isSure ? '' : ': TOO FEW ROUNDS'),
@@ -219,7 +239,7 @@ function report(
       `by chance, ${(rows.length * (1 - confidence)).toFixed(1)} of ${rows.length} lines would show a change ` +
         'between two equal trees',
     ],
-    results: { against: against.title, rounds, compared },
+    results: { against, rounds, compared },
     failures: [],
   };
 }

@@ -104,7 +104,7 @@ class Server {
 }
 
 /** What happens to a large collection while others are measured. */
-interface Deed {
+interface Action {
   readonly title: string;
   /** Before the measurement without it. */
   readonly prepare?: () => Promise<void>;
@@ -150,7 +150,7 @@ async function measure(context: BenchContext): Promise<Report> {
     await acting;
     return latency;
   };
-  const compare = async ({ title, prepare, act, isOver, undo }: Deed): Promise<Compared> => {
+  const compare = async ({ title, prepare, act, isOver, undo }: Action): Promise<Compared> => {
     const ratios: number[] = [];
     const p99s: number[] = [];
     let maxMs = 0;
@@ -171,8 +171,8 @@ async function measure(context: BenchContext): Promise<Report> {
   };
 
   const compared: Compared[] = [];
-  for (const deed of deeds(context, cluster, dkvs, elements)) {
-    if (only.test(deed.title)) compared.push(await compare(deed));
+  for (const action of actions(context, cluster, dkvs, elements)) {
+    if (only.test(action.title)) compared.push(await compare(action));
   }
 
   const servers = [dkvs];
@@ -237,12 +237,12 @@ interface Compared {
   readonly maxMs: number;
 }
 
-function deeds(
+function actions(
   context: BenchContext,
   cluster: BenchCluster,
   dkvs: Server,
   elements: number,
-): readonly Deed[] {
+): readonly Action[] {
   let at = 0;
   const eachType =
     (lines: (type: Type) => readonly string[]): (() => Promise<void>) =>
