@@ -57,20 +57,6 @@ export const benchmarks: readonly Benchmark[] = [
   guard,
 ];
 
-/** Saved results show these names in their commands. */
-const EARLIER_NAMES: ReadonlyMap<string, Benchmark> = new Map(
-  Object.entries({
-    collections,
-    expiry,
-    hostile,
-    'slow-follower': slowFollower,
-    'catch-up': catchUp,
-    join: joinBenchmark,
-    start,
-    'planned-restart': plannedRestart,
-  }),
-);
-
 const commonOptions: readonly OptionSpec[] = [
   count('port', 'PORT', 'first client port; nodes listen for peers 10000 higher', 17_101),
   text(
@@ -107,7 +93,7 @@ export async function runBenchmark(argv: readonly string[]): Promise<number> {
 }
 
 const named = (name: string): Benchmark | undefined =>
-  benchmarks.find((each) => `${each.name} `.startsWith(`${name} `)) ?? EARLIER_NAMES.get(name);
+  benchmarks.find((each) => `${each.name} `.startsWith(`${name} `));
 
 /** The list, or the options of one benchmark. */
 function helpOf(name: string): string {

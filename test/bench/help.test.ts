@@ -31,9 +31,8 @@ describe('the benchmarks', () => {
     }
   });
 
-  it('are found by their first word, and by their earlier names', () => {
+  it('are found by their first word', () => {
     assert.match(bench('restart', '--help').stdout, /^usage: npm run bench -- restart data /);
-    assert.match(bench('join', '--help').stdout, /^usage: npm run bench -- follower join /);
   });
 
   it('have all options that --quick and their examples use', () => {
