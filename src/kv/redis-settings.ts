@@ -1,7 +1,7 @@
 import { byteString, bytesOf } from '../base/bytes.ts';
 
-/** Settings of Redis that change nothing here, with Redis's defaults. Clients can set them, so that
- *  scripts that configure Redis also work with DKVS. */
+/** Settings of Redis that the cluster only stores, with Redis's defaults. Clients can set them, so that
+ *  scripts that configure Redis also work with DKVS. Only those of SLOWLOG have an effect. */
 const WITHOUT_EFFECT: ReadonlyMap<string, string> = new Map([
   ['active-defrag-cycle-max', '25'],
   ['active-defrag-cycle-min', '1'],

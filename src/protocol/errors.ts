@@ -134,6 +134,10 @@ export const notAProtocol: ErrorReply = error(
   'ERR Protocol version is not an integer or out of range',
 );
 export const otherDatabase: ErrorReply = error('ERR SELECT is not allowed in cluster mode');
+/** Replaces `otherDatabase` for clients of Sentinels, which don't know that they use a cluster. */
+export const onlyDatabase: ErrorReply = error(
+  'ERR DB index is out of range: DKVS has only database 0',
+);
 export const noSuchClient: ErrorReply = error('ERR No such client');
 export const badClientId: ErrorReply = error('ERR Invalid client ID');
 export const tooSmallClientId: ErrorReply = error('ERR client-id should be greater than 0');

@@ -12,6 +12,7 @@ import {
   noPassword,
   notAnInteger,
   notAProtocol,
+  onlyDatabase,
   otherDatabase,
   syntaxError,
   tooLong,
@@ -84,10 +85,10 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   return RESET;
 };
 
-export const select: ConnectionHandler = ({ rejectedModes }, _services, args) => {
+export const select: ConnectionHandler<'sentinel'> = ({ rejectedModes }, { sentinel }, args) => {
   const index = parseInt64(byteString(args[1]!));
   if (index === null) return notAnInteger;
-  if (index !== 0) return otherDatabase;
+  if (index !== 0) return sentinel === null ? otherDatabase : onlyDatabase;
   rejectedModes.databaseSelected();
   return OK;
 };

@@ -21,6 +21,7 @@ interface Kind {
 }
 
 const SPLIT = 'Split the command';
+const TOO_LONG = /is \d+ bytes; the limit is \d+|has more than \d+ bytes/;
 
 /** How the refusal for each limit is recognized, by the limit's name in docs/reference/limits.md. */
 const KINDS: Readonly<Record<string, Kind>> = {
@@ -35,7 +36,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     rises: true,
   },
   entryBytesMax: {
-    text: /(?:argument \d+|command|message|script|transaction) (?:is \d+ bytes; the limit is \d+|has more than \d+ bytes)/,
+    text: new RegExp(`(?:argument \\d+|command|message|script|transaction) (?:${TOO_LONG.source})`),
     advice: `${SPLIT}, or raise --value-bytes-max on all nodes to half of its size`,
     rises: true,
   },

@@ -24,6 +24,11 @@ const brief = (all: readonly Record<string, string>[]): readonly string[] =>
   all.map(({ flags, ip, port }) => `${ip}:${port} ${flags}`);
 
 describe('a node as a Sentinel', () => {
+  test('says that there is only one database', () => {
+    const { world, leader } = started(1);
+    assert.match(clientAfter(world, leader).ask('SELECT', '1'), /^-ERR .* only database 0$/);
+  });
+
   test('names the leader for any master name, without a log entry', () => {
     const { world, leader, followers } = started(1);
     const { lastIndex } = leader.replica!.view;
