@@ -249,12 +249,13 @@ function cutsBetween({ world }: Stage, nodes: readonly SimServer[]): View['cuts'
   );
 }
 
-/** A message on a cut link is shown as stopped halfway. TCP retransmits it later. */
+/** A message that can't get through is shown as stopped halfway. TCP may retransmit it later. */
 function asSeen({ recording, world }: Stage, message: RecordedMessage): RecordedMessage {
   if (message.end !== null) return message;
   const [from, to] = [world.servers[message.from - 1]!, world.servers[message.to - 1]!];
   const wayMs = world.plan.pipe.delayMaxMs + recording.extraMs(from.host, to.host);
-  if (world.nowMs - message.sentAtMs <= wayMs || !isCut(world, from, to)) return message;
+  if (world.nowMs - message.sentAtMs <= wayMs || (to.isUp && !isCut(world, from, to)))
+    return message;
   return { ...message, end: 'held up', endedAtMs: message.sentAtMs + wayMs / 2 };
 }
 

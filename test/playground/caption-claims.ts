@@ -245,7 +245,7 @@ const CLAIMS: Readonly<Record<string, Claim>> = {
     m.leads(a, term) && m.node(b, m.next).isCutOff,
     Math.round((m.next.atMs - m.now.atMs) / 1000) === 4,
   ],
-  '# hears no leader, and asks again … stays in term #.': (m, a, term) => [
+  '# hears no leader, so its timer runs out again … stays in term #.': (m, a, term) => [
     m.entered(a, 'precandidate').length > 2 && m.entered(a, 'candidate').length === 0,
     m.node(a).term === +term,
   ],

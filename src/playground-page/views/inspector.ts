@@ -152,7 +152,7 @@ export function wayOf({ from, to }: RecordedMessage, { nodes }: View): string {
 function fateOf({ delivery, end, endedAtMs, sentAtMs }: RecordedMessage): string {
   if (end === 'arrived') return `It arrived after ${Math.round(endedAtMs! - sentAtMs)} ms.`;
   if (end === 'lost') return 'It was lost.';
-  if (end === 'held up') return 'It is stuck on a cut link.';
+  if (end === 'held up') return 'It is stuck: the link is cut, or the receiver is down.';
   if (delivery === 'delivered') return 'It is in flight.';
   return typeof delivery === 'number'
     ? `It will be ${delivery} ms late.`

@@ -138,7 +138,7 @@ export function troublesOf(node: NodeView): readonly string[] {
 }
 
 function voteParts({ isVoteOnDisk, term, votedFor }: NodeView): readonly Node[] {
-  const verb = isVoteOnDisk ? 'voted for' : 'unsynced vote for';
-  const vote = votedFor === null ? '' : `, ${verb} ${votedFor}`;
+  const state = isVoteOnDisk ? `, voted for ${votedFor}` : ', syncing its vote';
+  const vote = votedFor === null ? '' : state;
   return [element('span', '', `term ${term}`), element('span', 'voted', vote)];
 }

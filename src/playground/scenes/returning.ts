@@ -17,7 +17,7 @@ export const returning: Scene = {
     const term = director.termOf(away);
     yield* director.say(
       term === director.termOf(leader)
-        ? `${away} hears no leader, and asks again and again whether the others would vote for it. Without an answer it begins no election, and stays in term ${term}.`
+        ? `${away} hears no leader, so its timer runs out again and again. But no majority says that it would vote for it. So it begins no election, and stays in term ${term}.`
         : `${away} hears no leader, and begins one election after the other. It can't win, but it has reached term ${term}.`,
     );
     director.do('connect', away);

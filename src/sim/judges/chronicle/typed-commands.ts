@@ -58,9 +58,10 @@ export class TypedCommands {
   send(args: readonly string[]): readonly string[] | null {
     const spec = resolveCommand(args.map(bytesOf));
     if ('kind' in spec || (spec.where === 'connection' && spec.isRead)) return null;
-    if (spec.where === 'replicated') {
-      const command = this.parse(args);
-      if (command === null) return null;
+    // A node may accept words that can't be parsed here, because it changes them first, as with
+    // passwords.
+    const command = this.parse(args);
+    if (spec.where === 'replicated' && command !== null) {
       // A client retries a read, so it must count as a read in the log, too.
       const isPlain = spec.waiting === null && spec.isRead === READS.has(command.kind);
       const { changesSettings, earlierForm } = definitionOf(command);
@@ -72,8 +73,8 @@ export class TypedCommands {
     }
     this.expectsOthers = true;
     for (let at = 0; at < Math.min(args.length, WRAPPER_WORDS_MAX); at++) {
-      const command = this.parse(args.slice(at));
-      if (command !== null) this.exempt.add(textOf(this.wordsOf(command)));
+      const inner = this.parse(args.slice(at));
+      if (inner !== null) this.exempt.add(textOf(this.wordsOf(inner)));
     }
     return null;
   }
