@@ -90,7 +90,7 @@ async function showSlowest(): Promise<void> {
     try {
       showSlowCommands(await server.slowest());
     } catch (error) {
-      // The next attempt may succeed. If the server is gone, the page says so.
+      // A failure is only logged: the next attempt may succeed, and a lost server is reported elsewhere.
       console.info('No slow commands:', error);
     }
   }

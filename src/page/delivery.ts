@@ -1,6 +1,7 @@
 /** The files and headers with which a server delivers the page. The page uses only relative URLs. */
 
-/** The page needs nothing else: no inline script or style, no other host, and no HTML made from text. */
+/** The page's content security policy. It allows no inline script or style, no other host, and no HTML
+ *  made from text. */
 export const CONTENT_SECURITY_POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -27,7 +28,7 @@ export const PLAYGROUND_POLICY = [
   'trusted-types cluster',
 ].join('; ');
 
-/** The page sends the fragment of its link (`http://127.0.0.1:7080/#TOKEN`) in this header. */
+/** The HTTP header in which the page sends the token from its link (`http://127.0.0.1:7080/#TOKEN`). */
 export const TOKEN_HEADER = 'dkvs-token';
 
 export interface PageFile {
@@ -35,7 +36,7 @@ export interface PageFile {
   readonly path: string;
   /** The path from the root of the package. */
   readonly file: string;
-  /** For the header Content-Type. */
+  /** The value of the Content-Type header. */
   readonly type: string;
 }
 
@@ -102,7 +103,7 @@ export const clusterPageFiles: readonly PageFile[] = [
   ...modules.map(moduleFile),
 ];
 
-/** Everything that the browser loads. The data page also uses some files of the other one. */
+/** All files that the browser loads, for the cluster page and for the data page, which share some. */
 export const pageFiles: readonly PageFile[] = [
   ...clusterPageFiles,
   { path: '/data', file: 'src/page/data.html', type: HTML },

@@ -1,15 +1,13 @@
 /** What the live page shows, as JSON. The server sends it whenever it has changed. */
 export interface LiveCluster {
-  /** Sorted by name. */
+  /** The nodes, sorted by name. */
   readonly nodes: readonly LiveNode[];
   /** Whether the page may act on the nodes: only for a local cluster, and with the token of its link. */
   readonly canAct: boolean;
 }
 
-/**
- * `frozen`, `cut-off` and `stopped` are results of the page's own buttons. `unreachable` means that the
- * node doesn't answer.
- */
+/** Whether a node runs, or why not. `frozen`, `cut-off` and `stopped` are results of the page's own
+ *  buttons. `unreachable` means that the node doesn't answer. */
 export type LiveCondition = 'runs' | 'frozen' | 'cut-off' | 'stopped' | 'unreachable';
 
 /** One node. Unknown values are null. */
@@ -21,10 +19,10 @@ export interface LiveNode {
   readonly trouble: string | null;
   readonly role: 'leader' | 'follower' | 'candidate' | null;
   readonly term: number | null;
-  /** The name of the leader that it knows. */
+  /** The name of the leader that the node knows. */
   readonly leader: string | null;
   readonly vote: boolean | null;
-  /** The node that got its vote in this term. */
+  /** The node that this one has voted for in its current term. */
   readonly votedFor: string | null;
   readonly log: LiveLog | null;
   readonly traffic: LiveTraffic | null;
@@ -32,24 +30,24 @@ export interface LiveNode {
   readonly dataBytes: number | null;
   readonly memoryBytes: number | null;
   readonly clients: number | null;
-  /** "ok", or "full". */
+  /** The state of the node's storage: "ok", or "full" while its disk is full. */
   readonly storage: string | null;
   readonly suspect: boolean | null;
-  /** Its data differs from that of other members. */
+  /** Whether the node's data differs from that of other members. */
   readonly differs: boolean | null;
 }
 
-/** Something that the nodes remember. `GET /past` returns these, oldest first. */
+/** A past event that the nodes remember, such as an election. `GET /past` returns these, oldest first. */
 export interface PastEvent {
-  /** Milliseconds since 1970, by the clock of a node. */
+  /** When the event happened, in ms since 1970 by the clock of a node. */
   readonly atMs: number;
   /** The name of the event in the nodes' logs, such as `leader` or `peer-lost`. */
   readonly event: string;
-  /** The node that it is about. */
+  /** The node that the event is about. */
   readonly member: string;
   /** The term of an election; otherwise null. */
   readonly term: number | null;
-  /** The nodes that have reported it. */
+  /** The nodes that have reported the event. */
   readonly witnesses: readonly string[];
 }
 

@@ -21,21 +21,24 @@ export const at = (path: string): URL => new URL(path, location.href);
 export class Server {
   private readonly headers: Readonly<Record<string, string>>;
 
-  /** @param token from the link that the server has printed; without one, the page may only watch */
+  /**
+   * @param token the token from the link that the server has printed; without one, the page can only
+   *   watch
+   */
   constructor(token: string) {
     this.headers = token === '' ? {} : { [tokenHeader]: token };
   }
 
   /**
    * Follows the cluster for as long as the page is open.
-   * @param onLost the connection has ended or failed; the next attempt follows by itself
+   * @param onLost called when the connection has ended or failed; the next attempt follows by itself
    */
   async follow(onCluster: (cluster: LiveCluster) => void, onLost: () => void): Promise<never> {
     for (;;) {
       try {
         await this.readLive(onCluster);
       } catch (error) {
-        // A failed fetch throws a TypeError, as many bugs do. So it goes to the browser's log.
+        // The error is logged, because a failed fetch throws a TypeError, which could also be a bug.
         console.info('The live connection ended:', error);
       }
       onLost();
@@ -44,7 +47,7 @@ export class Server {
   }
 
   private async readLive(onCluster: (cluster: LiveCluster) => void): Promise<void> {
-    // Not an EventSource, because that can't send the token.
+    // The events are read with `fetch`, because an EventSource can't send the token in a header.
     const silence = new AbortController();
     let timer = setTimeout(() => silence.abort(), SILENT_MS);
     const { headers } = this;
@@ -61,7 +64,7 @@ export class Server {
       clearTimeout(timer);
       if (done) return;
       timer = setTimeout(() => silence.abort(), SILENT_MS);
-      // After a pause, only the newest state matters.
+      // If several states arrive at once, as after a pause, only the newest is shown.
       const newest = parser.push(value).at(-1);
       if (newest !== undefined) onCluster(JSON.parse(newest));
     }
@@ -90,7 +93,10 @@ export class Server {
     return text;
   }
 
-  /** @throws with a readable message if it can't be done */
+  /**
+   * Performs an action on a node, such as killing it.
+   * @throws an error with a readable message if that fails
+   */
   async act(node: string, action: NodeAction): Promise<void> {
     const response = await this.post(`nodes/${encodeURIComponent(node)}/${action}`, '');
     if (!response.ok) throw new Error(await errorOf(response));
@@ -110,7 +116,7 @@ export async function errorOf(response: Response): Promise<string> {
 export class EventStreamParser {
   private rest = '';
 
-  /** @returns the data of every event that is now complete */
+  /** Takes the next piece of the stream. @returns the data of every event that is now complete */
   push(piece: string): readonly string[] {
     const events = (this.rest + piece).replaceAll('\r\n', '\n').split('\n\n');
     this.rest = events.pop()!;

@@ -21,8 +21,10 @@ function decoded(bytes: Bytes): string | null {
   }
 }
 
-/** @returns null for binary data: bytes that aren't UTF-8, or control characters besides tabs and line
- *  ends */
+/**
+ * Decodes bytes as text.
+ * @returns null for binary data: invalid UTF-8, or control characters other than tabs and line ends
+ */
 export function textOf(bytes: Bytes): string | null {
   const text = decoded(bytes);
   return text === null || /[^\P{Cc}\t\n\r]/u.test(text) ? null : text;
@@ -30,10 +32,10 @@ export function textOf(bytes: Bytes): string | null {
 
 const hexOfByte = (byte: string): string => byte.charCodeAt(0).toString(16).padStart(2, '0');
 
-/** `00 ff 41` */
+/** Formats bytes as hexadecimal digits, as in `00 ff 41`. */
 export const hexOf = (bytes: Bytes): string => Array.from(bytes, hexOfByte).join(' ');
 
-/** @returns null if the text isn't pairs of hexadecimal digits */
+/** Parses hexadecimal text. @returns null if the text isn't pairs of hexadecimal digits */
 export function bytesOfHex(text: string): Bytes | null {
   const digits = text.replace(/\s+/g, '');
   if (digits.length % 2 !== 0 || /[^0-9a-f]/i.test(digits)) return null;
@@ -43,17 +45,18 @@ export function bytesOfHex(text: string): Bytes | null {
 /** A part of a name as the page shows it. */
 export interface Piece {
   readonly text: string;
-  /** The text stands for bytes that can't be shown, such as `\x00`. */
+  /** Whether the text is an escape, such as `\x00`, for bytes that can't be shown. */
   readonly isEscape: boolean;
 }
 
-/** One character of UTF-8, if it is valid; otherwise one byte. */
+/** Matches one valid UTF-8 character, or else a single byte. */
 const CHARACTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|./gs;
 /** Characters that are invisible, or that change the direction of the text around them. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** Bytes on one line. Every byte is visible, so two different keys never look the same because of one. */
+/** Splits bytes into text and escapes for display on one line. No byte is invisible, so a hidden
+ *  character can't make two keys look the same. */
 export function piecesOf(bytes: Bytes): readonly Piece[] {
   const pieces: { text: string; isEscape: boolean }[] = [];
   for (const [character] of bytes.matchAll(CHARACTER)) {
@@ -76,7 +79,8 @@ export const bytesOfSearch = (text: string): Bytes =>
 /** A pattern that matches only these bytes. */
 export const literal = (bytes: Bytes): Bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
 
-/** A search with a `*` is a pattern of Redis. Any other finds the names that contain it. */
+/** Converts a search to a Redis pattern. A search with a `*` already is one. Any other matches the names
+ *  that contain it. */
 export function patternOf(search: string): Bytes {
   if (search === '') return '';
   return search.includes('*') ? bytesOfSearch(search) : `*${literal(bytesOfSearch(search))}*`;

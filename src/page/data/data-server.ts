@@ -13,7 +13,7 @@ export class DataError extends Error {
     this.status = status;
   }
 
-  /** The nodes have refused this request. Others may work. */
+  /** Whether the nodes have refused just this request, so that others may still work. */
   get isRefusal(): boolean {
     return this.status === 403 || this.status === 422;
   }
@@ -34,10 +34,13 @@ async function request<Reply>(name: string, body: string | null): Promise<Reply>
   return response.json();
 }
 
-/** @param how with `login`, the browser asks for a user and a password if they are missing */
+/**
+ * Asks the server what the visitor may do.
+ * @param how with `login`, the browser prompts for a user and a password if they are missing
+ */
 export const askAccess = (how: 'access' | 'login'): Promise<DataAccess> => request(how, null);
 
-/** @throws DataError */
+/** Sends one request for data to the server, and returns its reply. @throws DataError */
 export const ask = <Name extends keyof DataCalls>(
   name: Name,
   query: QueryOf<Name>,

@@ -8,7 +8,8 @@ import type { Bytes, Check, Command, Edit, JobEdit, KeyType, Row } from './messa
 export interface Field {
   readonly label: string;
   readonly value: Bytes;
-  /** `value` has several lines. Both it and `name` can be typed as text or as hex. */
+  /** The kind of input. A `value` can have several lines. A `value` or `name` can be typed as text or
+   *  hex. */
   readonly kind: 'name' | 'value' | 'number';
   readonly hint?: string;
 }
@@ -18,15 +19,21 @@ export interface Form {
   /** The key or the element that the form is about. */
   readonly subject: Bytes;
   readonly fields: readonly Field[];
-  /** The text of the button that sends it. */
+  /** The text of the button that submits the form. */
   readonly verb: 'Save' | 'Add' | 'Rename' | 'Delete' | 'Acknowledge' | 'Retry';
-  /** What it means if a check fails, for each check. The default says that the data has changed. */
+  /** The message to show for each check of the edit if it fails. The default says that the data has
+   *  changed. */
   readonly conflicts?: readonly string[];
-  /** After a conflict, the visitor may replace the newer value. The edit has only that one check. */
+  /** Whether the visitor may overwrite the newer value after a conflict. Such an edit has only one
+   *  check. */
   readonly canOverwrite?: boolean;
-  /** The visitor can add more of these fields. */
+  /** A group of fields that the visitor can add to the form again and again. */
   readonly repeated?: readonly Field[];
-  /** @param values one for each field @throws Error if a value is invalid */
+  /**
+   * Builds the edit from the form's input.
+   * @param values one for each field
+   * @throws Error if a value is invalid
+   */
   edit(values: readonly Bytes[]): Edit | JobEdit;
 }
 
@@ -158,7 +165,7 @@ export function editElement(key: Bytes, type: Exclude<KeyType, 'stream'>, row: R
     subject,
     fields: [shown],
     verb: 'Save',
-    // At the same index of a list, there may now be a different element, and not a newer value.
+    // A list can't be overwritten after a conflict, as the index may now belong to a different element.
     canOverwrite: type !== 'list' && type !== 'set',
     edit: ([next]) => ({ checks: [isUnchanged(key, type, row)], commands: commandsFor(next!) }),
   };
@@ -174,7 +181,7 @@ const confirmation = (title: string, subject: Bytes, edit: Edit | JobEdit): Form
 
 export function deleteElement(key: Bytes, type: Exclude<KeyType, 'string'>, row: Row): Form {
   const [name = '', value = ''] = row.cells;
-  // No command removes an element by its index. So it first gets a value that no other element has.
+  // No command removes a list element by its index, so it is first set to a unique value, then removed.
   const mark = `deleted ${crypto.getRandomValues(new Uint32Array(4)).join(' ')}`;
   const commands = {
     hash: [['HDEL', key, name]],
@@ -217,7 +224,7 @@ export const editTtl = (key: Bytes, type: KeyType, ttlMs: number | null): Form =
   verb: 'Save',
   conflicts: [KEY_IS_GONE],
   edit([seconds = '']) {
-    // EXPIRE would delete the key at once.
+    // A TTL of 0 or less is refused, because EXPIRE would delete the key at once.
     if (!/^([1-9]\d*)?$/.test(seconds)) throw new Error('The TTL must be a whole number above 0.');
     const command = seconds === '' ? ['PERSIST', key] : ['EXPIRE', key, seconds];
     return { checks: [hasType(key, type)], commands: [command] };

@@ -3,7 +3,7 @@ import type { Bytes } from './messages.ts';
 
 /** A string, a punctuation mark, or a number or word of JSON. */
 export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
-/** Indentation makes deeply nested JSON much longer. Above this length, it is shown as it is. */
+/** The longest JSON text that is indented. Indentation can make deeply nested JSON much longer. */
 const FORMATTED_MAX = 8_000_000;
 
 /**
@@ -33,7 +33,10 @@ export function formatJson(text: string): string | null {
   return formatted;
 }
 
-/** Lines like those of `hexdump -C`. @param offset of the first byte within its value */
+/**
+ * Formats bytes as lines like those of `hexdump -C`.
+ * @param offset the position of the first byte within its value
+ */
 export function hexDump(bytes: Bytes, offset: number, lineBytes: number): string {
   const lines: string[] = [];
   for (let at = 0; at < bytes.length; at += lineBytes) {
@@ -58,7 +61,7 @@ export function pagesOf(text: string, size: number): readonly string[] {
   return [...pages, text.slice(at)];
 }
 
-/** 42 s, 5 min, 3 h, 12 d */
+/** Formats a duration in a single unit, as in `42 s`, `5 min`, `3 h` or `12 d`. */
 export function formatDuration(ms: number): string {
   const seconds = Math.max(Math.ceil(ms / 1000), 0);
   if (seconds < 120) return `${seconds} s`;

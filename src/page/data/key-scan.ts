@@ -11,15 +11,15 @@ import type { Bytes, KeysPage } from './messages.ts';
  * The memory has a limit, too. Above it, a pass only counts the keys of each top-level folder.
  */
 
-/** A pass ends after this many keys, unless the visitor wants all. */
+/** A pass of the scan ends after this many keys, unless the visitor has asked for all of them. */
 const WANTED = 5000;
 const FOLDER_KEYS_MAX = 10_000;
 const FOLDERS_MAX = 10_000;
-/** The memory for the keys of one pass. Each counts its length and an overhead. */
+/** The memory limit for the keys of one pass of the scan. Each key counts its length plus an overhead. */
 const BYTES_MAX = 10_000_000;
 const KEY_OVERHEAD_BYTES = 80;
 
-/** `user:` for `user:7:name`; empty for a key without a colon. */
+/** The top-level folder of a key: `user:` for `user:7:name`, and empty for a key without a colon. */
 const topFolderOf = (key: Bytes): Bytes => key.slice(0, key.indexOf(':') + 1);
 
 class Pass {
@@ -53,7 +53,7 @@ export class KeyScan {
   private readonly read: (cursor: string) => Promise<KeysPage>;
   private wanted = WANTED;
   private pass = new Pass();
-  /** The last pass that has ended; null during the first one. */
+  /** The last completed pass of the scan; null during the first one. */
   private ended: Pass | null = null;
   private newest = new Set<Bytes>();
 
@@ -66,7 +66,7 @@ export class KeyScan {
     return this.ended === null;
   }
 
-  /** Whether there may be older keys that match. */
+  /** Whether the scan has stopped early, so that there may be more matching keys. */
   get isPartial(): boolean {
     return this.ended !== null && this.ended.cursor !== '0';
   }

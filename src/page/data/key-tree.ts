@@ -7,13 +7,14 @@ export type TreeRow = { readonly depth: number } & (
   | { readonly kind: 'queue'; readonly name: Bytes }
   | {
       readonly kind: 'folder';
-      /** What all of its keys begin with, including the last colon. */
+      /** The prefix that all keys in the folder share, including the last colon. */
       readonly prefix: Bytes;
       readonly label: Bytes;
       readonly count: number;
       readonly isOpen: boolean;
     }
-  /** `more`: a click shows further rows of the folder. `omitted`: only a search finds its other keys. */
+  /** A row that stands for hidden keys of a folder. A click on `more` shows them; `omitted` keys can only
+   *  be found by a search. */
   | { readonly kind: 'more' | 'omitted'; readonly prefix: Bytes; readonly count: number }
 );
 
@@ -48,7 +49,10 @@ export class KeyTree {
     for (const { index } of colons) this.setOpen(key.slice(0, index + 1), true);
   }
 
-  /** @param omitted the number of further keys of each top-level folder */
+  /**
+   * Lists the visible rows of the tree.
+   * @param omitted for each top-level folder, the number of keys that were only counted
+   */
   rows(all: ReadonlySet<Bytes>, omitted: ReadonlyMap<Bytes, number>): readonly TreeRow[] {
     const rows: TreeRow[] = [];
     const addFolder = (prefix: Bytes, keys: Iterable<Bytes>, depth: number) => {
@@ -86,11 +90,12 @@ export const queueRows = (keys: ReadonlySet<Bytes>): readonly TreeRow[] =>
 
 interface Child {
   readonly label: Bytes;
-  /** The keys of a folder; null for a key. */
+  /** The keys inside, if this is a folder; null if it is a key. */
   readonly inside: readonly Bytes[] | null;
 }
 
-/** The folders, and then the keys. A folder with only one key is shown as that key. */
+/** Lists the contents of a folder: subfolders first, then keys. A folder with only one key is shown as
+ *  that key. */
 function childrenOf(
   prefix: Bytes,
   keys: Iterable<Bytes>,

@@ -12,7 +12,7 @@ import { type Selection, TreeView } from './views/tree-view.ts';
 
 const RETRY_MS = 1000;
 
-/** @param problem why the page isn't up to date; null if it is */
+/** Shows the state of the connection. @param problem why the page isn't up to date; null if it is */
 function showConnection(problem: string | null): void {
   document.body.classList.remove('starting');
   document.body.classList.toggle('lost', problem !== null);
@@ -74,7 +74,7 @@ class DataPage {
       document.body.classList.remove('has-detail');
       this.pollers.facts.now();
     });
-    // The browser keeps this state through a reload. The key stays out of the address, and so out of
+    // The selected key is kept in the history state, which survives a reload. In the URL it could reach
     // logs.
     if (history.state !== null) this.select(history.state, true);
     this.refresh();
@@ -88,7 +88,8 @@ class DataPage {
     const poller = new Poller(task, (error) => {
       if (this.isLoggedOut) return;
       if (error instanceof DataError && error.status === 401) {
-        // Each further request would make the browser ask for a password again.
+        // Polling stops after a refused login, or each request would make the browser ask for a password
+        // again.
         this.isLoggedOut = true;
         for (const each of Object.values(this.pollers)) each.stop();
         showLogin();

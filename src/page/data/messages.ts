@@ -15,12 +15,13 @@ export interface DataAccess {
 /** The query and the reply of each `POST /data/NAME`. */
 export interface DataCalls {
   readonly keys: [KeysQuery, KeysPage];
-  /** Null stands for a key that doesn't exist, or that the user may not see. */
+  /** Looks up the type, size and TTL of keys. The reply has null for a key that is missing or
+   *  forbidden. */
   readonly facts: [{ readonly keys: readonly Bytes[] }, readonly (KeyFacts | null)[]];
-  /** Null: the key doesn't exist. */
+  /** Reads one page of a key's value. The reply is null if the key doesn't exist. */
   readonly value: [ValueQuery, ValuePage | null];
   readonly queue: [QueueQuery, QueuePage];
-  /** Null: the edit was applied. */
+  /** Applies an edit. The reply is null if it was applied, and otherwise the conflict. */
   readonly edit: [Edit, Conflict | null];
   readonly job: [JobEdit, Conflict | null];
 }
@@ -28,11 +29,11 @@ export interface DataCalls {
 export type QueryOf<Name extends keyof DataCalls> = DataCalls[Name][0];
 export type ReplyOf<Name extends keyof DataCalls> = DataCalls[Name][1];
 
-/** One step of SCAN. */
+/** The query for one step of SCAN. */
 export interface KeysQuery {
   readonly cursor: string;
   readonly pattern: Bytes;
-  /** Empty: all types. */
+  /** The type of keys to find; empty for all types. */
   readonly type: string;
 }
 
@@ -47,7 +48,7 @@ export type KeyType = 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream';
 
 export interface KeyFacts {
   readonly type: KeyType;
-  /** Null: the key doesn't expire. */
+  /** The key's remaining TTL; null if it doesn't expire. */
   readonly ttlMs: number | null;
   /** The result of MEMORY USAGE; null if the user may not run it. */
   readonly bytes: number | null;
@@ -57,9 +58,10 @@ export interface ValueQuery {
   readonly key: Bytes;
   /** Where the page starts: an index, a cursor or an entry's id. Empty for the first page. */
   readonly from: string;
-  /** A pattern for the fields of a hash, or the members of a set or a sorted set. Empty: all. */
+  /** A pattern for the fields of a hash, or the members of a set or sorted set; empty to match all. */
   readonly pattern: Bytes;
-  /** The search as it was typed. In a large collection, an element with this name is the first page. */
+  /** The search as it was typed. If a large collection has an element with exactly this name, that
+   *  element is the first page. */
   readonly name: Bytes;
   /** Whether a list, sorted set or stream is read from its end. */
   readonly isReversed: boolean;
@@ -71,9 +73,9 @@ export interface ValueQuery {
 
 export interface ValuePage {
   readonly facts: KeyFacts;
-  /** Null if the user may not run KEYREV. */
+  /** The key's revision; null if the user may not run KEYREV. */
   readonly revision: number | null;
-  /** Null: the key still has the revision in the query. */
+  /** The requested part of the value; null if the key still has the revision named in the query. */
   readonly content: Content | null;
   /** The consumer groups of a stream. */
   readonly groups: readonly Group[];
@@ -83,20 +85,21 @@ export interface Content {
   /** The number of all elements, or the bytes of a string. */
   readonly length: number;
   readonly rows: readonly Row[];
-  /** `from` for the next page; null on the last one. */
+  /** Where the next page starts, as `from` for the next query; null on the last page. */
   readonly next: string | null;
 }
 
 /** A string, or an element of a collection. */
 export interface Row {
   /**
-   * String: the value. Hash: field and value. List: index and element. Set: the member. Sorted set:
-   * member and score. Stream: the id, then each field and its value.
+   * The cells of the row, by type. A string has its value, a hash field and value, a list index and
+   * element, a set the member, and a sorted set member and score. A stream has the id, then each field
+   * and its value.
    */
   readonly cells: readonly Bytes[];
   /** The TTL of a field of a hash. */
   readonly ttlMs?: number;
-  /** The cells have only their first bytes, because the page would be too long. */
+  /** Whether the cells have only their first bytes, because the page would otherwise be too long. */
   readonly isTruncated?: boolean;
 }
 
@@ -105,9 +108,10 @@ export interface Group {
   readonly consumerCount: number;
   readonly pendingCount: number;
   readonly lastId: string;
-  /** The entries that it hasn't read yet; null if that isn't known. */
+  /** The number of entries that the group hasn't read yet; null if that isn't known. */
   readonly lag: number | null;
-  /** These lists are empty, except for the group in the query. */
+  /** The group's consumers and pending entries. Both lists are empty unless the query names this
+   *  group. */
   readonly consumers: readonly Consumer[];
   readonly pending: readonly PendingEntry[];
 }
@@ -140,14 +144,14 @@ export type QueueCounts = Readonly<Record<'waiting' | 'delayed' | 'running' | 'f
 
 export interface FailedJob {
   readonly id: Bytes;
-  /** Milliseconds since 1970. */
+  /** When the job failed, in ms since 1970. */
   readonly failedAtMs: number;
   readonly attempts: number | null;
   readonly error: Bytes;
   readonly payload: Bytes;
 }
 
-/** What `retry` and `remove` of `db.queue` do. */
+/** A request to retry or remove a job, as the methods of `db.queue` do. */
 export interface JobEdit {
   readonly queue: Bytes;
   readonly id: Bytes;
@@ -163,7 +167,7 @@ export interface Edit {
 }
 
 export interface Check {
-  /** A read whose first argument is its key, and whose reply is a single value. */
+  /** The read that the check runs. Its first argument is the key, and its reply is a single value. */
   readonly command: Command;
   readonly expected: Bytes | null;
 }

@@ -1,9 +1,9 @@
 import type { LiveNode } from '../live-cluster.ts';
 
 export interface Advice {
-  /** What this state means. */
+  /** What the node's state means, for an operator. */
   readonly meaning: string;
-  /** What an operator should do; null: nothing. */
+  /** What an operator should do; null if nothing is needed. */
   readonly todo: string | null;
 }
 

@@ -3,7 +3,7 @@ import type { LiveCluster, LiveCondition, LiveNode, PastEvent } from '../live-cl
 import { leaderOf } from './roles.ts';
 
 export interface ClusterEvent {
-  /** Null: it happened at an unknown time before the page was opened. */
+  /** When the event happened; null if that was at an unknown time before the page was opened. */
   readonly at: Date | null;
   readonly kind: 'election' | 'trouble' | 'recovery';
   readonly text: string;
@@ -34,7 +34,7 @@ export class EventDetector {
   /** The terms of the elections that `compare` has reported. */
   private readonly reportedTerms = new Set<number | null>();
 
-  /** @returns what is new, in order */
+  /** Compares the cluster with its previous state. @returns the new events, in order */
   compare(cluster: LiveCluster, nowMs: number): readonly ClusterEvent[] {
     const at = new Date();
     const found = cluster.nodes.flatMap((node) => {
@@ -58,7 +58,8 @@ export class EventDetector {
       .filter(({ term }) => term === null || !this.reportedTerms.has(term))
       .flatMap(eventOf);
     const leader = leaderOf(first);
-    // Nodes of an older version remember nothing.
+    // Nodes of older versions remember no events, so the current leader's election is added if it is
+    // missing.
     if (leader === null || past.some(({ term }) => term === leader.term)) return events;
     const text = `${leader.name} was elected in term ${leader.term}`;
     return [...events, { at: null, kind: 'election', text }];
@@ -108,7 +109,7 @@ function changesOf(before: LiveNode, node: LiveNode): readonly Omit<ClusterEvent
   const found: Omit<ClusterEvent, 'at'>[] = [];
   const add = (kind: ClusterEvent['kind'], words: string) =>
     found.push({ kind, text: `${node.name} ${words}` });
-  // A node that was stopped doesn't answer while it starts.
+  // A stopped node doesn't answer while it starts again. That isn't reported as a failure.
   const isStarting = before.condition !== 'runs' && node.condition === 'unreachable';
   if (before.condition !== node.condition && !isStarting) {
     add(node.condition === 'runs' ? 'recovery' : 'trouble', changes[node.condition]);

@@ -35,9 +35,10 @@ export function defectOf(node: LiveNode): string | null {
 }
 
 export interface NodeRole {
-  /** `idle`: the node is healthy, but has no leader. `down`: it can't help to store a write. */
+  /** The node's role as the page shows it. `idle` means healthy but without a leader, and `down` that it
+   *  can't help to store a write. */
   readonly kind: 'leader' | 'follower' | 'candidate' | 'idle' | 'down';
-  /** `leader`, `follows n2`, `frozen` */
+  /** The role in words, such as `leader`, `follows n2` or `frozen`. */
   readonly text: string;
 }
 

@@ -3,11 +3,11 @@ import type { LiveCluster, LiveNode } from '../live-cluster.ts';
 import { defectOf, leaderOf } from './roles.ts';
 
 export interface Summary {
-  /** Null: there is no leader. */
+  /** The name of the leader; null if there is none. */
   readonly leader: string | null;
   /** One or two sentences: what doesn't work, and what that means. */
   readonly text: string;
-  /** `down`: the cluster takes no writes. */
+  /** How healthy the cluster is. `down` means that it accepts no writes. */
   readonly tone: 'good' | 'reduced' | 'down';
 }
 
@@ -47,7 +47,7 @@ function workOf(cluster: LiveCluster): Summary {
   return { leader, text, tone: 'good' };
 }
 
-/** `n1 is stopped. n2 and n3 are frozen.` */
+/** Describes the nodes that have a problem, as in `n1 is stopped. n2 and n3 are frozen.` */
 function defectsOf(nodes: readonly LiveNode[]): string {
   const byDefect = new Map<string, string[]>();
   for (const node of nodes) {

@@ -25,7 +25,7 @@ export class Canvas {
     });
   }
 
-  /** An empty canvas to draw on. */
+  /** Clears the canvas, and returns its drawing context. */
   cleared(): CanvasRenderingContext2D {
     this.context.clearRect(0, 0, this.width, this.height);
     return this.context;

@@ -15,7 +15,7 @@ class Chart {
   private readonly figures: readonly Figure[];
   private samples: readonly Sample[] = [];
 
-  /** @param figures the main one first */
+  /** @param figures the values that the chart shows, the main one first */
   constructor(title: string, figures: readonly Figure[]) {
     this.figures = figures;
     const line = element('dd', 'chart-line', this.canvas.element);
@@ -62,7 +62,7 @@ class Chart {
 
 const FLAG = 8;
 
-/** A flag in the leader's colour, with a pole down to the axis. */
+/** Marks a change of leader with a flag in the leader's colour, on a pole down to the axis. */
 function drawFlag(canvas: Canvas, context: CanvasRenderingContext2D, x: number): void {
   context.fillStyle = canvas.color('--muted');
   context.fillRect(x, 0, 1, canvas.height);
@@ -97,7 +97,7 @@ const disk = new Chart('Time to sync a write', ['fsyncMs']);
 
 /** Shows throughput, latency and disk. */
 export function showCharts(samples: readonly Sample[]): void {
-  // Without commands, the latest latency stays for a minute.
+  // While no commands arrive, the last measured latency stays on display for a minute.
   const newest = (figure: Figure) =>
     samples.findLast((sample) => sample[figure] !== null)?.[figure];
   const ms = (figure: Figure) => {

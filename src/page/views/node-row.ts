@@ -79,7 +79,7 @@ export class NodeRow {
     this.shownActions = actions.join();
     const hadFocus = this.actions.contains(document.activeElement);
     this.actions.replaceChildren(...actions.map((action) => this.actionButton(action)));
-    // Redrawing removed the focused button. The keyboard continues at the same place.
+    // If redrawing removed the focused button, the focus moves to a new one, for keyboard users.
     if (hadFocus) (this.actions.querySelector('button') ?? this.opener).focus();
   }
 

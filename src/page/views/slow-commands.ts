@@ -18,7 +18,7 @@ export function showSlowCommands(explanations: readonly Explanation[]): void {
   }
   const list = byId('slow');
   const shown = [...items.values()];
-  // Moving an element would take the focus from it.
+  // The list is rebuilt only if it has changed, because moving an element takes the focus from it.
   if (shown.length !== list.children.length || shown.some((item, i) => item !== list.children[i])) {
     list.replaceChildren(...shown);
   }

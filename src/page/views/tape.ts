@@ -9,7 +9,8 @@ const MARGIN = 4;
 
 const SLOW_MOTION_MS = { appended: 60, onDisk: 130, committed: 200, applied: 270 };
 
-/** After this time, a moving mark has covered two thirds of its distance. */
+/** The speed of the tape's animation: after this time, a moving mark has covered two thirds of its
+ *  distance. */
 const GLIDE_MS = 60;
 
 /**
@@ -34,10 +35,11 @@ export class Tape {
   }
 
   /**
-   * Moves towards the state of the log.
-   * @param elapsedMs since the last move; Infinity: go all the way
-   * @param isSlowMotion the parts follow each other, so that the eye can see their order
-   * @returns whether it has arrived
+   * Animates the tape one step towards the real state of the log.
+   * @param elapsedMs the time since the last step; Infinity skips the animation
+   * @param isSlowMotion whether the stages of an entry are shown one after the other, so that their order
+   *   is visible
+   * @returns whether the animation has finished
    */
   approach(log: LiveLog | null, elapsedMs: number, isSlowMotion: boolean): boolean {
     const from = this.shown;
@@ -57,7 +59,7 @@ export class Tape {
     return this.shown.appended === log.appended && this.shown.applied === log.applied;
   }
 
-  /** @param head the newest entry of all nodes, which is at the right end */
+  /** Draws the tape. @param head the newest entry of all nodes, which is at the right end */
   draw(head: number, entriesPerCell: number): void {
     const { canvas, shown } = this;
     const context = canvas.cleared();
@@ -76,7 +78,7 @@ export class Tape {
       const part = (mark: number) =>
         Math.min(Math.max((mark - from) / entriesPerCell, 0), 1) * CELL;
       if (from + entriesPerCell < shown.first) {
-        // The entry is only in the snapshot.
+        // Entries that are only in the snapshot are drawn as a thin line.
         context.fillStyle = canvas.color('--committed');
         context.fillRect(x, height - 5, CELL, 2);
         continue;

@@ -16,7 +16,7 @@ export class Tapes {
   private isMoving = false;
   private frameMs = 0;
 
-  /** The canvas for a node. */
+  /** Creates the tape of a node, and returns its canvas. */
   add(name: string): HTMLCanvasElement {
     const tape = new Tape(() => this.draw());
     this.tapes.set(name, tape);
@@ -31,7 +31,7 @@ export class Tapes {
     return this.scale.entriesPerCell;
   }
 
-  /** @param logs the last known log of each node */
+  /** Sets the logs that the tapes show. @param logs the last known log of each node */
   update(logs: ReadonlyMap<string, LiveLog>, nowMs: number): void {
     this.logs = logs;
     const newest = this.newest();
@@ -54,7 +54,7 @@ export class Tapes {
     if (this.isMoving) requestAnimationFrame(this.frame);
   };
 
-  /** Moves all tapes for one frame. @returns whether they have all arrived */
+  /** Animates all tapes for one frame. @returns whether all animations have finished */
   private move(elapsedMs: number): boolean {
     const newest = this.newest();
     this.head = glide(this.head, newest, elapsedMs);
@@ -76,13 +76,14 @@ export class Tapes {
   }
 }
 
-/** How many log entries one cell of a tape stands for, so that the eye can follow it. */
+/** Chooses how many log entries one cell of a tape stands for, so that the tape moves slowly enough to
+ *  follow. */
 class TapeScale {
   entriesPerCell = 1;
   private sinceMs = 0;
   private sinceIndex = 0;
 
-  /** @returns whether the scale has changed */
+  /** Adapts the scale to the rate of new entries. @returns whether the scale has changed */
   update(lastIndex: number, nowMs: number): boolean {
     const elapsedMs = nowMs - this.sinceMs;
     if (elapsedMs < 1000 && lastIndex >= this.sinceIndex) return false;

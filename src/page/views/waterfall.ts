@@ -69,7 +69,7 @@ function piece({ name, fromUs, toUs }: ExplainedStep, endUs: number): HTMLElemen
 
 const plural = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`;
 
-/** The explanation in a reply; null if it is another text. */
+/** Parses a reply to EXPLAIN; null if the text is any other reply. */
 export function explanationIn(text: string): Explanation | null {
   if (!text.startsWith('{')) return null;
   try {

@@ -13,7 +13,8 @@ type CollectionType = Exclude<KeyType, 'string'>;
 
 interface Layout {
   readonly titles: readonly string[];
-  /** The names of both orders, forward first; null if the type has no order. */
+  /** The names of the two directions in which the type can be listed, forward first; null if it has no
+   *  order. */
   readonly orders: readonly [string, string] | null;
   readonly search: string | null;
 }
@@ -25,7 +26,7 @@ const LAYOUTS: Readonly<Record<CollectionType, Layout>> = {
   zset: { titles: ['Member', 'Score'], orders: ['Lowest', 'Highest'], search: 'Search members' },
   stream: { titles: ['Entry', 'Fields'], orders: ['Oldest', 'Newest'], search: null },
 };
-/** The most fields of a stream's entry that its row shows, and that it shows when it is opened. */
+/** How many fields of a stream entry are shown at most: in its row, and when the row is opened. */
 const ROW_FIELDS_MAX = 6;
 const OPENED_FIELDS_MAX = 100;
 /** Ids of entries in this range are probably times, in ms since 1970. */
@@ -34,7 +35,7 @@ const TIMES = [1e12, 1e13] as const;
 /** One page of the elements of a collection, as a table. A click on a row shows its whole value. */
 export class CollectionView {
   readonly element: HTMLElement;
-  /** What is read. The owner asks for it again after each call of `onQuery`. */
+  /** The query for the page to show. The view's owner runs it again after each call of `onQuery`. */
   readonly query = { from: '', pattern: '', name: '', isReversed: false };
   private readonly key: Bytes;
   private readonly type: CollectionType;
@@ -44,14 +45,14 @@ export class CollectionView {
   private readonly note = element('p', 'nothing');
   private readonly pager = new Pager((step) => this.turn(step));
   private readonly orders = element('div', 'segments');
-  /** `from` of each earlier page. */
+  /** Where each of the earlier pages starts, so that the visitor can go back. */
   private earlier: string[] = [];
-  /** Null until the reply to the current query has arrived. */
+  /** The elements that are shown; null until the reply to the current query has arrived. */
   private content: Content | null = null;
   private receivedAtMs = 0;
   private opened: { readonly id: Bytes; readonly view: ValueView } | null = null;
 
-  /** @param open null: the visitor can't edit */
+  /** @param open opens a form for editing; null if the visitor can't edit */
   constructor(key: Bytes, type: CollectionType, open: OpenForm | null, onQuery: () => void) {
     this.key = key;
     this.type = type;
@@ -92,7 +93,7 @@ export class CollectionView {
   }
 
   private showOrder(): void {
-    // A search in a sorted set finds the members in no particular order.
+    // The choice of order is hidden during a search, which finds members in no particular order.
     this.orders.hidden = this.query.pattern !== '';
     for (const [i, choice] of [...this.orders.children].entries()) {
       choice.setAttribute('aria-pressed', String(i === Number(this.query.isReversed)));
@@ -119,7 +120,7 @@ export class CollectionView {
     this.onQuery();
   }
 
-  /** @param content null: it hasn't changed */
+  /** Shows a page of the collection. @param content null if it hasn't changed */
   show(content: Content | null): void {
     const isUpdate = this.content !== null;
     if (content !== null) {

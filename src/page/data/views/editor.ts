@@ -25,7 +25,8 @@ class FieldInput {
   private readonly input: HTMLInputElement | HTMLTextAreaElement;
   private readonly toggle = button('link', '', () => this.switchFormat());
   private isHex = false;
-  /** The value's lines end with CR LF. A browser turns those into LF, so they are restored. */
+  /** Whether the value's lines end with CR LF. A browser turns those into LF, so they must be
+   *  restored. */
   private hasCrLf = false;
 
   constructor(field: Field) {
@@ -41,7 +42,7 @@ class FieldInput {
     this.fill(field.value, false);
   }
 
-  /** @throws Error if the hex is invalid */
+  /** The bytes that the visitor has entered. @throws Error if the hex is invalid */
   get bytes(): Bytes {
     const { value } = this.input;
     if (this.field.kind === 'number') return bytesOfText(value.trim());
@@ -58,7 +59,7 @@ class FieldInput {
     this.input.focus();
   }
 
-  /** Bytes that wouldn't come back unchanged from a text are shown as hex. */
+  /** Fills the input. Bytes that editing as text would alter are shown as hex. */
   private fill(bytes: Bytes, wantsHex: boolean): void {
     this.hasCrLf = bytes.includes('\r\n');
     this.isHex = false;
@@ -82,7 +83,7 @@ export class Editor {
   /** The newer value that the visitor has seen after a conflict, and may overwrite. */
   private newer: Bytes | null = null;
 
-  /** @param choice shown above the fields; it may call `use` */
+  /** @param choice a control shown above the fields, which may switch to another form by calling `use` */
   constructor(form: Form, onSaved: (values: readonly Bytes[]) => void, choice: Node | '' = '') {
     this.form = form;
     this.onSaved = onSaved;

@@ -19,14 +19,14 @@ const unbroken = (text: string): string => text.replaceAll(' ', '\u00a0');
 
 /** What a view on the right side needs from the page. */
 export interface DetailHost {
-  /** Null: the visitor can't edit. */
+  /** Opens a form for editing; null if the visitor can't edit. */
   readonly open: OpenForm | null;
   /** Makes the page call `refresh` soon. */
   refresh(): void;
   openKey(key: Bytes): void;
 }
 
-/** One key: its name, its facts, and its value in the view for its type. */
+/** The view of one key: its name, its type, size and TTL, and its value. */
 export class KeyView {
   readonly element: HTMLElement;
   private readonly key: Bytes;
@@ -35,7 +35,7 @@ export class KeyView {
   private readonly summary = element('p', 'summary');
   private readonly actions = element('div', 'key-actions');
   private readonly body = element('div', 'body');
-  /** Null while the key doesn't exist. */
+  /** The key's type, size and TTL; null while the key doesn't exist. */
   private facts: KeyFacts | null = null;
   private length = 0;
   /** The string that is shown. */
@@ -95,7 +95,7 @@ export class KeyView {
     this.facts = facts;
     this.length = content?.length ?? this.length;
     this.showFacts(facts);
-    // The view of a new type may want another page than the one that was read.
+    // If the key's type has changed, its new view may need another query, so the value is read again.
     if (
       this.collection !== null &&
       JSON.stringify(asked) !== JSON.stringify(this.collection.query)

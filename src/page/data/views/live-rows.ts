@@ -20,7 +20,7 @@ export class LiveRows {
     this.parent = parent;
   }
 
-  /** @param marksChanges whether new and changed rows light up for a moment */
+  /** Shows these rows. @param marksChanges whether new and changed rows light up for a moment */
   show(rows: readonly LiveRow[], marksChanges = false): void {
     const before = this.shown;
     const focused = document.activeElement!;

@@ -5,14 +5,14 @@ import type { Bytes } from '../messages.ts';
 
 /** Small parts that several views of the data use. */
 
-/** The bytes of a name or value that are shown on one line. */
+/** How many bytes of a name or value are shown on one line. */
 const LINE_BYTES = 200;
 
 /** Bytes as text on one line, with escapes for those that can't be shown. */
 export function bytesLine(bytes: Bytes, bytesMax: number = LINE_BYTES): HTMLElement {
   if (bytes === '') return element('span', 'bytes', element('span', 'escape', '(empty)'));
   const isLong = bytes.length > bytesMax;
-  // The last character may have lost some of its bytes.
+  // Truncating may have split the last character, so its remaining bytes are dropped.
   const shown = isLong
     ? bytes.slice(0, bytesMax).replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '')
     : bytes;
@@ -24,7 +24,7 @@ export function bytesLine(bytes: Bytes, bytesMax: number = LINE_BYTES): HTMLElem
 
 export const badge = (type: string): HTMLElement => element('span', `badge is-${type}`, type);
 
-/** 1 key, 2,000 keys */
+/** Formats a count with its noun, as in `1 key` or `2,000 keys`. */
 export const counted = (count: number, one: string, many = `${one}s`): string =>
   `${formatCount(count)} ${count === 1 ? one : many}`;
 
@@ -38,7 +38,7 @@ export function table(className: string, titles: readonly string[]): [HTMLElemen
 export const tableRow = (...cells: readonly (Node | string)[]): HTMLElement =>
   element('tr', '', ...cells.map((cell) => element('td', '', cell)));
 
-/** The name in a row, which opens and closes the row's details. */
+/** Makes the button with a row's name, which opens and closes the row's details. */
 export function opener(name: Bytes, isOpen: boolean, toggle: () => void): HTMLElement {
   const made = button('opens', '', toggle);
   made.setAttribute('aria-expanded', String(isOpen));
@@ -46,7 +46,7 @@ export function opener(name: Bytes, isOpen: boolean, toggle: () => void): HTMLEl
   return made;
 }
 
-/** The details of the row above it. */
+/** Makes a table row that shows the details of the row above it. */
 export function openedRow(columns: number, ...children: readonly (Node | string)[]): HTMLElement {
   const cell = element('td', '', ...children);
   cell.colSpan = columns;

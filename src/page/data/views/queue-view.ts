@@ -48,7 +48,7 @@ export class QueueView {
     this.element = element('div', '', heading, element('div', 'body', ...parts));
   }
 
-  /** @throws DataError */
+  /** Reads the queue again, and shows it. @throws DataError */
   async refresh(): Promise<void> {
     const from = this.starts.at(-1)!;
     const { counts, failed } = await ask('queue', { name: this.name, from });

@@ -15,13 +15,13 @@ export interface Selection {
   readonly name: Bytes;
 }
 
-/** The limits of one request for the facts of keys. */
+/** The limits on the number and total size of the keys in one request for their types, sizes and TTLs. */
 const FACTS_MAX = 60;
 const FACTS_BYTES_MAX = 128 * 1024;
 /** The time between two updates of the tree during a long scan. */
 const PROGRESS_MS = 400;
 const TYPING_MS = 150;
-/** The most queues above the keys. The filter for queues shows more. */
+/** How many queues are listed above the keys at most. The filter for queues shows more. */
 const QUEUES_MAX = 5;
 
 /** The left side: the search, and the tree of keys. Only rows on the screen get their type, size and
@@ -83,14 +83,14 @@ export class TreeView {
     this.wake('scan');
   }
 
-  /** @param isNew whether the folders around it are opened */
+  /** Marks the selected key or queue. @param isNew whether to open the folders around a key */
   mark(selection: Selection, isNew: boolean): void {
     this.selection = selection;
     if (isNew && selection.kind === 'key') this.tree.reveal(selection.name);
     this.render();
   }
 
-  /** @returns whether a scan is in progress @throws DataError */
+  /** Runs the next step of the scan. @returns whether a scan is in progress @throws DataError */
   async scanStep(): Promise<boolean> {
     const { scan } = this;
     await scan.step();
@@ -106,7 +106,7 @@ export class TreeView {
     byId('scan-all').hidden = true;
   }
 
-  /** @throws DataError */
+  /** Reads the type, size and TTL of the keys that are on the screen. @throws DataError */
   async readFacts(): Promise<boolean> {
     let bytes = 0;
     const keys = this.keysOnScreen().filter((key) => (bytes += key.length) <= FACTS_BYTES_MAX);
