@@ -33,7 +33,8 @@ export const aboveCeiling: Reply = asResult(
   ),
 );
 
-/** Whether the command has to run within `belowCeiling`. */
+/** Whether a command may add far more data than its own length, so that it must run within
+ *  `belowCeiling`. */
 export function mayOutgrow(operation: AnyOperation, fields: object): boolean {
   const command = fields as Command;
   if (command.kind !== 'transaction') return mayOutgrowAlone(operation);
@@ -46,8 +47,9 @@ const mayOutgrowAlone = ({ name, needsMemory }: AnyOperation): boolean =>
   needsMemory ? !ADD_THEIR_ARGUMENTS.has(name) : name === 'eval' || name === 'evalsha';
 
 /**
- * Runs a command, and undoes it if it leaves the data above the ceiling.
- * @param recordBytes the leader has allowed the command to add this much
+ * Runs a command, and undoes it if it leaves the data larger than the entry's ceiling.
+ * @param recordBytes the length of the entry. The leader has already allowed the command to add this
+ *   much.
  */
 export function belowCeiling(
   state: CommandContext,

@@ -51,7 +51,7 @@ export class CommandContext extends ReplicatedState {
   /** The user of the current command, if it has limited permissions; null: everything is allowed. */
   actor: Account | null = null;
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
-  /** Runs scripts. It is created for the first one. */
+  /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;
   private isWithinLimit = false;
 
@@ -69,7 +69,7 @@ export class CommandContext extends ReplicatedState {
     return this.parts.scripts;
   }
 
-  /** Sends heartbeats. A long script calls it regularly. */
+  /** The callback that lets the node send heartbeats. A long script calls it regularly. */
   get whileBusy(): () => void {
     return this.work.whileBusy;
   }
@@ -98,7 +98,8 @@ export class CommandContext extends ReplicatedState {
     this.parts.keyEvents = bits;
   }
 
-  /** The other settings that clients have set: `script-steps-max`, and those that have no effect. */
+  /** The values that clients have set for `script-steps-max` and for the Redis settings that DKVS
+   *  ignores. */
   get settings(): ChangedSettings {
     return this.parts.settings;
   }
@@ -133,7 +134,7 @@ export class CommandContext extends ReplicatedState {
     return parts.scriptTimeUs;
   }
 
-  /** The limit on `dataBytes`; 0: none. Above it, no command may add data. */
+  /** The `maxmemory` limit on the size of the data, in bytes; 0 means no limit. */
   get dataBytesMax(): number {
     return this.parts.dataBytesMax;
   }
@@ -147,8 +148,11 @@ export class CommandContext extends ReplicatedState {
     return dataBytesMax !== 0 && this.currentKeyspace.dataBytes > dataBytesMax;
   }
 
-  /** The revision that wrote the key. If it doesn't exist, that of the last removal in its hash slot; 0:
-   *  there was none. So two equal revisions mean that the key was not changed in between. */
+  /**
+   * The revision at which a key was last written. For a missing key, it is the revision of the last
+   * removal in the key's hash slot, or 0 if there was none. So if two calls return the same revision, the
+   * key was not changed in between.
+   */
   revisionOf(key: Uint8Array): Revision {
     const { currentKeyspace: keyspace } = this;
     // An expired key is removed first, so that its removal has a revision that WATCH can compare.
@@ -196,7 +200,10 @@ export class CommandContext extends ReplicatedState {
     return reply;
   }
 
-  /** @param published the number of messages before the command */
+  /**
+   * Discards the messages of a failed command, and asserts that the command leaves no write behind.
+   * @param published the number of messages before the command
+   */
   private failed(reply: ErrorReply, published: number): void {
     if (this.stage === 'preparing') this.publications.truncate(published);
     const isUndone = this.isWithinLimit && reply === outOfMemory;
@@ -214,15 +221,15 @@ export class CommandContext extends ReplicatedState {
     return this.featureLevel >= LEVEL_WITH.exactMaxmemory;
   }
 
-  /** Whether `withinLimit` would have to keep too much to undo this command, so that it must end with
-   *  `outOfMemory`. */
+  /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that
+   *  it must fail with `outOfMemory`. */
   get keepsTooMuch(): boolean {
     return this.isWithinLimit && this.undoBytes > UNDO_BYTES_MAX;
   }
 
   /**
-   * Runs a command while `isOutOfMemory`. If it leaves more data than there was, it is undone,
-   * unless it may use the margin for workers (memory-margin.ts).
+   * Runs a command while the data is above `maxmemory`. A command that leaves more data than before is
+   * undone, unless it may use the margin for job workers (memory-margin.ts).
    * @param command returns `outOfMemory` if it can't be finished
    * @param bytesBefore for a command of a script, the size of the data when the script started
    */
@@ -251,13 +258,14 @@ export class CommandContext extends ReplicatedState {
     this.setSlices(key, 0, key.length, value, 0, value.length);
   }
 
-  /** As `set`, but the key keeps its deadline. */
+  /** Sets a key to a string, and keeps the key's deadline. */
   setKeepingDeadline(key: Uint8Array, value: Uint8Array): void {
     const deadlineMs = this.deadlineOf(key) ?? NO_DEADLINE;
     this.setSlices(key, 0, key.length, value, 0, value.length, deadlineMs);
   }
 
-  /** As `set`, with a deadline in ms since 1970; null for none. If it has passed, the key is deleted. */
+  /** Sets a key to a string with a deadline in ms since 1970, or null for none. If the deadline has
+   *  passed, the key is deleted. */
   setExpiring(key: Uint8Array, value: Uint8Array, deadlineMs: number | null): void {
     if (deadlineMs === null) this.set(key, value);
     else if (deadlineMs <= this.clockMs) this.delete(key);
@@ -267,8 +275,10 @@ export class CommandContext extends ReplicatedState {
     }
   }
 
-  /** `set` for parts of larger arrays. Both parts are copied.
-   *  @param deadlineMs later than the clock, or NO_DEADLINE */
+  /**
+   * Sets a key to a string, copying both from ranges of larger arrays.
+   * @param deadlineMs later than the clock, or NO_DEADLINE
+   */
   setSlices(
     key: Uint8Array,
     keyFrom: number,
@@ -290,7 +300,7 @@ export class CommandContext extends ReplicatedState {
     return own !== undefined && typeName(own) !== typeName(type);
   }
 
-  /** What the trees of all collections share. Each collection is opened with it. */
+  /** The context that the block trees of all collections share. It is needed to open a collection. */
   get blockAge(): BlockAge {
     return this.currentKeyspace.age;
   }
@@ -319,8 +329,11 @@ export class CommandContext extends ReplicatedState {
     return { type, count };
   }
 
-  /** Stores a collection whose elements have changed. The key is deleted if there are none.
-   *  @param keepsDeadline false: it replaces what the key had */
+  /**
+   * Stores a collection whose elements have changed, or deletes the key if the collection is empty.
+   * @param keepsDeadline false if the collection replaces the key's old value, and so removes its
+   *   deadline
+   */
   saveCollection(
     key: Uint8Array,
     type: ValueType,
@@ -342,7 +355,8 @@ export class CommandContext extends ReplicatedState {
       if (set !== null) this.notifyKeyEvent(groupOf(type), set, key);
       this.delete(key);
     }
-    // Trimming a stream is a part of adding to it, so it isn't the sign of a worker.
+    // Job workers may exceed `maxmemory` a little, and are recognised by shrinking a collection. Streams
+    // don't count, because producers trim a stream when they add to it.
     if (this.dataBytes < dataBytes && type !== ValueType.Stream) this.hasShrunkCollection = true;
   }
 
@@ -385,7 +399,8 @@ export class CommandContext extends ReplicatedState {
     const exists = keyspace.has(key);
     if (exists) this.changeKey(DEL, key);
     else if (!keyspace.hasDue && this.featureLevel < LEVEL_WITH.undoWithoutMissingKeys) {
-      // Nothing has to be undone, but older builds count these steps.
+      // Deleting a missing key leaves nothing to undo. But older builds count the work of recording the
+      // key, and all nodes must count alike.
       this.keep(key);
     }
     return exists;
@@ -400,7 +415,10 @@ export class CommandContext extends ReplicatedState {
     while (left > 0 && keyspace.hasDueField) left -= this.removeDueFields(left);
   }
 
-  /** Removes expired fields of the hash whose field expired first. @returns how many */
+  /**
+   * Removes expired fields from the hash with the earliest field deadline.
+   * @returns how many were removed
+   */
   private removeDueFields(fieldsMax: number): number {
     const key = this.currentKeyspace.keyOfEarliestField.slice();
     const hash = new Fields(this.blockAge, this.openElements(key));

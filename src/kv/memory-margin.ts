@@ -11,7 +11,8 @@
 
 /** How much a command, script or transaction may add within the margin. */
 export const MARGIN_STEP_BYTES = 4 * 1024;
-/** The last write below `maxmemory` may end far above it, so the margin holds two of the largest. */
+/** The smallest margin above `maxmemory`. The last write that is accepted may end far above the limit, so
+ *  the margin has room for two writes of the maximum size. */
 export const MARGIN_BYTES_MIN = 32 * 2 ** 20;
 const MARGIN_SHARE = 1 / 8;
 

@@ -20,8 +20,7 @@ export function murmur3(bytes: Uint8Array, from: number, to: number, seed: numbe
   return finish(h ^ (to - from));
 }
 
-/** The same hash, read from a DataView. That is faster if many inputs share one buffer, and so one
- *  view. */
+/** MurmurHash3 of bytes in a DataView. This is faster than `murmur3` if many inputs share one buffer. */
 export function murmur3View(view: DataView, from: number, to: number, seed: number): number {
   let h = seed | 0;
   const tail = from + ((to - from) & ~3);

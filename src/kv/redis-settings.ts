@@ -86,7 +86,7 @@ export function settingWithoutEffect(
   return { name: known, value: value.toLowerCase() };
 }
 
-/** What clients have set, by name. Part of the state, as lines of text. */
+/** The values that clients have set with CONFIG SET, by name. Snapshots store them as lines of text. */
 export type ChangedSettings = ReadonlyMap<string, string>;
 
 export const encodeSettings = (changed: ChangedSettings): Uint8Array =>

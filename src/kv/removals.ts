@@ -6,14 +6,14 @@ import { keySlot, SLOTS } from './hash-slot.ts';
 const SLOT_BYTES = 10;
 
 /**
- * When keys were last removed, for each hash slot: a part of the state. It gives an absent key a
- * revision, so that WATCH notices a key that has come and gone. Keys of one slot share it, which can
- * only make a watched key appear changed.
+ * Records, for each hash slot, the revision at which a key was last removed. This gives a missing key a
+ * revision, so that WATCH notices a key that was created and deleted again. All keys of a slot share that
+ * revision, so WATCH may report a change that didn't happen, but never misses one.
  */
 export class Removals {
   /** The revision of the last removal, for each hash slot that has had one. */
   private readonly slots: Map<number, Revision> = new Map();
-  /** All keys were removed at this revision; 0: never. */
+  /** The revision at which all keys were last removed at once; 0 if that never happened. */
   private readonly cleared: Revision;
 
   constructor(cleared: Revision = revision(0)) {
@@ -24,12 +24,12 @@ export class Removals {
     this.slots.set(keySlot(key), at);
   }
 
-  /** The last removal in the key's slot since `cleared`, for `putBack`. */
+  /** The revision that is recorded for the key's hash slot, which an undo passes to `putBack`. */
   recorded(key: Uint8Array): Revision | undefined {
     return this.slots.get(keySlot(key));
   }
 
-  /** Undoes `removed`. */
+  /** Undoes the removal of a key by restoring the revision that its hash slot had before. */
   putBack(key: Uint8Array, recorded: Revision | undefined): void {
     if (recorded === undefined) this.slots.delete(keySlot(key));
     else this.slots.set(keySlot(key), recorded);
@@ -44,7 +44,7 @@ export class Removals {
     return this.slots.size === 0 && this.cleared === 0;
   }
 
-  /** cleared u64 · (slot u16 · revision u64)*, in the order of the slots. */
+  /** Encodes the removals for a snapshot: cleared u64 · (slot u16 · revision u64)*, sorted by slot. */
   encode(): Uint8Array {
     const writer = new ByteWriter(8 + SLOT_BYTES * this.slots.size).u64(this.cleared);
     for (const [slot, at] of [...this.slots].sort(([a], [b]) => a - b)) writer.u16(slot).u64(at);

@@ -94,7 +94,7 @@ export class ReplicatedState {
   private currentRevision: Revision = revision(0);
   private appliedIndex: Index = INDEX_ZERO;
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
-  /** Follows from the settings and the feature level (`adoptSettings`). */
+  /** How many steps a script may take. It is derived from the settings and the feature level. */
   private stepsMax = scriptStepsOf(this.parts.settings, this.level);
   /** Whether the current entry has changed a key, and so has already incremented the revision. */
   private hasChanged = false;
@@ -119,7 +119,7 @@ export class ReplicatedState {
     return this.currentKeyspace;
   }
 
-  /** Grows by one with every entry that changes a key, however many keys it changes. */
+  /** The store's revision. It grows by one with every entry that changes at least one key. */
   get revision(): Revision {
     return this.currentRevision;
   }
@@ -140,8 +140,8 @@ export class ReplicatedState {
     return this.currentKeyspace.clockMs;
   }
 
-  /** When the next key expires, in ms since 1970, or when the earliest one that isn't removed yet has
-   *  expired; Infinity if no key has a deadline. */
+  /** The earliest deadline of any stored key, in ms since 1970. It is in the past while an expired key
+   *  awaits removal, and Infinity if no key has a deadline. */
   get earliestDeadlineMs(): number {
     return this.currentKeyspace.earliestDeadlineMs;
   }
@@ -169,7 +169,8 @@ export class ReplicatedState {
     return this.expired;
   }
 
-  /** Estimates a part of the current command's cost (work.ts). It must be the same on all nodes. */
+  /** Adds an estimate to the current command's cost (work.ts). The estimate must be the same on all
+   *  nodes. */
   spend(units: number): void {
     this.work.estimate(units);
   }
@@ -179,7 +180,7 @@ export class ReplicatedState {
     this.work.total += units;
   }
 
-  /** The cost of reading or writing this many bytes of values. */
+  /** Adds the cost of reading or writing this many bytes to the current command's cost. */
   spendOnBytes(bytes: number): void {
     this.spend(bytes / BYTES_PER_UNIT);
   }
@@ -190,7 +191,7 @@ export class ReplicatedState {
     this.spendOnBytes(this.currentKeyspace.value(key)?.length ?? 0);
   }
 
-  /** Runs `action`. @returns what it has cost, the same on all nodes */
+  /** Runs `action`. @returns the work that it did, which is the same on all nodes */
   costOf(action: () => void): number {
     return this.work.costOf(action);
   }
@@ -216,7 +217,7 @@ export class ReplicatedState {
     this.parts.history.settle(this.currentRevision);
   }
 
-  /** How much data is kept to undo the current attempt. */
+  /** How many bytes of old keys and values are kept so that the current changes can be undone. */
   get undoBytes(): number {
     return this.undo?.bytes ?? 0;
   }
@@ -272,7 +273,8 @@ export class ReplicatedState {
     history.begin(revision(this.currentRevision + 1));
   }
 
-  /** Must follow each change of the settings or of the feature level. */
+  /** Recomputes the limits that depend on the settings and the feature level. Call it when either
+   *  changes. */
   protected adoptSettings(): void {
     this.stepsMax = scriptStepsOf(this.parts.settings, this.level);
     if (this.level < LEVEL_WITH.measuredWork) return;
@@ -286,8 +288,8 @@ export class ReplicatedState {
   /**
    * Every change of a key goes through this method, which records it for undo, gives it a revision, adds
    * it to the history, and publishes it. SET is on the hot path, so the parameters aren't objects.
-   * @param deadlineMs of SET, UPDATE and EXPIRE
-   * @param type,large of UPDATE: see `Keyspace.set`
+   * @param deadlineMs the key's new deadline, for SET, UPDATE and EXPIRE
+   * @param type,large describe the collection of an UPDATE: see `Keyspace.set`
    */
   protected change(
     code: ChangeCode,
@@ -348,7 +350,7 @@ export class ReplicatedState {
     if (hasEvents) this.publish(code, key.subarray(keyFrom, keyTo), typeBefore, type, deadlineMs);
   }
 
-  /** The history has one record for all changes of a collection by one entry, with its type. */
+  /** Records in the history that a collection has changed, but only once per key and entry. */
   private recordUpdate(at: Revision, key: Uint8Array, type: ValueType): void {
     if (!this.updated.add(byteString(key))) return;
     this.held += UPDATED_BYTES + key.length;
@@ -373,7 +375,7 @@ export class ReplicatedState {
     return this.currentRevision;
   }
 
-  /** @param typeBefore undefined: the key didn't exist */
+  /** Publishes the key events for one change. @param typeBefore undefined if the key didn't exist */
   private publish(
     code: ChangeCode,
     key: Uint8Array,
@@ -394,12 +396,15 @@ export class ReplicatedState {
     }
   }
 
-  /** Whether key events are on, and include those that older builds leave out. */
+  /** Whether key events are enabled, and the feature level allows the events that older builds omit. */
   get hasCompleteKeyEvents(): boolean {
     return this.parts.keyEvents !== 0 && this.level >= LEVEL_WITH.completeKeyEvents;
   }
 
-  /** Publishes that a value replaces another as a whole. @param before undefined: the key is new */
+  /**
+   * Publishes the key events for replacing a key's whole value.
+   * @param before the type of the old value; undefined if the key is new
+   */
   notifyOverwritten(key: Uint8Array, before: ValueType | undefined, after: ValueType): void {
     if (before === undefined) return;
     this.notifyKeyEvent('o', 'overwritten', key);
@@ -438,7 +443,7 @@ export class ReplicatedState {
     this.advanceClock(state.clockMs);
   }
 
-  /** The share of users, scripts, sessions and all other parts besides keys in `hash`. */
+  /** A hash of everything in the state except keys: users, scripts, sessions and so on. */
   get partsDigest(): number {
     return partsDigest(this.parts);
   }

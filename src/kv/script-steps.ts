@@ -31,8 +31,8 @@ export function scriptStepsOf(settings: ChangedSettings, level: FeatureLevel): n
 }
 
 /**
- * The most work (work.ts) of one entry. The default holds a script with the default steps, so it grows in
- * proportion to them. Otherwise the commands of a script would fail before its steps are used up.
+ * The limit on the work of one entry (work.ts). It grows in proportion when scripts get more steps than
+ * the default, because otherwise a script's commands would fail before it has used up its steps.
  */
 export const entryWorkFor = (stepsMax: number, entryWorkMax: number): number =>
   Math.ceil(entryWorkMax * Math.max(1, stepsMax / DEFAULT_STEPS));

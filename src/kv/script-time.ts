@@ -7,7 +7,7 @@
  * therefore a part of the state. It is a bigint, because a leader's wrong clock may take it beyond 2^53.
  */
 
-/** Stands for the previous reply until a script has called TIME. */
+/** The value of the last TIME reply while no script has called TIME yet. */
 export const NO_SCRIPT_TIME = 0n;
 
 export const microsecondsOf = (ms: number): bigint => BigInt(ms) * 1000n;
@@ -17,7 +17,7 @@ export function nextScriptTime(previousUs: bigint, clockMs: number): bigint {
   return clockUs > previousUs ? clockUs : previousUs + 1n;
 }
 
-/** For a snapshot: u64, little-endian. */
+/** Encodes the last TIME reply for a snapshot, as a little-endian u64. */
 export function encodeScriptTime(timeUs: bigint): Uint8Array {
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, timeUs, true);

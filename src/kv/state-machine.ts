@@ -42,14 +42,16 @@ import type { StateSnapshot } from './snapshot/state-snapshot.ts';
  * CPU's cache.
  */
 
-/** Removals for each ms since the previous entry. So they take at most a third of a CPU, however many
- *  entries there are. A million keys that expire together are gone after 20 s. */
+/**
+ * How many expired keys an entry may remove for each ms since the previous entry. This limits removal to
+ * a third of a CPU, however many entries there are. A million keys that expire together are gone after 20
+ * s.
+ */
 const REMOVALS_PER_MS = 50;
 /** Every entry removes at least this many expired keys, so that removal keeps up with the commands that
  *  create keys. */
 const REMOVALS_MIN = 2;
-/** The most removals in one entry, reached after an idle period. They take about 1 ms, for which the next
- *  command waits. */
+/** The most expired keys that one entry removes. This delays the next command by about 1 ms. */
 const REMOVALS_MAX = 250;
 
 /**
@@ -68,7 +70,7 @@ const rightsChanged = error(
 export interface ExpiryFigures {
   /** The number of keys with a deadline. */
   readonly keys: number;
-  /** The mean of their deadlines, in ms since 1970; an estimate if there are many keys. */
+  /** The mean deadline of the keys that have one, in ms since 1970; an estimate if there are many. */
   readonly averageDeadlineMs: number;
   /** How many keys have expired since the start of this node. */
   readonly expiredKeys: number;
@@ -94,7 +96,7 @@ export class StateMachine {
     this.state = new CommandContext(hashKey, limits, (state) => new ScriptHost(state));
   }
 
-  /** Grows by one with every entry that changes a key, however many keys it changes. */
+  /** The store's revision. It grows by one with every entry that changes at least one key. */
   get revision(): Revision {
     return this.state.revision;
   }
@@ -119,7 +121,7 @@ export class StateMachine {
     return this.state.clockMs;
   }
 
-  /** The share of users, scripts, sessions and all other parts besides keys in `hash`. */
+  /** A hash of everything in the state except keys: users, scripts, sessions and so on. */
   get partsDigest(): number {
     return this.state.partsDigest;
   }
@@ -134,7 +136,8 @@ export class StateMachine {
     return this.state.work.total;
   }
 
-  /** Called now and then during a long command or script. It must not change this machine. */
+  /** Sets a callback that is called regularly during a long command or script. It must not change the
+   *  state. */
   set whileBusy(act: () => void) {
     this.state.work.whileBusy = act;
   }
@@ -165,7 +168,7 @@ export class StateMachine {
     return this.state.snapshotBytes;
   }
 
-  /** The limit on `dataBytes`; 0: none. */
+  /** The `maxmemory` limit on the size of the data, in bytes; 0 means no limit. */
   get dataBytesMax(): number {
     return this.state.dataBytesMax;
   }
@@ -180,7 +183,8 @@ export class StateMachine {
     return this.state.keyEvents;
   }
 
-  /** What `CONFIG GET` shows of Redis's settings that have no effect, and of the steps of scripts. */
+  /** The values that `CONFIG GET` shows for `script-steps-max` and for the Redis settings that DKVS
+   *  ignores. */
   get shownSettings(): readonly (readonly [string, string])[] {
     const { scriptStepsMax, settings } = this.state;
     return shownSettings(new Map([...settings, [SCRIPT_STEPS_SETTING, String(scriptStepsMax)]]));
@@ -196,7 +200,7 @@ export class StateMachine {
     return this.state.awaitedKeys;
   }
 
-  /** What a key has for the commands that wait for it. */
+  /** Tells which of the blocking commands that wait for this key would now find something in it. */
   supplyOf(key: Uint8Array): KeySupply {
     return new KeySupply(this.state, key);
   }
@@ -218,7 +222,10 @@ export class StateMachine {
     return history.read(prefix, from, revision, countMax, bytesMax, scanBytesMax);
   }
 
-  /** Visits the key of every change since a revision. @returns false if the history begins later */
+  /**
+   * Visits the key of every change since a revision.
+   * @returns false if the history no longer reaches back to that revision
+   */
   visitChangedKeys(from: number, visit: KeyVisitor): boolean {
     return this.state.history.visitKeys(from, visit);
   }
@@ -233,8 +240,8 @@ export class StateMachine {
     return this.state.arrange(workMax);
   }
 
-  /** The items that aren't due and have a lower serial, newest first. Don't apply anything during the
-   *  iteration. */
+  /** The unexpired keys whose creation number (serial) is below this one, newest first. Don't apply
+   *  entries during the iteration. */
   *keysBefore(serial: number): Iterable<Item> {
     const { keyspace } = this.state;
     for (const item of keyspace.createdBefore(serial)) if (!keyspace.isDue(item)) yield item;
@@ -254,8 +261,10 @@ export class StateMachine {
     return this.state.hash();
   }
 
-  /** Compares the values in memory with the hashes from which `hash` is made (memory/reread.ts). Entries
-   *  may be applied between two steps. After `restore`, begin again. */
+  /**
+   * Searches for memory corruption by comparing the stored values with their hashes (memory/reread.ts).
+   * Entries may be applied between two steps of the search. After `restore`, the search must start again.
+   */
   reread(findings: RereadFindings): Reread {
     return this.state.reread(findings);
   }
@@ -278,10 +287,10 @@ export class StateMachine {
   /**
    * Applies the entry after `lastApplied`, and returns the reply to its command.
    *
-   * A malformed command was written by a faulty leader. It is committed, and every node finds the same
-   * defect, so all of them skip it. An unknown command was written by a newer build: other nodes apply
-   * it, and skipping it would corrupt this one, so the assertion stops it until it is upgraded.
-   * @param isAwaited false: nothing on this node needs the reply, so a read may be skipped
+   * A malformed command comes from a faulty leader. Every node finds the same defect, so all of them skip
+   * the command. An unknown command comes from a newer build, and other nodes do apply it. Skipping it
+   * would make this node's state diverge, so an assertion stops the node until it is upgraded.
+   * @param isAwaited false if nothing on this node needs the reply, so that a read may be skipped
    */
   apply(entry: Entry, isAwaited = true): Reply {
     assert(entry.index === this.lastApplied + 1, () => {
@@ -357,7 +366,7 @@ export class StateMachine {
     return reply;
   }
 
-  /** @param at the place of the operation code */
+  /** Decodes and runs the command in a record. @param at the offset of the operation code */
   private execute(record: Uint8Array, at: number): Reply {
     const { state, plainSet } = this;
     if (!state.isOutOfMemory && plainSet.read(record, at)) {
@@ -382,7 +391,8 @@ export class StateMachine {
       definition.needsMemory && state.isOutOfMemory
         ? state.withinLimit(() => run(definition, state, command))
         : run(definition, state, command);
-    // `outcome` reports what happened to another command, so its error isn't marked as its own result.
+    // An `outcome` command only reports the fate of an earlier command, so an error from it isn't marked
+    // as the result of running a command.
     return definition.opcode === outcome.opcode ? reply : asResult(reply);
   }
 

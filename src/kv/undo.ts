@@ -5,14 +5,14 @@ import type { Removals } from './removals.ts';
 import type { StateParts } from './snapshot/state-parts.ts';
 
 interface Before {
-  /** Null: the key didn't exist. */
+  /** The key's old value and metadata; null if the key didn't exist. */
   readonly item: (Omit<KeptItem, 'value'> & { readonly value: string | Uint8Array }) | null;
   /** The revision of the last removal in the key's hash slot. */
   readonly removal: Revision | undefined;
 }
 
-/** A shorter value is kept as a byte string, because a Uint8Array takes about this much heap by
- *  itself. */
+/** A value below this length is kept as a byte string, because even an empty Uint8Array takes about this
+ *  much heap. */
 const ARRAY_BYTES = 200;
 /** The heap that a changed key takes besides its name and its value. */
 const KEY_BYTES = 192;
@@ -27,9 +27,11 @@ export class Undo {
   private readonly keyspace: Keyspace;
   private readonly parts: StateParts;
   private readonly keysCreated: number;
-  /** By key as a byte string, in the order in which they were first changed. */
+  /** The old state of each changed key, by its name as a byte string, in the order of the first
+   *  changes. */
   private readonly changed = new Map<string, Before>();
-  /** Set once all keys were deleted. It holds the old keys, so later changes needn't be recorded. */
+  /** The keyspace as it was when all keys were deleted. Once it is set, later changes needn't be
+   *  recorded. */
   private cleared: { readonly keys: ClearedKeys; readonly removals: Removals } | null = null;
 
   constructor(keyspace: Keyspace, parts: StateParts) {
@@ -38,8 +40,10 @@ export class Undo {
     this.keysCreated = keyspace.keysCreated;
   }
 
-  /** Must be called before each change of a key.
-   *  @returns how many bytes were copied */
+  /**
+   * Records the state of a key. Call it before each change of the key.
+   * @returns how many bytes were copied
+   */
   keep(key: Uint8Array): number {
     if (this.cleared !== null) return 0;
     const name = byteString(key);
@@ -52,7 +56,10 @@ export class Undo {
     return bytes;
   }
 
-  /** Records that all keys were deleted. @param removals the object that the state had until then */
+  /**
+   * Records that all keys were deleted.
+   * @param removals the removal revisions from before the deletion
+   */
   clear(keys: ClearedKeys, removals: Removals): void {
     this.cleared ??= { keys, removals };
   }

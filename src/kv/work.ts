@@ -38,12 +38,12 @@ export class Work {
   private settled = 0;
   private estimated = 0;
   private measured = 0;
-  /** `measured` may not exceed this. */
+  /** The measured work above which the current command is stopped. */
   private stopAt = NEVER;
-  /** When `measured` reaches this, the next heartbeat is due. */
+  /** The measured work at which the next heartbeat is due. */
   private heartbeatAt = HEARTBEAT_UNITS;
 
-  /** From now on, measured work counts and entries have this limit. */
+  /** Sets the limit on the work of each entry, and makes measured work count from now on. */
   enforce(entryMax: number): void {
     this.entryMax = entryMax;
   }
@@ -61,7 +61,8 @@ export class Work {
     this.heartbeatAt = HEARTBEAT_UNITS;
   }
 
-  /** Until `mustFinish`, `measure` throws if the entry exceeds its limit. */
+  /** Allows the command to be stopped: until `mustFinish`, `measure` throws if the entry exceeds its
+   *  limit. */
   mayStop(): void {
     this.stopAt = this.entryMax - this.settled;
   }
@@ -75,7 +76,7 @@ export class Work {
     this.estimated += units;
   }
 
-  /** @throws TooMuchWork */
+  /** Counts work that is being done. @throws TooMuchWork if the entry exceeds its limit */
   measure(units: number): void {
     const measured = this.measured + units;
     this.measured = measured;
@@ -88,12 +89,13 @@ export class Work {
     if (measured >= this.heartbeatAt) this.heartbeat();
   }
 
-  /** @throws TooMuchWork */
+  /** Counts the work of processing this many bytes. @throws TooMuchWork if the entry exceeds its limit */
   measureBytes(bytes: number): void {
     this.measure(bytes / BYTES_PER_UNIT);
   }
 
-  /** Adds the work since the last call to that of the entry. Called before and after each command. */
+  /** Adds the work done since the last call to the entry's cost. It is called before and after each
+   *  command. */
   settle(): void {
     const { estimated, measured } = this;
     const cost = Math.max(estimated, measured);
@@ -105,8 +107,7 @@ export class Work {
     if (this.heartbeatAt <= 0) this.heartbeat();
   }
 
-  /** Runs `action`. @returns what it has added to `total`. The sum starts at 0, so all nodes round
-   *  alike. */
+  /** Runs `action`, and returns its cost. The cost is summed from 0, so that all nodes round alike. */
   costOf(action: () => void): number {
     const before = this.total;
     this.total = 0;

@@ -7,11 +7,13 @@ export const CATEGORIES: readonly string[] = (
   'fast slow blocking dangerous connection transaction scripting'
 ).split(' ');
 
-/** Commands of other groups that belong to Redis's category `keyspace`. */
+/** Commands that are in Redis's ACL category `keyspace`, although their command group doesn't imply
+ *  it. */
 const KEYSPACE = new Set(['dbsize', 'flushall', 'flushdb']);
 const DANGEROUS = new Set(['keys', 'flushall', 'flushdb']);
 
-/** Commands of other groups that belong to the category `connection`, with their subcommands. */
+/** Commands that, with their subcommands, are in the ACL category `connection`, although their command
+ *  group doesn't imply it. */
 const ALSO_CONNECTION = new Set(['asking', 'command', 'readonly', 'readwrite', 'wait']);
 const ALSO_DANGEROUS = new Set(['info']);
 

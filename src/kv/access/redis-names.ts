@@ -27,7 +27,7 @@ const COMMANDS =
   'zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore ' +
   'zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore';
 
-/** Commands with subcommands. */
+/** The subcommands of each Redis command that has any. */
 const SUBCOMMANDS: Readonly<Record<string, string>> = {
   acl: 'cat deluser dryrun genpass getuser help list load log save setuser users whoami',
   client:
@@ -51,7 +51,7 @@ const SUBCOMMANDS: Readonly<Record<string, string>> = {
   xinfo: 'consumers groups help stream',
 };
 
-/** In lower case; subcommands as "config|set". */
+/** The names of all Redis commands, in lower case. Subcommands are written as "config|set". */
 export const redisNames: ReadonlySet<string> = new Set([
   ...COMMANDS.split(' '),
   ...Object.entries(SUBCOMMANDS).flatMap(([name, words]) => [

@@ -91,7 +91,8 @@ export class Rights {
     return this.channels.some((pattern) => fits(pattern, channel));
   }
 
-  /** As in Redis, a subscription to a pattern needs the same pattern. */
+  /** Whether the user may subscribe to a channel pattern. As in Redis, the user's rules must list exactly
+   *  this pattern, or allow all channels. */
   maySubscribeToPattern(pattern: string): boolean {
     const { channels } = this.user;
     return channels[0] === '*' || channels.includes(pattern);

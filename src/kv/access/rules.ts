@@ -3,8 +3,9 @@ import { redisNames } from './redis-names.ts';
 import { type KeyAccess, NEW_USER, READ, READ_WRITE, type User, WRITE } from './user.ts';
 
 /*
- * The rules of ACL SETUSER, with Redis's texts. They are part of the state machine, so they don't depend
- * on which commands this build has: `isKnownName` is for the node that receives a rule.
+ * Parses and applies the rules of ACL SETUSER, with Redis's error texts. All nodes must get the same
+ * result, so applying a rule doesn't depend on which commands this build has. Only the node that receives
+ * a rule checks the names in it (`nameMistake`).
  */
 
 /** Why a rule is invalid, such as "Syntax error". */
@@ -153,7 +154,7 @@ function withCommand(user: User, rule: string): User | WrongRule {
  *  DKVS. */
 export const knownCommands: Set<string> = new Set(redisNames);
 
-/** Whether the rule has no effect in any user: DKVS has no selectors. */
+/** Whether the rule is `clearselectors`, which changes nothing because DKVS has no ACL selectors. */
 export const isWithoutEffect = (rule: string): boolean => rule.toLowerCase() === 'clearselectors';
 
 /** Checks that a rule names a known command or category. Null if it does. */

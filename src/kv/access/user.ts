@@ -1,6 +1,7 @@
 /** What a command does with a key, and what a key pattern allows. READ and WRITE are bits. */
 export type KeyAccess = typeof METADATA | typeof READ | typeof WRITE | typeof READ_WRITE;
-/** Reveals the key's existence, type, length or revision, for which any pattern is enough. */
+/** Access that reveals only a key's existence, type, length or revision. Any matching pattern allows
+ *  it. */
 export const METADATA = 0;
 export const READ = 1;
 /** As in Redis, a write that reveals only the key's existence doesn't need read permission. */
@@ -16,7 +17,7 @@ export interface KeyPattern {
 export interface User {
   /** Whether clients can log in. */
   readonly isOn: boolean;
-  /** Any password is accepted, and `passwords` is empty. */
+  /** Whether any password is accepted. If so, `passwords` is empty. */
   readonly needsNoPassword: boolean;
   /** Salted password hashes, made by the node that received the passwords. */
   readonly passwords: readonly string[];

@@ -9,7 +9,7 @@ import { Rights } from './rights.ts';
 import { applyRule, rulesOf, withoutPassword } from './rules.ts';
 import { DEFAULT_NAME, FIRST_DEFAULT, NEW_USER, type User } from './user.ts';
 
-/** These limits are part of the state machine: a node with other limits would reach another state. */
+/** The limits on users must be the same on all nodes, because they decide the results of commands. */
 const USERS_MAX = 10_000;
 const USER_BYTES_MAX = 16 * 1024;
 
@@ -51,7 +51,7 @@ const firstDefault = (level: FeatureLevel): Account => ({
 export class Users {
   /** How often users were changed. */
   changes = 0;
-  /** A hash of everything here; 0 if nothing was ever changed. */
+  /** A hash of all users; 0 if no user was ever changed. */
   digest = 0;
   /** The users by name, in the order of their creation. */
   private readonly byName: Map<string, Account>;
@@ -131,8 +131,8 @@ export class Users {
     yield bytes.length;
   }
 
-  /** changes u64 · (name · version u64 · created u64 · count u32 · rules)*, each text with its
-   *  length */
+  /** Encodes all users for a snapshot. Each text is preceded by its length: changes u64 · (name · version
+   *  u64 · created u64 · count u32 · rules)* */
   encode(): Uint8Array {
     const writer = new ByteWriter().u64(this.changes);
     for (const { name, version, created, rights } of this.byName.values()) {

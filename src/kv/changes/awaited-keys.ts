@@ -1,7 +1,8 @@
 import { byteString } from '../../base/bytes.ts';
 import { ChurnMap } from '../../base/churn-map.ts';
 
-/** The changed keys. A set has the consumer groups that have changed, if nothing else of a stream has. */
+/** The awaited keys that have changed. If only some consumer groups of a stream have changed, the key
+ *  maps to their names, and otherwise to 'all'. */
 export type KeyNews = ReadonlyMap<string, ReadonlySet<string> | 'all'>;
 
 /** The keys for which clients of this node wait, as byte strings, and which of them have changed. Not
@@ -11,7 +12,7 @@ export class AwaitedKeys {
   private size = 0;
   private news = new Map<string, Set<string> | 'all'>();
   private haveAllChanged = false;
-  /** Set only during `changeGroup`. */
+  /** The consumer group that `changeGroup` is changing; null at other times. */
   private group: Uint8Array | null = null;
 
   /** How many keys are awaited. */
@@ -19,13 +20,13 @@ export class AwaitedKeys {
     return this.size;
   }
 
-  /** @param name isn't awaited yet */
+  /** Starts to track changes of a key, which must not be tracked yet. */
   add(name: string): void {
     this.names.set(name, true);
     this.size++;
   }
 
-  /** @param name is awaited */
+  /** Stops tracking changes of a key, which must be tracked. */
   delete(name: string): void {
     this.names.delete(name);
     this.size--;

@@ -39,7 +39,7 @@ export interface Change {
   readonly type?: string;
 }
 
-/** Gets a key as a part of `bytes`. */
+/** A callback that receives a key as a range of `bytes`. */
 export type KeyVisitor = (bytes: Uint8Array, keyFrom: number, keyTo: number) => void;
 
 /** The result of a read: the next changes, or the oldest revision that is left if the requested one was
@@ -56,12 +56,12 @@ const KEY_LENGTH_AT = 9;
 const VALUE_LENGTH_AT = 13;
 const HEAD_BYTES = 17;
 const WORD = 2 ** 32;
-/** A few bytes are copied in less time than it takes to find the view of their buffer. */
+/** Up to this length, copying single bytes is faster than getting a DataView of their buffer. */
 const COPIED_BY_BYTES_MAX = 32;
 const COPIED_BY_WORDS_MAX = 512;
 
 const BLOCK_BYTES = 64 * 1024;
-/** The first block grows, because many histories are short. */
+/** The initial size of the first block. It starts small and grows, because many histories are short. */
 const FIRST_BLOCK_BYTES = 1024;
 /** A full history drops this share of its records at once, which costs less than dropping them one by
  *  one. */
@@ -74,7 +74,7 @@ class Block {
   end: number;
   /** The revision of the last record. */
   last = 0;
-  /** The last `reread` hashed the bytes before this position. */
+  /** The last check for memory corruption (`reread`) hashed the bytes before this position. */
   private readTo = 0;
   private hash = 0;
 
@@ -84,7 +84,7 @@ class Block {
     this.end = end;
   }
 
-  /** Compares the bytes that the last call hashed with that hash, then hashes all bytes for the next
+  /** Checks that the bytes hashed by the previous call are unchanged, then hashes all bytes for the next
    *  call. */
   reread(findings: RereadFindings): void {
     const { bytes, end, readTo } = this;
@@ -125,11 +125,11 @@ export class History {
   /** The oldest record is at this place in the first block. */
   private startAt = 0;
   bytes = 0;
-  /** The value of `bytes` when the current entry began. */
+  /** The size of the history when the current entry began. */
   private settledBytes = 0;
   /** Whether the current entry alone has more changes than the history can keep. */
   private isTooMuch = false;
-  /** Every change since this revision is here; Infinity: nothing is recorded yet. */
+  /** The revision from which the history is complete; Infinity if recording hasn't begun. */
   private beginning: number = Number.POSITIVE_INFINITY;
 
   constructor(bytesMax = defaultLimits.historyBytesMax) {
@@ -194,7 +194,8 @@ export class History {
     return block;
   }
 
-  /** Copies source[from, to). Copying words takes a third of the time of `set`, if there are few. */
+  /** Copies source[from, to) into a block. For short ranges, copying 32-bit words is three times as fast
+   *  as `Uint8Array.set`. */
   private copy(source: Uint8Array, from: number, to: number, block: Block, into: number): void {
     if (to - from <= COPIED_BY_BYTES_MAX || to - from > COPIED_BY_WORDS_MAX) {
       copyBytes(source, from, to, block.bytes, into);
@@ -329,7 +330,7 @@ export class History {
   /**
    * Visits the key of every change since a revision. The key is a part of `bytes`; it is empty if the
    * change is about all keys.
-   * @returns false if the history begins later
+   * @returns false if the history no longer reaches back to that revision
    */
   visitKeys(from: number, visit: KeyVisitor): boolean {
     if (!this.isRecording || from < this.beginning) return false;
@@ -364,7 +365,8 @@ export class History {
     return Math.max(0, low);
   }
 
-  /** For a snapshot: the beginning u64, then the records. The pieces never change. */
+  /** Encodes the history for a snapshot: its first revision as u64, then the records. The returned pieces
+   *  never change. */
   encode(): readonly Uint8Array[] {
     if (!this.isRecording) return [];
     const head = new Uint8Array(8);
@@ -375,7 +377,10 @@ export class History {
     return [head, ...records];
   }
 
-  /** @param pieces as `encode` returned them. They belong to the history. @returns null if malformed */
+  /**
+   * Restores a history from the pieces that `encode` returned, and takes ownership of them.
+   * @returns null if they are malformed
+   */
   static decode(pieces: readonly Uint8Array[]): History | null {
     const [head, ...records] = pieces;
     const history = new History();

@@ -11,8 +11,8 @@ const ALL = 'g$lshzxetd';
 /** The letters for overwritten keys and for keys that change their type. Older builds don't know them. */
 const NEWER = 'oc';
 
-/** The groups of events that exist here: of all types, of one type, and of keys that are expired, new,
- *  overwritten, or have another type. */
+/** The letter of a group of key events: generic events, the events of one value type, or those of keys
+ *  that expire, are created, are overwritten, or change their type. */
 export type EventGroup = 'g' | TypeGroup | 'x' | 'n' | 'o' | 'c';
 type TypeGroup = '$' | 'h' | 's' | 'z' | 'l' | 't';
 
@@ -35,7 +35,7 @@ export const EVENTS_MAX = 2 ** LETTERS.length - 1;
 /** The bits that builds below feature level 7 know. */
 export const EARLIER_EVENTS = EVENTS_MAX & ~bitsOf(NEWER);
 
-/** @returns null if the text has another letter */
+/** Parses the value of `notify-keyspace-events` into bits. @returns null if it has an unknown letter */
 export function parseKeyEvents(text: string): number | null {
   let bits = 0;
   for (const letter of text) {

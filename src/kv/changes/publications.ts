@@ -6,10 +6,8 @@ export interface Publication {
   readonly text: string;
 }
 
-/**
- * What the entries applied since the last `take` have published, in order. It isn't part of the state,
- * and stays empty on a node without subscribers.
- */
+/** The pub/sub messages that entries have published since the last `take`, in order. They aren't part of
+ *  the state, and aren't collected on a node without subscribers. */
 export class Publications {
   /** Whether this node has subscribers. */
   isHeard = false;

@@ -40,7 +40,7 @@ export const tooLongValue = (
   { valueBytesMax }: CommandLimits,
 ): ErrorReply => tooLong(what, bytes, valueBytesMax, '--value-bytes-max');
 
-/** A longer pattern than the longest key can't be useful. */
+/** Checks that a pattern is no longer than the longest allowed key. */
 export function patternError(pattern: Uint8Array, limits: CommandLimits): ErrorReply | null {
   return pattern.length > limits.keyBytesMax
     ? tooLong('pattern', pattern.length, limits.keyBytesMax)

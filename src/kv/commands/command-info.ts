@@ -6,7 +6,7 @@ import type { ExitRule } from './exit-rules.ts';
 /** The description of a command. Help, completion, `COMMAND`, permissions and the docs are made from
  *  it. */
 export interface CommandInfo {
-  /** In lower case; a subcommand as "client|capa". */
+  /** The command's name in lower case. A subcommand is written as "client|capa". */
   readonly name: string;
   /** How to write the command, in the notation of Redis's documentation. */
   readonly syntax: string;
@@ -14,8 +14,10 @@ export interface CommandInfo {
   /** The number of arguments including the name. Negative: at least this many. By default it follows from
    *  the syntax (`arityOf`). */
   readonly arity: number;
-  /** The most arguments including the name, where `arity` is negative. 0: no limit. As in Redis, more
-   *  are an error when the command runs, so a transaction can contain it. */
+  /**
+   * The most arguments, including the name, of a command with a negative `arity`; 0 means no limit. As in
+   * Redis, excess arguments fail only when the command runs, so MULTI still queues such a command.
+   */
   readonly argumentsMax: number;
   /** Redis's flags, as COMMAND INFO returns them. Permissions depend on them too. */
   readonly flags: readonly CommandFlag[];
@@ -40,13 +42,13 @@ export interface CommandInfo {
 
 /** What a command does with keys and channels. A user needs the permission for it. */
 export type Access =
-  /** The same access to all of its keys. */
+  /** The command needs the same access to all of its keys. */
   | KeyAccess
   /** The access to the first key, the second, and so on. The last one counts for all further keys. */
   | readonly KeyAccess[]
-  /** An access to its keys that depends on the options. */
+  /** The access that the command needs to its keys depends on its options. */
   | ((args: readonly Uint8Array[]) => KeyAccess)
-  /** An access to every key in the store, although the command names none. */
+  /** The command accesses every key in the store, although it names none. */
   | { readonly allKeys: KeyAccess }
   /** The arguments in this range are channels. */
   | { readonly channels: readonly [from: number, to: number] }
@@ -55,7 +57,7 @@ export type Access =
   /** The command accesses no key, or checks each key itself. */
   | 'none';
 
-/** Redis's names of groups. */
+/** Redis's names for groups of commands. */
 export type CommandGroup =
   | 'string'
   | 'bitmap'
@@ -74,7 +76,7 @@ export type CommandGroup =
   | 'scripting'
   | 'pubsub';
 
-/** Redis's names of flags. */
+/** Redis's names for the flags of commands. */
 export type CommandFlag =
   | 'write'
   | 'readonly'
@@ -96,23 +98,24 @@ export interface KeyPositions {
   readonly first: number;
   readonly last: number;
   readonly step: number;
-  /** The argument that says how many more keys follow it, if there is one. */
+  /** The position of the argument that says how many keys follow it, if the command has one. */
   readonly countAt?: number;
-  /** The distance between those keys: 2 if a value follows each. Absent: 1. */
+  /** The distance between the keys that follow a count: 2 if each has a value after it. The default is
+   *  1. */
   readonly countedStep?: number;
-  /** More keys follow this word. */
+  /** A keyword, such as STREAMS or STORE, that is followed by further keys. */
   readonly after?: WordBeforeKeys;
 }
 
 export interface WordBeforeKeys {
-  /** The word, in capitals. */
+  /** The keyword that precedes the keys, in capitals. */
   readonly word: string;
   /** The first position among the arguments at which the word can be. */
   readonly from: number;
-  /** Finds the position of the word, which an earlier operand may equal by chance. -1 if it is
-   *  missing, or comes after an option that this feature level lacks. */
+  /** Finds the position of the keyword, skipping operands that happen to equal it. Returns -1 if the
+   *  keyword is missing, or comes after an option that this feature level lacks. */
   find(args: readonly Uint8Array[], level: FeatureLevel): number;
-  /** How many keys follow it. Absent: the first half of the remaining arguments are keys. */
+  /** How many keys follow the keyword. By default, the first half of the remaining arguments are keys. */
   readonly keys?: number;
 }
 
@@ -164,11 +167,11 @@ export function arityOf(syntax: string): number {
 
 const countWords = (text: string): number => text.match(/\S+/g)?.length ?? 0;
 
-/** @param count of arguments, including the name */
+/** Whether the command's arity allows this many arguments, including the name. */
 export function arityFits({ arity }: CommandInfo, count: number): boolean {
   return arity >= 0 ? count === arity : count >= -arity;
 }
 
-/** @param count of arguments, including the name */
+/** Whether this many arguments, including the name, exceed the command's `argumentsMax`. */
 export const hasTooMany = ({ argumentsMax }: CommandInfo, count: number): boolean =>
   argumentsMax > 0 && count > argumentsMax;

@@ -44,9 +44,9 @@ const SESSION_BYTES = SESSION_ID_BYTES + 16;
 
 /** The user whose permissions were checked before the command was appended. */
 export interface CommandUser {
-  /** A byte string of at most USER_NAME_MAX bytes. */
+  /** The user's name, as a byte string of at most USER_NAME_MAX bytes. */
   readonly name: string;
-  /** The version of the user at that check (access/users.ts). */
+  /** The version of the user's permissions when they were checked (access/users.ts). */
   readonly version: number;
 }
 

@@ -40,17 +40,19 @@ export interface Operation<K extends string, T> {
   /** The reply depends on more than the keys, or the command changes something. So it goes through the
    *  log at every read level. */
   readonly needsEntry: boolean;
-  /** The reply can have whole values, so a transaction whose replies are very long doesn't run it. */
+  /** Whether the reply can contain whole values. A transaction refuses such a command once its replies
+   *  are very long. */
   readonly returnsValues: boolean;
   /** The command changes users, settings or scripts. `CommandContext.attempt` doesn't undo that, so it
    *  can't be in a transaction that may have to be undone. */
   readonly changesSettings: boolean;
-  /** Keys with a value of another type are refused. Null: the command decides itself. */
+  /** The type that the command's key must have; other types are refused. Null if the command checks the
+   *  type itself. */
   readonly valueType: ValueType | null;
   /** The names of the key events for the command's changes. Default: `set` and `del`. */
   readonly events?: EventNames;
-  /** The result may depend only on the state and the command, because every node must come to the same
-   *  one: no clock, no randomness, no settings of this node. */
+  /** Applies the command. Every node must get the same result, so it may depend only on the state and the
+   *  command: no clock, no randomness, no settings of this node. */
   apply(state: CommandContext, command: T): Reply;
 }
 
@@ -136,7 +138,7 @@ export interface Settings {
 
 interface SettingsV2 extends Settings {
   readonly changesEvents: boolean;
-  /** The other settings (`encodeSettings`). */
+  /** The settings besides `maxmemory` and key events, encoded by `encodeSettings`. */
   readonly others: Uint8Array;
 }
 
@@ -169,11 +171,13 @@ interface NewCommand<K extends string, T> extends Description {
   readonly parse: Parse<Parsed<NoInfer<K>, NoInfer<T>>>;
   readonly events?: EventNames;
   readonly needsEntry?: true;
-  /** Default: true for every command with the flag `write`. */
+  /** Whether the command can add data. The default is true for every command with the flag `write`. */
   readonly needsMemory?: false;
-  /** Default: true for commands from level 7 that read a key. */
+  /** Whether the reply can contain whole values. The default is true for commands from level 7 that read
+   *  a key. */
   readonly returnsValues?: true;
-  /** Default: the type of the command's group, if the command has one key. */
+  /** The type that the command's key must have. For a command with one key, the default is its group's
+   *  type. */
   readonly valueType?: ValueType | null;
   readonly waiting?: Waiting;
   earlierForm?(command: NoInfer<T>): EarlierForm;
@@ -183,7 +187,7 @@ interface NewCommand<K extends string, T> extends Description {
 /** The flags that a definition lists itself. `denyoom` is derived from `needsMemory`. */
 type OwnFlag = Exclude<CommandFlag, 'denyoom'>;
 
-/** @returns the flags in Redis's order */
+/** Adds `denyoom` to the flags of a command that needs memory, at the position where Redis lists it. */
 const withDenyoom = (flags: readonly OwnFlag[], needsMemory: boolean): readonly CommandFlag[] =>
   needsMemory ? flags.flatMap((flag) => (flag === 'write' ? [flag, 'denyoom'] : [flag])) : flags;
 

@@ -305,7 +305,7 @@ export interface ReplicatedCommand extends CommandInfo {
 
 export const replicatedCommands: readonly ReplicatedCommand[] = definitions;
 
-/** The command of a request, which may be a subcommand. */
+/** Finds the definition of the command or subcommand that a request names. */
 export const replicatedCommand = findCommand as (
   args: readonly Uint8Array[],
 ) => ReplicatedCommand | undefined;
@@ -319,7 +319,7 @@ export const operations: readonly AnyOperation[] = [
   ...internalOperations,
 ];
 
-/** An object, because V8 looks up a constant name faster in it than in a map. */
+/** The operations by command kind. V8 looks up a constant name faster in an object than in a Map. */
 const byKind = Object.fromEntries(
   operations.map((definition) => [definition.name, definition]),
 ) as Record<Command['kind'], AnyOperation>;
@@ -346,7 +346,7 @@ export interface CommandField {
   readonly value: FieldTypes[keyof FieldTypes];
 }
 
-/** The fields in the order in which they are stored. The hashes of passwords are hidden. */
+/** Lists a command's fields in the order in which they are stored, with password hashes hidden. */
 export function fieldsOf(command: Command): readonly CommandField[] {
   const shown = command.kind === 'acl|setuser' ? withoutHashes(command) : command;
   const values = shown as unknown as Record<string, CommandField['value']>;

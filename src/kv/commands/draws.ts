@@ -19,7 +19,7 @@ const DRAW_UNITS = 0.5;
 /** Up to this many drawn ranks are kept in a Set. More are kept in a bitmap, off the heap. */
 const SET_SIZE_MAX = 4096;
 
-/** @returns how many elements are drawn; negative: they can repeat */
+/** Parses how many random elements to return. A negative count allows repetitions. */
 export function parseDraws(text: Uint8Array): number | ErrorReply {
   const count = parseInt64(byteString(text));
   if (count === null) return notAnInteger;
@@ -28,9 +28,9 @@ export function parseDraws(text: Uint8Array): number | ErrorReply {
 }
 
 /**
- * Draws from `size` elements.
- * @param count as from `parseDraws`
- * @param add adds what the command returns of the element at this rank
+ * Picks random elements from a collection of `size` elements.
+ * @param count how many to pick; a negative count allows repetitions
+ * @param add adds the element with this rank to the reply
  */
 export function draw(
   state: CommandContext,

@@ -100,7 +100,8 @@ export function fields<const F extends Fields>(types: F): Encoding<FieldValues<F
   };
 }
 
-/** As `fields({ key: 'rest' })`, without its loops: GET is on the hot path. */
+/** The encoding of a command with only a key. It equals `fields({ key: 'rest' })`, but is written by hand
+ *  because GET is on the hot path. */
 export const onlyKey: Encoding<{ readonly key: Uint8Array }> = {
   fields: { key: 'rest' },
   bytes: ({ key }) => key.length,
@@ -222,7 +223,7 @@ function encodeKeys(record: Uint8Array, at: number, keys: FieldTypes['keys']): v
   for (const key of keys) to = writeBytes(record, to, key);
 }
 
-/** @returns null unless the keys fill the bytes exactly. */
+/** Decodes a list of keys. @returns null unless the keys fill the rest of the bytes exactly */
 function readKeys(bytes: Uint8Array, at: number): Uint8Array[] | null {
   if (bytes.length - at < 4) return null;
   const keys: Uint8Array[] = [];

@@ -33,7 +33,7 @@ export const flushNotAllowed = refusal(
   'NOPERM FLUSHALL and FLUSHDB are not allowed on this node: start it with --allow-flushall',
 );
 
-/** @param name in lower case, a subcommand as "client|capa" */
+/** The error for a wrong number of arguments. @param name in lower case, a subcommand as "client|capa" */
 export const wrongArity = (name: string): ErrorReply =>
   error(`ERR wrong number of arguments for '${name}' command`);
 
@@ -44,11 +44,11 @@ export const wrongType = error('WRONGTYPE Operation against a key holding the wr
 
 /** The reply to commands with the flag `denyoom` above `CommandContext.dataBytesMax`. */
 export const outOfMemory = error("OOM command not allowed when used memory > 'maxmemory'.");
-/** @param command in lower case */
+/** The error for an invalid expiry time. @param command the command's name, in lower case */
 export const invalidExpireTime = (command: string): ErrorReply =>
   error(`ERR invalid expire time in '${command}' command`);
 
-/** Whether an older build says that it lacks a command of Redis. */
+/** Whether an error text is an older build's reply to a Redis command that it doesn't support yet. */
 export const isNotSupportedYet = (text: string): boolean => text.includes(' is not supported yet ');
 
 export const emptyKey = (bytesMax: number): ErrorReply =>
@@ -61,7 +61,8 @@ export const tooManyArguments = (count: number, countMax: number): ErrorReply =>
   refusal(`ERR too many arguments: ${count}; the limit is ${countMax}`);
 
 /**
- * @param what "key", "value", "value to compare with", "pattern", "command"
+ * The error for an argument or a command that exceeds a size limit.
+ * @param what names it: "key", "value", "value to compare with", "pattern" or "command"
  * @param setting the flag of `dkvs serve` that raises the limit; empty if there is none
  */
 export const tooLong = (what: string, bytes: number, bytesMax: number, setting = ''): ErrorReply =>

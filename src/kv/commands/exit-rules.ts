@@ -1,7 +1,7 @@
-/** After a reply like this, `dkvs` exits with a code that scripts can check
+/** A rule that maps a reply to an exit code of `dkvs`, which scripts can check
  *  (docs/reference/errors.md). */
 export interface ExitRule {
-  /** 3: the key doesn't exist. 4: a condition didn't hold, and nothing was changed. */
+  /** The exit code: 3 if the key doesn't exist, 4 if a condition didn't hold and nothing was changed. */
   readonly code: 3 | 4;
   /** The reply that the rule applies to: null, an integer, or the text of a simple string or an error. */
   readonly reply: null | string | number;

@@ -24,7 +24,10 @@ export class Glob {
     this.prefix = prefix;
   }
 
-  /** @param stepsMax how many comparisons this glob may take, those of earlier calls included. */
+  /**
+   * Whether the text matches the pattern.
+   * @param stepsMax how many comparisons this glob may take, including those of earlier calls
+   */
   matches(text: string, stepsMax: number): boolean | 'too costly' {
     const { tokens } = this;
     let token = 0;

@@ -2,9 +2,9 @@ import { type Command, definitionOf } from './definitions.ts';
 import { commandIn } from './transaction.ts';
 
 /**
- * Whether a command can leave more data than there is, judged without the data: for a node that is
- * short of disk space. Locks can be renewed, and keys deleted, read and given a time to live. A script
- * may do anything, unless it only reads.
+ * Whether a command might increase the size of the data, judged from the command alone. A node that is
+ * short of disk space refuses such commands, but still lets clients renew locks, read and delete keys,
+ * and set TTLs. Every script counts as growing unless it is read-only.
  */
 export function mayGrow(command: Command): boolean {
   switch (command.kind) {

@@ -10,7 +10,7 @@ import { isWord } from './keywords.ts';
 /** Names, encodings and parsers for commands that have the same arguments. `kind` is the name of the
  *  command. */
 
-/** For commands such as `TTL key`. */
+/** The name, encoding and parser of a command such as `TTL key`. */
 export const oneKey = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: onlyKey,
@@ -20,7 +20,7 @@ export const oneKey = <const K extends string>(kind: K) => ({
   },
 });
 
-/** For commands such as `DEL key [key ...]`. */
+/** The name, encoding and parser of a command such as `DEL key [key ...]`. */
 export const anyKeys = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: fields({ keys: 'keys' }),
@@ -30,7 +30,7 @@ export const anyKeys = <const K extends string>(kind: K) => ({
   },
 });
 
-/** For commands such as `RENAME key newkey`. */
+/** The name, encoding and parser of a command such as `RENAME key newkey`. */
 export const keyAndNewKey = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: fields({ key: 'bytes', newKey: 'rest' }),
@@ -41,7 +41,8 @@ export const keyAndNewKey = <const K extends string>(kind: K) => ({
   },
 });
 
-/** For commands such as `SINTERCARD numkeys key [key ...] [LIMIT limit]`. */
+/** The name, encoding and parser of a command such as `SINTERCARD numkeys key [key ...] [LIMIT
+ *  limit]`. */
 export const keysWithLimit = <const K extends string>(kind: K) => ({
   name: kind,
   keys: { first: 0, last: 0, step: 0, countAt: 1 },

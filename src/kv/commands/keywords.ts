@@ -11,7 +11,7 @@ export function isWord(bytes: Uint8Array, word: string): boolean {
   return true;
 }
 
-/** @param byte an ASCII letter in any case; others stay as they are */
+/** Converts an ASCII letter to lower case, and returns any other byte unchanged. */
 export function lowerCase(byte: number): number {
   const lower = byte | CASE_BIT;
   return lower >= LOWER_A && lower <= LOWER_Z ? lower : byte;

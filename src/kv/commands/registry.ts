@@ -29,10 +29,10 @@ export const operationsByCode: (AnyOperation | undefined)[] = new Array(256).fil
 /** The operations by the `kind` of a parsed command. */
 export const operationsByKind: Map<string, AnyOperation> = new Map();
 
-/** Longer than the name of any command. */
+/** An upper bound on the length of a command's name. */
 const NAME_BYTES_MAX = 32;
 
-/** The command of a request, which may be a subcommand. */
+/** Finds the definition of the command or subcommand that a request names. */
 export function replicatedCommand(args: readonly Uint8Array[]): AnyDefinition | undefined {
   const [name, subcommand] = args as [Uint8Array, Uint8Array?];
   if (name.length > NAME_BYTES_MAX) return undefined;

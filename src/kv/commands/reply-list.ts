@@ -20,15 +20,16 @@ import { ITEM_BYTES, replyBytes } from './reply-size.ts';
 
 /** Above this size, a list is packed, so that it doesn't fill the heap. */
 const OBJECT_BYTES_MAX = 16 * 1024;
-/** More elements of a collection than this are packed from the start, which is quicker than a string for
- *  each. */
+/** A reply with more elements than this is packed from the start, which is faster than creating a string
+ *  for each element. */
 const OBJECT_ITEMS_MAX = 8;
 /** A guess at the length of a packed item, for the first buffer. */
 const PACKED_ITEM_BYTES = 24;
 /** What an item costs besides its bytes (kv/work.ts). */
 const ITEM_UNITS = 1 / 32;
 
-/** The limit for lists that older builds don't limit. No build could hold a longer reply. */
+/** The size limit for replies that older builds don't limit. No build could hold a longer reply
+ *  anyway. */
 const UNLIMITED_BYTES = 2 ** 31;
 
 /**
@@ -47,7 +48,7 @@ export class ReplyList {
   private readonly kind: ListKind;
   private readonly bytesMax: number;
   private readonly items: Reply[] = [];
-  /** Null while the items are objects. */
+  /** The buffer of the packed items; null while the items are still kept as objects. */
   private writer: ByteWriter | null = null;
 
   constructor(state: CommandContext, kind: ListKind, bytesMax = state.limits.replyBytesMax) {
@@ -87,7 +88,7 @@ export class ReplyList {
     this.addBulk(bytes, valueFrom, to);
   }
 
-  /** Adds bytes[from, to). */
+  /** Adds bytes[from, to) as a bulk string. */
   addBulk(bytes: Uint8Array, from: number, to: number): void {
     const writer = this.makeRoom(ITEM_BYTES + to - from);
     if (writer === null) this.items.push(bulk(byteString(bytes, from, to)));
@@ -106,8 +107,11 @@ export class ReplyList {
     return this.makeRoom(itemBytes) ?? this.pack(OBJECT_BYTES_MAX);
   }
 
-  /** Says what will be added, so that the list can choose its quickest form. A script needs a string for
-   *  each item anyway. @returns whether the list is packed */
+  /**
+   * Switches to the packed form in advance if many entries are about to be added. It doesn't for a
+   * script, which needs a string for each item anyway.
+   * @returns whether the list is packed
+   */
   prepareFor(entries: Iterable<Entry>, itemsEach: number): boolean {
     const count = entries instanceof EntryRange ? entries.remaining : 0;
     if (this.writer === null && count > OBJECT_ITEMS_MAX && !this.state.runsScript)
@@ -146,7 +150,10 @@ export class ReplyList {
     return { kind: 'packed', bytes };
   }
 
-  /** Counts an item of this size. @returns where it has to be written; null: it stays an object */
+  /**
+   * Counts an item of this size against the limits.
+   * @returns the writer if the list is packed, or null if the item is to be kept as an object
+   */
   private makeRoom(itemBytes: number): ByteWriter | null {
     if (this.writer === null && this.length > 0 && this.bytes > OBJECT_BYTES_MAX)
       this.pack(4 * OBJECT_BYTES_MAX);

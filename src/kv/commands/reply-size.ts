@@ -9,7 +9,7 @@ export const REPLY_BYTES_MAX = 16 * 1024 * 1024;
 export const REPLY_TOO_LONG = error(
   `ERR the values together are longer than ${REPLY_BYTES_MAX} bytes: request fewer keys at once`,
 );
-/** What each item of a reply counts besides its text. */
+/** The fixed overhead, in bytes, that is counted for each item of a reply. */
 export const ITEM_BYTES = 8;
 
 /** The length of the texts in a reply, not counting maps. For a packed reply, all of its bytes. */

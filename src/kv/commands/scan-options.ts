@@ -17,8 +17,10 @@ export interface ScanOptions {
   readonly pattern: Uint8Array;
 }
 
-/** Parses "cursor [MATCH pattern] [COUNT count]", which start at `at`.
- *  @param takeOther is asked about any other option. @returns whether it knows it */
+/**
+ * Parses the arguments "cursor [MATCH pattern] [COUNT count]", starting at `at`.
+ * @param takeOther is called with any other option, and returns whether it accepts that option
+ */
 export function parseScanOptions(
   args: readonly Uint8Array[],
   at: number,

@@ -12,7 +12,7 @@ import { type FieldValues, fields } from './encoding.ts';
 import { notAnInteger, tooLong } from './errors.ts';
 import { isWord } from './keywords.ts';
 
-/** Scripts in Lua (lua/). Texts are those of Redis. */
+/** The commands that run and manage Lua scripts (lua/). Their error texts are those of Redis. */
 
 const SHA_CHARS = 40;
 const noScript = error('NOSCRIPT No matching script. Please use EVAL.');
@@ -21,7 +21,7 @@ const negativeKeys = error("ERR Number of keys can't be negative");
 const flushMode = error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
 const cacheFull = error('ERR too many scripts are loaded: use SCRIPT FLUSH');
 
-/** The leader's limits, and the arguments: first the keys, then the others. */
+/** The stored fields of a script call: the leader's limits, then the keys, then the other arguments. */
 const callFields = {
   isReadOnly: 'flag',
   allowFlushall: 'flag',
@@ -30,7 +30,7 @@ const callFields = {
   entryBytesMax: 'u32',
   commandKeysMax: 'u32',
   keyCount: 'u32',
-  /** The source, or its SHA-1. */
+  /** The script's source, or the SHA-1 of the source. */
   script: 'bytes',
   words: 'keys',
 } as const;
@@ -79,7 +79,7 @@ function parseShaCall(
   return 'kind' in call ? call : { kind: 'evalsha', ...call };
 }
 
-/** The keys follow their number, which is the second argument. */
+/** The key positions of a script call: the second argument says how many keys follow it. */
 const COUNTED_KEYS: KeyPositions = { first: 0, last: 0, step: 0, countAt: 2 };
 
 const scripting = {

@@ -33,7 +33,7 @@ import { parseRevision } from './strings/conditions.ts';
 
 /** Transactions, and the revisions that guard them. */
 
-/** The key must still have this revision (`CommandContext.revisionOf`). */
+/** A condition of a transaction: the key must still have this revision (`CommandContext.revisionOf`). */
 export interface Guard {
   readonly key: Uint8Array;
   readonly revision: number;
@@ -49,7 +49,8 @@ export interface TransactionFields {
 const ITEM_OVERHEAD = 12;
 const ENTRY_OVERHEAD = 256;
 
-/** guards u32 · (key length u32 · key · revision u64)* · (length u32 · operation u8 · fields)* */
+/** A transaction is encoded as: guards u32 · (key length u32 · key · revision u64)* · (length u32 ·
+ *  operation u8 · fields)* */
 const encoding: Encoding<TransactionFields> = {
   fields: null,
   bytes: transactionBytes,
@@ -235,8 +236,8 @@ function runAtomically(commands: readonly AnyCommand[], state: CommandContext): 
   return failure ?? array(replies);
 }
 
-/** The error code is always EXECABORT, because a script's own error could be mistaken for one from the
- *  cluster. */
+/** The error of an ATOMIC transaction that was undone. Its code is always EXECABORT, because a script's
+ *  own error could be mistaken for one from the cluster. */
 const undone = (place: number, { text }: ErrorReply): ErrorReply =>
   error(`EXECABORT command ${place} of the transaction failed, so nothing was applied: ${text}`);
 
@@ -251,7 +252,8 @@ function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Gen
   const bytesMax = isBounded ? state.limits.replyBytesMax : Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const command of commands) {
-    // Above REPLY_BYTES_MAX, commands that return values are refused. Above `bytesMax`, all commands are.
+    // Once the replies exceed REPLY_BYTES_MAX, commands that return values are refused. Once they exceed
+    // `bytesMax`, all commands are refused.
     const isRefused = bytes > bytesMax || (bytes > REPLY_BYTES_MAX && returnsValues(command));
     const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command);
     bytes += sizeOf(reply);
@@ -316,7 +318,8 @@ export function commandIn(operation: Uint8Array): AnyCommand | null {
   return definition.encoding.read(definition.name, operation, 1);
 }
 
-/** The arguments of TRANSACTION, to forward one that was put together with MULTI. */
+/** Builds the arguments of a TRANSACTION command, so that a MULTI block can be forwarded to the
+ *  leader. */
 export function transactionArguments(
   guards: readonly Guard[],
   commands: readonly (readonly Uint8Array[])[],
@@ -325,7 +328,7 @@ export function transactionArguments(
   for (const { key, revision } of guards) args.push('IFREV', key, String(revision));
   for (const command of commands) {
     args.push(String(command.length));
-    // A command may have more arguments than a call of a function.
+    // The arguments are pushed one by one, because spreading very many would overflow the stack.
     for (const arg of command) args.push(arg);
   }
   return args;

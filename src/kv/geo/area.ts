@@ -12,7 +12,8 @@ import { cosine } from './trigonometry.ts';
 export interface Area {
   readonly centre: Point;
   readonly isBox: boolean;
-  /** From the centre to the eastern and the northern edge. In a circle, both are the radius. */
+  /** The distances from the centre to the eastern and the northern edge. In a circle, both are the
+   *  radius. */
   readonly eastMeters: number;
   readonly northMeters: number;
 }
@@ -32,7 +33,7 @@ export function metersWithin(area: Area, point: Point): number | null {
 /** Half the equator in the Mercator projection. */
 const MAP_METERS = 20037726.37;
 
-/** The depth of a grid whose cells are probably large enough. */
+/** Estimates the depth of a grid whose cells are so large that nine of them cover the area. */
 function depthFor({ centre, isBox, eastMeters: east, northMeters: north }: Area): number {
   const reach = isBox ? Math.sqrt(east * east + north * north) : east;
   if (reach === 0) return SCORE_DEPTH;

@@ -4,7 +4,7 @@
  * a cell of any coarser grid have neighbouring scores.
  */
 
-/** In degrees. */
+/** A position on the earth, in degrees. */
 export interface Point {
   readonly longitude: number;
   readonly latitude: number;
@@ -18,7 +18,7 @@ export interface Cell {
   readonly depth: number;
 }
 
-/** In degrees. */
+/** The edges of a rectangle on the map, in degrees. */
 export interface Bounds {
   readonly west: number;
   readonly east: number;
@@ -26,10 +26,10 @@ export interface Bounds {
   readonly north: number;
 }
 
-/** The depth of the grid for scores. Its cells are at most 60 cm wide. */
+/** Scores use a grid of 2^this columns and rows, whose cells are at most 60 cm wide. */
 export const SCORE_DEPTH = 26;
 const LONGITUDE_MAX = 180;
-/** The map ends here, as in the Web Mercator projection. */
+/** The highest latitude on the map, as in the Web Mercator projection. */
 const LATITUDE_MAX = 85.05112878;
 const HALF_WORD = 0x1_0000;
 const WORD = HALF_WORD * HALF_WORD;
@@ -41,11 +41,11 @@ export const isOnMap = ({ longitude, latitude }: Point): boolean =>
 const partOf = (angle: number, limit: number, depth: number): number =>
   Math.floor(((angle + limit) / (2 * limit)) * (1 << depth));
 
-/** The angle at which such a part begins. */
+/** The angle at which one of the 2^depth equal parts of [-limit, limit] begins. */
 const startOf = (part: number, limit: number, depth: number): number =>
   -limit + (part / (1 << depth)) * (2 * limit);
 
-/** @param point on the map */
+/** The grid cell that contains a point. The point must be on the map. */
 export const cellOf = ({ longitude, latitude }: Point, depth: number): Cell => ({
   column: partOf(longitude, LONGITUDE_MAX, depth),
   row: partOf(latitude, LATITUDE_MAX, depth),
@@ -84,7 +84,7 @@ export function scoresOf({ column, row, depth }: Cell): { from: number; to: numb
   return { from: (high * WORD + low) * side * side, to: (high * WORD + (low + 1)) * side * side };
 }
 
-/** @param point on the map */
+/** The sorted-set score of a point. The point must be on the map. */
 export const scoreOfPoint = (point: Point): number => scoresOf(cellOf(point, SCORE_DEPTH)).from;
 
 /** The centre of the cell that a score stands for. ZADD can store any score: one that isn't an unsigned

@@ -5,7 +5,7 @@
  * (The bigints of lua/numbers/elementary.ts would be too slow for a search among many places.)
  */
 
-/** A number with more bits: `high` is the nearest double, and `low` the rest. */
+/** A number with extra precision, as a sum of two doubles: `high` is the nearest one, `low` the rest. */
 interface Wide {
   readonly high: number;
   readonly low: number;
@@ -15,12 +15,12 @@ interface Wide {
 const HALF_PI = Math.PI / 2;
 const HALF_PI_LOW = 6.123233995736766e-17;
 const HALF_PI_LOWEST = -1.4973849048591698e-33;
-/** Beyond this, reducing an angle with the three parts above would lose precision. */
+/** The largest supported angle. Reducing a larger one by multiples of π/2 would lose precision. */
 const ANGLE_MAX = 1e9;
 /** 2^27 + 1, which splits a double into two halves (Veltkamp). */
 const SPLITTER = 134_217_729;
 
-/** The exact sum (Knuth). */
+/** Adds two doubles without a rounding error (Knuth's TwoSum). */
 function sum(a: number, b: number): Wide {
   const high = a + b;
   const ofB = high - a;
@@ -39,7 +39,7 @@ function productError(a: number, b: number): number {
 const times = (a: Wide, b: Wide): Wide =>
   sum(a.high * b.high, productError(a.high, b.high) + a.high * b.low + a.low * b.high);
 
-/** 1 - a / divisor */
+/** Computes 1 - a / divisor with extra precision. */
 function oneMinusQuotient(a: Wide, divisor: number): Wide {
   const quotient = a.high / divisor;
   const remainder = a.high - quotient * divisor - productError(quotient, divisor) + a.low;
@@ -69,7 +69,7 @@ function series(x: Wide, odd: 0 | 1): Wide {
 
 const smallSine = (x: Wide): Wide => times(x, series(x, 1));
 
-/** sin(angle + quarters × π/2) */
+/** Computes sin(angle + quarters × π/2). */
 function shiftedSine(angle: number, quarters: 0 | 1): number {
   if (!(Math.abs(angle) <= ANGLE_MAX)) return Number.NaN;
   const k = Math.round(angle / HALF_PI);
@@ -82,17 +82,17 @@ function shiftedSine(angle: number, quarters: 0 | 1): number {
   return quadrant < 2 ? high : -high;
 }
 
-/** @param angle in radians @returns NaN for an angle beyond ±10^9 */
+/** The sine of an angle in radians; NaN for an angle beyond ±10^9. */
 export const sine = (angle: number): number => shiftedSine(angle, 0);
 
-/** @param angle in radians @returns NaN for an angle beyond ±10^9 */
+/** The cosine of an angle in radians; NaN for an angle beyond ±10^9. */
 export const cosine = (angle: number): number => shiftedSine(angle, 1);
 
-/** @param x from 0 to 1 */
+/** The arcsine, in radians, of a number from 0 to 1. */
 export function arcsine(x: number): number {
   if (x <= 0.5) return smallArcsine({ high: x, low: 0 }).high;
   if (x === 1) return HALF_PI;
-  // asin x = π/2 - 2 asin √((1 - x) / 2)
+  // This uses the identity asin x = π/2 - 2 asin √((1 - x) / 2).
   const half = (1 - x) / 2;
   const root = Math.sqrt(half);
   const low = (half - root * root - productError(root, root)) / (2 * root);
@@ -101,11 +101,12 @@ export function arcsine(x: number): number {
   return difference.high + (difference.low + (HALF_PI_LOW - 2 * angle.low));
 }
 
-/** Below this, a term of the series of the arcsine is left to Newton's method. */
+/** The Taylor series of the arcsine ends at a term this small. Newton's method corrects the remaining
+ *  error. */
 const TERM_MIN = 1e-13;
 
-/** Sums the Taylor series in doubles, and refines it with one step of Newton's method.
- *  @param x from 0 to 0.5 */
+/** The arcsine of a number from 0 to 0.5. It sums the Taylor series in doubles, and refines the sum with
+ *  one step of Newton's method. */
 function smallArcsine(x: Wide): Wide {
   const square = x.high * x.high;
   let factor = 1;

@@ -26,7 +26,7 @@ const SPARSE_BYTES_MAX = 3000;
 /** The work (kv/work.ts) of one pass over all registers. */
 const PASS_UNITS = 32;
 
-/** One byte for each register: the form in which HyperLogLogs are merged and counted. */
+/** Creates an array with one byte per register, the form in which HyperLogLogs are merged and counted. */
 export const newRanks = (): Uint8Array => new Uint8Array(REGISTERS);
 
 /** The estimated number of different elements. */
@@ -42,7 +42,7 @@ export function countOf(ranks: Uint8Array, work: Work): Int64 {
 /** A copy of a HyperLogLog. Its changes count only if `changedBytes` are stored. */
 export class HyperLogLog {
   private readonly header: Uint8Array;
-  /** A plain array is the dense form. */
+  /** The registers, as a plain array in the dense form or as runs in the sparse form. */
   private registers: Uint8Array | SparseRegisters;
   private readonly work: Work;
 
@@ -62,7 +62,10 @@ export class HyperLogLog {
     return new HyperLogLog(header, EMPTY_RUNS, work);
   }
 
-  /** Checks only the header and the length. @returns null if the string isn't a HyperLogLog */
+  /**
+   * Reads a HyperLogLog from a string, checking only its header and length.
+   * @returns null if the string isn't a HyperLogLog
+   */
   static parse(value: string, work: Work): HyperLogLog | null {
     if (value.length < HEADER_BYTES || !value.startsWith(MAGIC)) return null;
     const form = value.charCodeAt(FORM_AT);
@@ -111,7 +114,10 @@ export class HyperLogLog {
     return true;
   }
 
-  /** Raises all registers, and stays sparse if possible. @param ranks include this value (`mergeInto`) */
+  /**
+   * Raises each register to its value in `ranks`, and keeps the sparse form if possible.
+   * @param ranks must already include this HyperLogLog's own registers (`mergeInto`)
+   */
   raiseAll(ranks: Uint8Array): void {
     this.work.measure(PASS_UNITS);
     for (let register = 0; register < REGISTERS; register++) {

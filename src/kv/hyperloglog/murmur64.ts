@@ -3,7 +3,7 @@ import { readU32 } from '../../base/bytes.ts';
 /** The multiplier of MurmurHash64A, in halves. */
 const M_HIGH = 0xc6a4a793;
 const M_LOW = 0x5bd1e995;
-/** A shift by 47 bits moves the high half, shifted by this many, into the low one. */
+/** The hash shifts 64-bit numbers right by 47 bits. That equals shifting their high half by this many. */
 const SHIFT = 47 - 32;
 
 /**
@@ -14,7 +14,7 @@ export class Murmur64 {
   high = 0;
   low = 0;
 
-  /** @param seed an unsigned 32-bit number */
+  /** Hashes the bytes into `high` and `low`. @param seed an unsigned 32-bit number */
   hash(bytes: Uint8Array, seed: number): void {
     const { length } = bytes;
     this.multiply(0, length);

@@ -36,7 +36,7 @@ export type Histogram = Uint16Array;
 
 export const newHistogram = (): Histogram => new Uint16Array(64);
 
-/** 1 / (2 ln 2) */
+/** The constant of the HyperLogLog estimator, 1 / (2 ln 2). */
 const ALPHA = 0.7213475204444817;
 
 /**

@@ -18,9 +18,11 @@ const VALUES = 0x80;
 const SHORT_ZEROS_MAX = 64;
 const VALUES_MAX = 4;
 const RANK_MAX = 32;
-/** After a change, this many runs are examined for joining, from the one before the change on. */
+/** After a change, this many runs are checked for whether they can be joined, starting with the run
+ *  before the changed one. */
 const JOIN_STEPS = 5;
-/** One run of two bytes becomes at most three runs of five bytes. */
+/** The most bytes that one change adds: it splits a run of two bytes into three runs of five bytes in
+ *  all. */
 const GROWTH_BYTES_MAX = 3;
 /** The work (kv/work.ts) of stepping over a run, and of moving a byte. */
 const RUN_UNITS = 1 / 256;
@@ -53,7 +55,7 @@ export class SparseRegisters {
   private resumeAt = 0;
   private resumeRegister = 0;
 
-  /** @param bytesMax the runs don't grow beyond this */
+  /** @param bytesMax the length beyond which the encoded runs may not grow */
   constructor(runs: Uint8Array, bytesMax: number, work: Work) {
     this.buffer = new Uint8Array(Math.max(runs.length, bytesMax) + GROWTH_BYTES_MAX);
     this.buffer.set(runs);

@@ -8,13 +8,14 @@ export interface Compiled {
 }
 
 const COUNT_MAX = 1000;
-/** Room for all scripts of a large library: the 64 of BullMQ count 17 MiB. */
+/** The heap limit for compiled scripts. It has room for a large library: BullMQ's 64 scripts count as 17
+ *  MiB. */
 const HEAP_BYTES_MAX = 24 * 2 ** 20;
 /** The heap bytes that each byte of source counts as, because constants and names keep copies of parts of
  *  the source. */
 const SOURCE_BYTE_BYTES = 3;
 
-/** Compiled scripts by their sources. When it is full, it forgets all of them. */
+/** A cache of compiled scripts, keyed by their sources. When it is full, it is emptied. */
 export class CompiledScripts {
   /** Whether the cache was ever full. */
   hasOverflowed = false;

@@ -3,7 +3,7 @@ import { sha1Hex } from '../../base/sha1.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 
-/** The limits are part of the state machine: a node with others would come to another state. */
+/** The limits of the script cache. They must be the same on all nodes, or their states would diverge. */
 export interface ScriptCacheLimits {
   /** The limits for scripts from EVAL. Above them, the least recently used script is evicted. */
   readonly countMax: number;
@@ -26,12 +26,12 @@ const LOADED = 1;
 /** The sources of scripts that EVALSHA can run: a part of the state. Sources and hashes are byte
  *  strings, the hashes with 40 lower-case digits. */
 export class ScriptCache {
-  /** A hash of everything here; 0 if there is nothing. */
+  /** A hash of all cached scripts; 0 if there are none. */
   digest = 0;
   private readonly limits: ScriptCacheLimits;
   private readonly loaded = new Map<string, string>();
   private loadedBytes = 0;
-  /** In the order of eviction. Snapshots keep it. */
+  /** The scripts that came from EVAL, in the order of eviction. Snapshots preserve that order. */
   private readonly evaluated = new Map<string, string>();
   private evaluatedBytes = 0;
 
@@ -114,8 +114,8 @@ export class ScriptCache {
     }
   }
 
-  /** For a snapshot: flags u8 (1: loaded) · hash, 40 bytes · length u32 · source; in the order of
-   *  eviction. */
+  /** Encodes the scripts for a snapshot, in the order of eviction, each as: flags u8 (1: loaded) · hash,
+   *  40 bytes · length u32 · source */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.size * (SHA_CHARS + 5) + this.bytes);
     const write = (flags: number, scripts: ReadonlyMap<string, string>) => {

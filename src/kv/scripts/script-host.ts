@@ -46,7 +46,8 @@ const STEPS_PER_UNIT = 8;
 const COMMAND_STEPS = 20;
 const COMPILED_BYTES_PER_UNIT = 1;
 
-/** Nodes of an older build run an older edition of Lua. */
+/** The edition of the Lua interpreter for a feature level. Scripts must behave as on the oldest build
+ *  that may be in the cluster. */
 const editionAt = (level: FeatureLevel): Edition =>
   level >= LEVEL_WITH.scriptMemory ? 3 : level >= LEVEL_WITH.secondLuaEdition ? 2 : 1;
 
@@ -74,7 +75,7 @@ export class ScriptHost implements ScriptEngine {
   private readonly state: CommandContext;
   private runner: ScriptRunner;
   private edition: Edition = 1;
-  /** The steps that `runner` allows. */
+  /** The step limit with which the current script runner was created. */
   private stepsMax = 0;
   private compiled = new CompiledScripts();
   private limits: CommandLimits | null = null;
@@ -159,7 +160,8 @@ export class ScriptHost implements ScriptEngine {
     if (state.scriptStepsMax !== this.stepsMax) this.runner = this.newRunner();
     const known = entry.compiled.get(source);
     if (known !== undefined) return known;
-    // A transaction with more scripts than a cache holds may have each of them compiled many times.
+    // If an entry has more scripts than the cache holds, each may be compiled many times, so compiling
+    // counts as work.
     if (edition > 2 && entry.compiled.hasOverflowed)
       state.spend(source.length / COMPILED_BYTES_PER_UNIT);
     const compiled = this.compiled.get(source) ?? this.compileAnew(source);

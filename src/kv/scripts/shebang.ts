@@ -5,9 +5,10 @@ export interface ScriptFlags {
 }
 
 export interface Shebang {
-  /** Null if the script has no such line. Its commands are then checked one by one. */
+  /** The flags in the script's `#!lua` line. Null if it has no such line; its commands are then checked
+   *  one by one. */
   readonly flags: ScriptFlags | null;
-  /** The source without the words of the first line, so that other lines keep their numbers. */
+  /** The source with its `#!lua` line blanked, so that the other lines keep their numbers. */
   readonly source: string;
 }
 
@@ -17,7 +18,7 @@ const OPTION = 'flags=';
 /** Redis's flags. The last three have no effect, because every node has all keys. */
 const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'allow-cross-slot-keys'];
 
-/** @returns the reason if the line is invalid, in Redis's words */
+/** Parses the optional `#!lua` line of a script. @returns Redis's error text if the line is invalid */
 export function readShebang(source: string): Shebang | string {
   if (!source.startsWith(START)) return { flags: null, source };
   const end = source.indexOf('\n');

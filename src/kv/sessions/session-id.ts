@@ -14,7 +14,7 @@ import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 export const SESSION_ID_BYTES = 16;
 const ID_TEXT = /^[0-9a-f]{32}$/;
 
-/** @param random two random numbers below 2^32 */
+/** Creates a session id from the log's clock and position. @param random two random numbers below 2^32 */
 export function newSessionId(
   clockMs: number,
   lastApplied: Index,

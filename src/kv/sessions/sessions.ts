@@ -21,11 +21,11 @@ export interface CommandSession {
   readonly id: Uint8Array;
   /** The number of the command within its session. */
   readonly sequence: number;
-  /** The client has the replies to all commands up to this one. */
+  /** The client has received the replies to all commands up to this sequence number. */
   readonly acknowledged: number;
 }
 
-/** What each reply counts besides its length. */
+/** The fixed overhead, in bytes, that is counted for each stored reply. */
 const REPLY_BYTES = 64;
 /** The fixed cost of checking one session in `reread`, expressed as a number of bytes hashed. */
 const SESSION_BYTES = 64;
@@ -57,8 +57,8 @@ function encodedOk(): { readonly bytes: number; readonly hash: number } {
 }
 
 interface StoredReply {
-  /** A list is kept packed, as a byte string: as objects, the replies of all sessions could fill the
-   *  heap. */
+  /** The reply. A list is kept packed in a byte string, because as objects the replies of all sessions
+   *  could fill the heap. */
   readonly reply: Reply | string;
   readonly bytes: number;
   /** What this reply adds to `Sessions.digest`. */
@@ -68,7 +68,8 @@ interface StoredReply {
 interface Session {
   readonly id: Uint8Array;
   readonly idHash: number;
-  /** The user who sent the first command, as `Account.created`. For others, the session doesn't exist. */
+  /** The user who sent the session's first command (`Account.created`). Other users can't see the
+   *  session. */
   readonly owner: number;
   lastUsedMs: number;
   /** The client has the replies up to this sequence: none of them is applied again. */
@@ -83,10 +84,10 @@ interface Session {
 /** The sessions of clients, which make a command take effect once, however often it arrives: the reply is
  *  kept until the client has acknowledged it, and a retry gets the same reply. */
 export class Sessions {
-  /** A hash of everything here, the same for the same content; 0 if there is nothing. */
+  /** A hash of all sessions and their replies; 0 if there are none. */
   digest = 0;
   limits: SessionLimits;
-  /** By id as a byte string, in the order of the seconds in which they were used last. */
+  /** The sessions by id as a byte string, ordered by the second of their last use. */
   private readonly byId: Map<string, Session> = new Map();
   bytes = 0;
   /** The session of the last command, cached because a busy client often sends several commands in a
@@ -103,9 +104,9 @@ export class Sessions {
   }
 
   /**
-   * Must be called before a command with a session is applied.
-   * @param owner whose command it is, as `Account.created`
-   * @returns the reply if the command must not be applied; null: `keep` has to follow
+   * Checks whether a command of a session may be applied. Call it before applying the command.
+   * @param owner the user who sent the command (`Account.created`)
+   * @returns the reply if the command must not be applied. After null, apply it and call `keep`.
    */
   replyTo(command: CommandSession, clockMs: number, index: Index, owner = 0): Reply | null {
     this.removeExpired(clockMs, index);
@@ -120,7 +121,10 @@ export class Sessions {
     return hasRoom ? null : tooManyReplies;
   }
 
-  /** Keeps the reply to the command that `replyTo` let through. @param level of the cluster */
+  /**
+   * Stores the reply to the command that `replyTo` has allowed.
+   * @param level the cluster's feature level
+   */
   keep({ sequence }: CommandSession, reply: Reply, level = FIRST_FEATURE_LEVEL): void {
     const losesMark = reply.kind === 'error' && level < LEVEL_WITH.markedResults;
     this.put(this.recent!, sequence, losesMark ? error(reply.text) : reply);
@@ -213,7 +217,8 @@ export class Sessions {
     this.digest = (this.digest - stored.share) | 0;
   }
 
-  /** An id that is still fresh could create the session again, so it can't be forgotten. */
+  /** Whether a session has been idle long enough to be removed. It stays while its id is fresh, because a
+   *  late copy of a command could otherwise create it again. */
   private hasExpired({ id, lastUsedMs }: Session, clockMs: number, index: Index): boolean {
     return clockMs - lastUsedMs > this.limits.idleMs && !isFresh(id, clockMs, index, this.limits);
   }

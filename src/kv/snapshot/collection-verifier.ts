@@ -11,13 +11,16 @@ import { murmur3 } from '../murmur3.ts';
 export class CollectionVerifier {
   private readonly type: ValueType;
   private readonly entry = new Entry();
-  /** What the summary says. */
+  /** The totals that the collection's summary promises, which its elements must match. */
   private readonly expected: { readonly count: number; readonly digest: number };
   private bytesLeft: number;
   private count = 0;
   private digest = 0;
 
-  /** @returns null if no large collection has this type */
+  /**
+   * Creates a verifier from a collection's summary.
+   * @returns null if no large collection has this type
+   */
   static of(type: number, summary: Uint8Array): CollectionVerifier | null {
     const isValid = isValueType(type) && type !== ValueType.String && type !== ValueType.IntegerSet;
     return isValid ? new CollectionVerifier(type, summary) : null;
@@ -52,7 +55,8 @@ export class CollectionVerifier {
     return this.count === expected.count && this.digest === expected.digest;
   }
 
-  /** Whether the key of the current entry begins with what it is sorted by. */
+  /** Whether the current element's key begins with the prefix that its type is sorted by: a score, or the
+   *  hash of its name. */
   private hasSortKey(): boolean {
     const { type } = this;
     const { bytes, keyFrom, valueFrom } = this.entry;

@@ -13,7 +13,8 @@ export class Fingerprints {
   private readonly slots: number;
   private readonly first: HashKey;
   private readonly second: HashKey;
-  /** Two numbers per slot; the second one is 0 in a free slot. Null until it is needed. */
+  /** The hash table, with two numbers per slot, of which the second is 0 in a free slot. It is allocated
+   *  on first use. */
   private table: Int32Array | null = null;
 
   /** @param countMax how many strings may be added */
@@ -24,7 +25,7 @@ export class Fingerprints {
     this.second = { low: hashKey.low, high: ~hashKey.high };
   }
 
-  /** @returns whether bytes[from, to) is new */
+  /** Adds the string bytes[from, to). @returns false if it seems to have been added before */
   add(bytes: Uint8Array, from: number, to: number): boolean {
     const { slots } = this;
     this.table ??= new Int32Array(2 * slots);

@@ -26,12 +26,12 @@ export function raisedRevision(last: number): Revision | null {
   return last + RAISE <= RAISED_MAX ? revision(last + RAISE) : null;
 }
 
-/** A state that was read to its end. */
+/** The facts that are known about a state once its whole stream has been read. */
 export interface ReadState {
   readonly state: StateHeader;
-  /** The digest of its items (state-hash.ts). */
+  /** The digest of the state's items (state-hash.ts). */
   readonly digest: number;
-  /** The length of its stream. */
+  /** The length of the state's stream, in bytes. */
   readonly stateBytes: number;
 }
 

@@ -30,7 +30,7 @@ export class StateItemReader {
   // The current item: valid until the next call of any method.
   /** Contains the item: its key is bytes[keyFrom, keyTo), and its value ends at `valueTo`. */
   bytes: Uint8Array = EMPTY_BYTES;
-  /** The same memory as `bytes`. */
+  /** A DataView of the buffer that contains the current item. */
   view = viewOf(EMPTY_BYTES);
   keyFrom = 0;
   keyTo = 0;
@@ -43,7 +43,7 @@ export class StateItemReader {
   modRevision = 0;
   /** When the key expires, in ms since 1970; 0 if it doesn't. */
   deadlineMs = 0;
-  /** See `Cells.type`. */
+  /** The type of the item's value (`Cells.type`). */
   type = 0;
   /** Whether the current item is a piece of an earlier one, a large collection with this serial. Then
    *  bytes[keyTo, valueTo) has packed elements, and there is no key. */
@@ -53,7 +53,7 @@ export class StateItemReader {
 
   private head: StateHeader | null = null;
   private itemsLeft = 0;
-  /** The length of all pieces that have to follow. */
+  /** The total length of the pieces of large collections that are still to come. */
   private pieceBytesLeft = 0;
   /** How many bytes of the stream haven't been pushed yet; null unless its length is known. A salvage
    *  uses it to find where the pieces of large collections end. */

@@ -18,11 +18,11 @@ const SESSIONS = 20;
 const OWNERS = 25;
 const DATA_BYTES_MAX = 30;
 const SCRIPTS = 40;
-/** From feature level 8. */
+/** The part with the last TIME reply in a script. It exists from feature level 8. */
 const SCRIPT_TIME = 45;
 const KEY_EVENTS = 50;
 const USERS = 60;
-/** Settings of Redis that have no effect, and from feature level 8 `script-steps-max`. */
+/** The part with the Redis settings that DKVS ignores and, from feature level 8, `script-steps-max`. */
 const SETTINGS = 70;
 const HISTORY = 100;
 
@@ -30,14 +30,15 @@ const HISTORY = 100;
 export interface StateParts {
   removals: Removals;
   readonly sessions: Sessions;
-  /** See `CommandContext.dataBytesMax`. */
+  /** The `maxmemory` limit on the size of the data, in bytes; 0 means no limit. */
   dataBytesMax: number;
   readonly scripts: ScriptCache;
   /** The latest reply of TIME in a script (script-time.ts). */
   scriptTimeUs: bigint;
   /** Which changes are published (changes/key-events.ts). */
   keyEvents: number;
-  /** The other settings that clients have set: `script-steps-max`, and those that have no effect. */
+  /** The values that clients have set for `script-steps-max` and for the Redis settings that DKVS
+   *  ignores. */
   settings: ChangedSettings;
   readonly users: Users;
   readonly history: History;
@@ -68,7 +69,7 @@ export function partsDigest(parts: StateParts): number {
   return (sessions.digest + limit + scripts.digest + time + events + others + users.digest) | 0;
 }
 
-/** Empty parts are left out. */
+/** Encodes the parts of a state for a snapshot, leaving out empty ones. */
 export function encodeParts(state: StateParts): readonly StatePart[] {
   const { removals, sessions, dataBytesMax, scripts, keyEvents, settings, users, history } = state;
   const parts: StatePart[] = [];
@@ -88,8 +89,8 @@ export function encodeParts(state: StateParts): readonly StatePart[] {
   return parts;
 }
 
-/** The parts of a state whose history is empty and begins at a revision. Without a history, they stay as
- *  they are. */
+/** Replaces the history among a state's parts with an empty one that begins at a revision. Parts that
+ *  include no history are returned unchanged. */
 export function partsWithHistoryFrom(
   parts: readonly StatePart[],
   at: Revision,
@@ -101,8 +102,11 @@ export function partsWithHistoryFrom(
   return [...others, ...history.encode().map((bytes) => ({ tag: HISTORY, bytes }))];
 }
 
-/** @throws MalformedState, also for an unknown part: a newer build wrote it, and dropping it would
- *  lose data. */
+/**
+ * Decodes the parts of a state.
+ * @throws MalformedState, also for an unknown part: a newer build wrote it, and dropping it would lose
+ *   data.
+ */
 export function decodeParts(parts: readonly StatePart[]): StateParts {
   const state = noParts();
   let { removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } =

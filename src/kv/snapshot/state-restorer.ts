@@ -15,7 +15,8 @@ export interface RestoredState {
   readonly featureLevel: FeatureLevel;
   readonly clockMs: number;
   readonly parts: StateParts;
-  /** `StateMachine.hash`. The stream and its items agree on it. */
+  /** The hash of the state (`StateMachine.hash`), which has been verified against the stream's
+   *  trailer. */
   readonly hash: number;
 }
 
@@ -30,7 +31,7 @@ export interface RestoredState {
 export class StateRestorer {
   private readonly reader = new StateItemReader();
   private readonly builder: KeyspaceBuilder;
-  /** Null until the header was read. */
+  /** The state besides keys, such as users and sessions. Null until the header has been read. */
   private parts: StateParts | null = null;
   private building: Generator<number, Keyspace> | null = null;
 

@@ -46,7 +46,7 @@ export function salvageState(read: ReadStream, hashKey: HashKey): SalvagedState 
   return { state, lostKeys: [...broken.values()] };
 }
 
-/** @returns their keys by their serials */
+/** Finds the large collections that contradict their summaries. @returns their keys, by serial */
 function findBroken(read: ReadStream, streamBytes: number): ReadonlyMap<number, string> {
   const large = new Map<number, { key: string; elements: CollectionVerifier | null }>();
   visitItems(read, streamBytes, ({ bytes, isPiece, keyFrom, keyTo, serial, type, valueTo }) => {

@@ -51,9 +51,9 @@ export class StateSnapshot {
   /** Large collections whose items are in the stream, but not all of their elements. */
   private readonly unwritten: LargeElements[] = [];
   private readonly hash: number;
-  /** What `next` hasn't returned yet of the header, … */
+  /** The pieces of the header that `next` hasn't returned yet. */
   private header: Uint8Array[];
-  /** … and of what follows it. */
+  /** The bytes after the header that `next` hasn't returned yet. */
   private readonly out = new ByteBlocks();
   private readonly head = new Uint8Array(ITEM_HEAD_BYTES_MAX);
   /** Number of items that still have to be written to the stream. */
@@ -123,7 +123,8 @@ export class StateSnapshot {
     this.isEnded = true;
   }
 
-  /** The keyspace calls this before it overwrites or frees a cell. */
+  /** Saves a cell to the stream if the snapshot still needs it. The keyspace calls this before it
+   *  overwrites or frees the cell. */
   beforeChange(address: Address): void {
     const { cells } = this;
     const serial = cells.serial(address);
@@ -146,7 +147,7 @@ export class StateSnapshot {
     return piece.subarray(0, bytesMax);
   }
 
-  /** Continues until this many bytes are buffered. */
+  /** Writes further keys to the stream until this many bytes are buffered. */
   private walk(bytes: number): void {
     if (this.isWhole || this.out.length >= bytes) return;
     const { cells, out } = this;
@@ -189,7 +190,10 @@ export class StateSnapshot {
     }
   }
 
-  /** @param headAt the position in the item's head after the serial. */
+  /**
+   * Writes one cell to the stream as an item.
+   * @param headAt the position after the serial in the item's head
+   */
   private write(address: Address, headAt: number): void {
     const { cells, head, out } = this;
     const keyLength = cells.keyLength(address);

@@ -25,8 +25,10 @@ import { mix, murmur3 } from '../murmur3.ts';
  * A state of feature level 1 is always written as version 1, so that the first release can read it.
  * Parts hold what later features add to the state. A large part may come in several with one tag.
  */
-/** The hash of the stream covers only the lengths of parts from this tag on: they can be large, and a
- *  snapshot starts at once. The blocks of its file have checksums of their own. */
+/**
+ * For parts with this tag or a higher one, the stream's hash covers only the length. They can be large,
+ * and hashing them would delay the start of a snapshot. The checksums of the snapshot file protect them.
+ */
 export const UNHASHED_TAG_MIN = 100;
 const VERSION_WITH_PARTS = 2;
 const HEADER_BYTES = 25;
@@ -35,7 +37,7 @@ const PART_HEADER_BYTES = 6;
 /** Maximum size of all parts together, because the reader needs them in memory at once. */
 const PARTS_BYTES_MAX = 2 ** 28;
 export const STREAM_TRAILER_BYTES = 4;
-/** Everything before the key of an item: ten varints. */
+/** The most bytes that precede the key of an item: ten varints. */
 export const ITEM_HEAD_BYTES_MAX = 10 * 8;
 /** Maximum size of a key and its value together. */
 export const ITEM_BYTES_MAX = 2 ** 30;
@@ -70,7 +72,7 @@ export interface StatePart {
   readonly bytes: Uint8Array;
 }
 
-/** The header in pieces, because its parts can be large. */
+/** Encodes the header of a state. The result is in pieces, because the header's parts can be large. */
 export function encodeStateHeader(header: StateHeader): Uint8Array[] {
   const { featureLevel, clockMs, parts } = header;
   const hasParts = featureLevel > FIRST_FEATURE_LEVEL;
@@ -133,8 +135,10 @@ function readParts(reader: ByteReader): readonly StatePart[] {
   return parts;
 }
 
-/** The hash at the end of the stream. It covers everything but the count.
- *  @param stateHash of revision, keys and values (state-hash.ts) */
+/**
+ * The hash at the end of the stream. It covers everything but the number of keys.
+ * @param stateHash the hash of the revision, keys and values (state-hash.ts)
+ */
 export function trailerHash(stateHash: number, header: StateHeader): number {
   if (header.featureLevel === FIRST_FEATURE_LEVEL) return stateHash;
   let hash = mix(mix(stateHash, header.featureLevel), header.clockMs);

@@ -13,16 +13,16 @@ import { MalformedState, type StateHeader, UnknownState } from './state-stream.t
 const SHOWN_KEY_BYTES = 100;
 
 /**
- * Tells whether the stream of a state would load, without building the state. Checksums of files can't
- * tell that: after a bug in a command, or with faulty memory, a node writes wrong data with right ones.
- *
- * It refuses what `StateRestorer` refuses, and a test compares the two. It needs memory for the header,
- * one item, and 11 to 22 bytes per key outside the heap.
+ * Tells whether the stream of a state would load, without building the state. File checksums can't tell
+ * that: after a bug in a command, or with faulty memory, a node writes wrong data with valid checksums.
+ * The verifier refuses what `StateRestorer` refuses, and a test compares the two. It needs memory for the
+ * header, one item, and 11 to 22 bytes per key outside the heap.
  */
 export class StateVerifier {
   private readonly reader = new StateItemReader();
   private readonly hashKey: HashKey;
-  /** Null until the header was read. */
+  /** Fingerprints of the keys and serials read so far, to find duplicates. Null until the header has been
+   *  read. */
   private seen: { readonly keys: Fingerprints; readonly strays: Fingerprints } | null = null;
   /** The highest serial of the items that came out of order. */
   private lastStray = 0;
@@ -77,8 +77,8 @@ export class StateVerifier {
     this.seen ??= this.checkHeader(header!);
     const { keys, strays } = this.seen;
     if (!keys.add(bytes, keyFrom, keyTo)) throw new MalformedState('a key is in it twice');
-    // Only an item out of order can repeat a serial. It is written before the walk reaches that serial,
-    // so later serials need no check.
+    // A serial can only be repeated by an item that was written out of creation order. Such an item comes
+    // before the regular items with higher serials, so serials above the highest such item need no check.
     if (!inOrder) this.lastStray = Math.max(this.lastStray, serial);
     if (serial <= this.lastStray) {
       writeU64(this.serial, 0, serial);
@@ -115,7 +115,8 @@ export class StateVerifier {
     return byteString(bytes, keyFrom, Math.min(keyTo, keyFrom + SHOWN_KEY_BYTES));
   }
 
-  /** Collections are written one after the other, so the first open one is the one being read. */
+  /** Adds the key of the collection being read to an error text. Collections are written one after the
+   *  other, so that is the first unfinished one. */
   private withKey(defect: string): string {
     const [first] = this.open.values();
     return first === undefined ? defect : `${defect}, at the key ${quotedKey(first.key)}`;

@@ -23,10 +23,11 @@ const popping = {
   needsMemory: false,
 } as const;
 
-/** For commands whose arguments are "key [key ...] timeout". */
+/** The shared properties of commands whose arguments are "key [key ...] timeout". */
 const ofFirstKey = { ...popping, keys: { first: 1, last: -2, step: 1 } } as const;
 
-/** For commands whose arguments are "timeout numkeys key [key ...] end [COUNT count]". */
+/** The shared properties of commands whose arguments are "timeout numkeys key [key ...] end [COUNT
+ *  count]". */
 const ofCountedKeys = {
   ...popping,
   keys: { first: 0, last: 0, step: 0, countAt: 2 },

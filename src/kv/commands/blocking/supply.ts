@@ -8,20 +8,20 @@ import { streamOf } from '../streams/arguments.ts';
 
 /** What a blocking command wants of one key. */
 export type Want =
-  /** Elements of a list or a sorted set. */
+  /** A blocking pop wants elements of a list or a sorted set. */
   | { readonly kind: 'elements'; readonly type: ValueType }
-  /** XREAD: entries with a higher ID. */
+  /** XREAD wants stream entries with an ID above `after`. */
   | { readonly kind: 'entries'; readonly after: StreamId }
-  /** XREADGROUP: entries that are new to the group. */
+  /** XREADGROUP wants stream entries that haven't been delivered to the group yet. */
   | { readonly kind: 'deliveries'; readonly group: Uint8Array }
-  /** XREADGROUP … CLAIM, in addition: entries that have been pending for this long. */
+  /** XREADGROUP with CLAIM also wants entries that have been pending for a minimum time. */
   | { readonly kind: 'claims'; readonly group: Uint8Array; readonly minIdleMs: number };
 
-/** What a key has for the commands with one `Want`. */
+/** What a key can currently give to the blocked commands that want the same thing of it. */
 export interface Supply {
-  /** How many elements they can take now. Infinity: every one of them gets a reply. */
+  /** How many elements the blocked commands can take now; Infinity if all of them would get a reply. */
   readonly count: number;
-  /** From this time of the log on, they can claim a pending entry; Infinity: never. */
+  /** The log time from which the blocked commands can claim a pending entry; Infinity if never. */
   readonly claimableAtMs: number;
 }
 
@@ -35,7 +35,8 @@ export class KeySupply {
   private readonly key: Uint8Array;
   /** The key's stream and the ID of its last entry; null until they are needed. */
   private opened: { readonly stream: Stream | null; readonly topId: StreamId } | null = null;
-  /** The last result of `idleSinceMs`, because each consumer may have another `minIdleMs`. */
+  /** Caches the last result of `idleSinceMs`, which is asked again for each consumer with another
+   *  `minIdleMs`. */
   private idle: { readonly group: Uint8Array; readonly sinceMs: number } | null = null;
 
   constructor(state: CommandContext, key: Uint8Array) {

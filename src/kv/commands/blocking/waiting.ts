@@ -37,7 +37,7 @@ function parseTimeout(text: Uint8Array): number | ErrorReply {
 /** Where a command has its timeout: first, or last. */
 type TimeoutPlace = 1 | -1;
 
-/** @param parse parses the command without its timeout */
+/** Creates the parser of a blocking command. @param parse parses the arguments without the timeout */
 export const parseBlocking =
   <C extends object>(parse: Parse<C>, place: TimeoutPlace): Parse<C> =>
   (args, limits) => {

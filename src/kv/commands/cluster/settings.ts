@@ -10,7 +10,7 @@ import { fields } from '../encoding.ts';
 import { wrongArity } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 
-/** The settings of the cluster that clients can change. Texts are those of Redis. */
+/** The cluster settings that clients can change with CONFIG SET. The error texts are those of Redis. */
 
 /** Redis's units of memory: "k" is 1000 bytes, "kb" is 1024, and so on. */
 const UNITS: ReadonlyMap<string, number> = new Map([
@@ -100,7 +100,10 @@ export const configSet = defineCommand({
   },
 });
 
-/** @returns the name and value to store, or an explanation if the value isn't allowed */
+/**
+ * Validates `script-steps-max`, or a Redis setting that DKVS ignores.
+ * @returns the name and value to store, or an explanation if the value isn't allowed
+ */
 function otherSetting(name: string, text: string): ReturnType<typeof settingWithoutEffect> {
   if (name !== SCRIPT_STEPS_SETTING) return settingWithoutEffect(name, text);
   const steps = parseScriptSteps(text);

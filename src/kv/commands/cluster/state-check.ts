@@ -6,13 +6,14 @@ import { stateCheck } from './tick.ts';
 
 /** The hashes that the nodes reported for one state check. */
 export interface CheckResults {
-  /** The index of that check's entry; 0: there was no check yet. */
+  /** The log index of the state check that the hashes belong to; 0 if there has been no check yet. */
   readonly checked: Index;
-  /** The hash of the state after that entry, by the name of the node. */
+  /** Each node's hash of its state after that state check, by the name of the node. */
   readonly hashes: ReadonlyMap<string, number>;
 }
 
-/** The record of the next check. The hashes are text in it, so that `dkvs wal dump` shows them. */
+/** Encodes the entry of the next state check. It stores the hashes as text, so that `dkvs wal dump` shows
+ *  them. */
 export function encodeCheck({ checked, hashes }: CheckResults): Uint8Array {
   const pairs = [...hashes].map(([name, hash]) => ({
     key: bytesOf(name),
@@ -22,7 +23,7 @@ export function encodeCheck({ checked, hashes }: CheckResults): Uint8Array {
   return encodeCommand(command, undefined, stateCheck.featureLevel);
 }
 
-/** @returns null if the record isn't that of a check */
+/** Decodes the hashes in a state check's record. @returns null for any other record */
 export function checkOf(record: Uint8Array): CheckResults | null {
   const at = findOperation(record, ENTRY_HEADER_BYTES);
   if (typeof at === 'string' || record[at] !== stateCheck.opcode) return null;

@@ -29,7 +29,7 @@ const ADD_OPTIONS = ['nx', 'xx', 'ch'];
 const METER = bytesOf('m');
 const reading = { ...geoCommand, access: READ, flags: ['readonly'] } as const;
 
-/** A ZADD whose scores are computed from the coordinates when the command is parsed. */
+/** GEOADD is stored as a ZADD, whose scores are computed from the coordinates during parsing. */
 export const geoadd = defineCommand({
   ...geoCommand,
   name: 'geoadd',

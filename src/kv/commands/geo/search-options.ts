@@ -7,9 +7,9 @@ import { isWord } from '../keywords.ts';
 import { parseScore } from '../sorted-sets/scores.ts';
 import { parsePoint, parseUnit } from './geo-command.ts';
 
-/** The arguments of GEOSEARCH, and of the commands that came before it. */
+/** Parses the arguments of GEOSEARCH and of its predecessors, such as GEORADIUS. */
 
-/** The commands that search. The log has the position of one in this list, and its arguments. */
+/** The GEO search commands. The log stores a search as its index in this list, and its arguments. */
 export const SEARCHES = [
   'geosearch',
   'geosearchstore',
@@ -22,7 +22,7 @@ export type SearchName = (typeof SEARCHES)[number];
 
 export interface Shape {
   readonly isBox: boolean;
-  /** As in `Area`. */
+  /** The distances from the centre of the area to its eastern and northern edge. */
   readonly eastMeters: number;
   readonly northMeters: number;
   /** The length of the unit in which distances are returned or stored. */
@@ -31,9 +31,9 @@ export interface Shape {
 
 /** The options that don't describe the area. */
 interface Output {
-  /** By distance; null: as the places are found. */
+  /** How the results are sorted by distance; null leaves them in the order in which they are found. */
   order: 'asc' | 'desc' | null;
-  /** Infinity: no limit. */
+  /** The most places to return; Infinity means no limit. */
   countMax: number;
   /** ANY: the search ends after `countMax` places, although others may be nearer. */
   takesAny: boolean;
@@ -48,7 +48,7 @@ interface Output {
 
 export interface Search extends Readonly<Output> {
   readonly source: Uint8Array;
-  /** A point, or the member that is there. */
+  /** The centre of the search: a point, or the name of a member whose position is used. */
   readonly centre: Point | Uint8Array;
   readonly shape: Shape;
 }
@@ -201,6 +201,6 @@ class SearchParser {
   }
 }
 
-/** @param args the arguments after the name of the command */
+/** Parses a GEO search. @param args the arguments after the name of the command */
 export const parseSearch = (name: SearchName, args: readonly Uint8Array[]): Search | ErrorReply =>
   new SearchParser(name, args).parse();

@@ -24,10 +24,10 @@ import { parseSearch, SEARCHES, type Search, type SearchName } from './search-op
 
 const noSuchMember = error('ERR could not decode requested zset member');
 
-/** A place that was found. `entry` is valid until the next one is taken. */
+/** A place that a search has found. Its `entry` is valid only until the search yields the next place. */
 interface Place {
   readonly entry: Entry;
-  /** Its rank in the sorted set. */
+  /** The place's rank in the sorted set. */
   readonly rank: number;
   readonly meters: number;
 }
@@ -110,7 +110,7 @@ function placesReply(state: CommandContext, places: Iterable<Place>, search: Sea
   return list.finish();
 }
 
-/** Replaces the destination, or deletes it if there are no places. */
+/** Stores the places in the destination key, or deletes that key if there are none. */
 function storePlaces(
   state: CommandContext,
   destination: Uint8Array,
@@ -125,7 +125,7 @@ function storePlaces(
   return integer(set.count);
 }
 
-/** `command` is a position in SEARCHES. */
+/** The stored fields of a search: the index of its command in SEARCHES, and its arguments. */
 const searchFields = { command: 'u32', args: 'keys' } as const;
 
 function applySearch(
@@ -146,7 +146,10 @@ function applySearch(
   return storePlaces(state, destination, places, search);
 }
 
-/** The name and the parser of a search. @param kind the operation that the log has for it */
+/**
+ * Creates the name and parser of a search command.
+ * @param kind the operation under which the log stores it
+ */
 const searching = <const K extends string, const N extends SearchName>(kind: K, name: N) => ({
   name,
   parse(request: readonly Uint8Array[], limits: CommandLimits) {
@@ -218,7 +221,8 @@ const keysWithStore = (name: SearchName, from: number): KeyPositions => ({
     keys: 1,
     find(request) {
       const parsed = parseSearch(name, request.slice(1));
-      // The word comes before the destination, and the request has one more argument in front.
+      // `storeAt` indexes the destination in the arguments without the command's name. In the whole
+      // request, the same index points at the word STORE.
       return 'kind' in parsed ? -1 : parsed.storeAt;
     },
   },

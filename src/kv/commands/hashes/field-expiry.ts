@@ -70,7 +70,7 @@ const noTime = error('ERR missing expire time');
 const oneCondition = error('ERR Only one of FXX or FNX arguments can be specified');
 const oneExpiry = error('ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified');
 
-/** @param command in lower case */
+/** Parses the expiry time of hash fields. @param command the name for error messages, in lower case */
 function parseFieldTime(
   command: string,
   { expiry, unitMs }: TimeOption,
@@ -323,7 +323,7 @@ export const hgetex = defineCommand({
     const values = valuesOf(state, key, hash, names);
     if (values.kind === 'error' || expiry === 'keep') return values;
     const results: number[] = [];
-    // A field that is named twice may be gone the second time.
+    // The values are read again, because a field that is named twice may be deleted the first time.
     const replies = ReplyList.limitedFromLevel8(state, 'array');
     for (const name of names) {
       const entry = fieldOf(state, hash, name);

@@ -17,14 +17,14 @@ export const WRITE_UNITS = 1;
 export const hashOf = (state: CommandContext, key: Uint8Array): Fields =>
   new Fields(state.blockAge, state.elements(key));
 
-/** The hash, to be changed and then stored. */
+/** Opens the hash of a key for changes, which count only once the hash is stored. */
 export const openHash = (state: CommandContext, key: Uint8Array): Fields =>
   new Fields(state.blockAge, state.openElements(key));
 
 export const store = (state: CommandContext, key: Uint8Array, hash: Fields): void =>
   state.saveCollection(key, ValueType.Hash, hash);
 
-/** From its deadline on, a field doesn't exist. Only HLEN counts it until it is removed, as in Redis. */
+/** Whether a field has expired. As in Redis, only HLEN still counts such a field until it is removed. */
 export const isDue = (state: CommandContext, { deadlineMs }: Entry): boolean =>
   deadlineMs !== NO_DEADLINE && deadlineMs <= state.clockMs;
 

@@ -61,7 +61,7 @@ export function parsePositiveTime(
  *  they add this time, which is surely past. */
 const PRESENT_MS = 1_700_000_000_000n;
 
-/** @returns null for an overflow; 0 for a time that has passed already. */
+/** Converts an expiry time to ms. @returns null if it overflows 64 bits, and 0 if it is negative */
 function toMs(amount: Int64, unitMs: number, isRelative: boolean): number | null {
   const product = Number(amount) * unitMs;
   if (Number.isSafeInteger(product)) return Math.max(0, product);
@@ -96,7 +96,7 @@ export const newDeadline = {
   ms: 'u64',
 } as const;
 
-/** @param before null: there is no deadline */
+/** Whether the conditions NX, XX, GT and LT allow a change of deadline. Null stands for no deadline. */
 export function holds(
   { nx, xx, gt, lt }: Conditions,
   before: number | null,
@@ -120,8 +120,10 @@ export class ExpiryOptions {
     this.word = word;
   }
 
-  /** @returns how many arguments the option at this place takes; 0 if it isn't one of these or
-   *  contradicts an earlier one. */
+  /**
+   * Reads the expiry option at this position.
+   * @returns how many arguments it takes; 0 if it is no expiry option or contradicts an earlier one
+   */
   take(args: readonly Uint8Array[], at: number): number {
     const time = timeOptionOf(args[at]!);
     const option = time ?? (isWord(args[at]!, this.word) ? 'word' : null);

@@ -87,7 +87,7 @@ export const pexpireat = defineAlias(expire, {
   parse: (args, limits) => parseExpire('pexpireat', PXAT, args, limits),
 });
 
-/** Checks the options before the time, as Redis does. */
+/** Parses EXPIRE and its variants. It checks the options before the time, as Redis does. */
 function parseExpire(
   name: string,
   option: TimeOption,
@@ -111,7 +111,8 @@ function parseExpire(
   return keyError(key, limits) ?? { kind: 'expire', ...conditions, ...time, key };
 }
 
-/** Line ends in the option are replaced, because an error has only one line. */
+/** The error for an unknown option. Line breaks in the option are replaced, because an error is one
+ *  line. */
 const unsupportedOption = (option: Uint8Array): ErrorReply =>
   error(`ERR Unsupported option ${oneLine(byteString(option))}`);
 
@@ -184,8 +185,8 @@ const returnsDeadline = {
   group: 'generic',
 } as const;
 
-/** Below feature level 2 no key has a deadline, so TTL can stand in for these commands: it has the same
- *  reply. */
+/** The properties of the deadline queries that need feature level 2. Below that level no key has a
+ *  deadline, so the log stores TTL instead, which then has the same reply. */
 const sinceLevelTwo = {
   ...returnsDeadline,
   featureLevel: 2,
@@ -201,8 +202,8 @@ function reply(state: CommandContext, key: Uint8Array, show: (deadlineMs: number
   return integer(state.keyspace.has(key) ? -1 : -2);
 }
 
-/** The time to live that is left, at least 0: a read may have a later time than the state in which the
- *  key still exists. */
+/** A key's remaining time to live, in ms. It is at least 0, because a read's own time may be past the
+ *  deadline of a key that still exists by the log's clock. */
 const leftAt = (state: CommandContext, deadlineMs: number): number =>
   Math.max(0, deadlineMs - state.timeMs);
 

@@ -10,7 +10,7 @@ import { syntaxError } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { isWord } from '../keywords.ts';
 
-/** How a key is stored, for tools that show it. */
+/** Commands that report how a key is stored, for tools that display it. */
 
 /** Redis's names for small and large values of each type. */
 const ENCODINGS: Readonly<Record<ValueType, readonly [small: string, large: string]>> = {

@@ -48,7 +48,7 @@ const REPLY_TOO_LONG = error(
   `ERR KEYS would return more than ${KEYS_REPLY_BYTES_MAX} bytes: use SCAN`,
 );
 
-/** Names of keys that the user may not read stay hidden. */
+/** Whether the current user may see the name of a key. Keys that the user may not read stay hidden. */
 const maySee = ({ actor }: CommandContext, key: string): boolean =>
   actor === null || actor.rights.mayAccess(key, READ);
 
@@ -98,8 +98,10 @@ export const keys = defineCommand({
 });
 
 const COUNT_MAX = 2 ** 32 - 1;
-/** Stands for a SCAN without TYPE. Older builds, which have only strings, store this word for that case.
- *  So a requested type is stored in capitals, which older builds treat as the same word. */
+/**
+ * The stored type of a SCAN without TYPE. It is "string" because older builds, which have only strings,
+ * store that. A requested type is stored in capitals to tell it apart; older builds ignore the case.
+ */
 const ANY_TYPE = bytesOf('string');
 
 /**
@@ -143,7 +145,7 @@ export const scan = defineCommand({
     const type = wanted === 'string' ? null : wanted.toLowerCase();
     if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
     const glob = new Glob(byteString(command.pattern));
-    // Within a script, a fuller page saves no log entry, and would cost steps.
+    // A script gets no pages larger than COUNT: they would save no log entry, and would cost it steps.
     const isHint = state.featureLevel >= LEVEL_WITH.fullScanPages && !state.runsScript;
     const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
     let cursor = 0;

@@ -30,7 +30,7 @@ import { deadlineAfter, type ExpiryFields, ExpiryOptions, NEVER } from './deadli
 /** The work (kv/work.ts) of writing or deleting one key. */
 const WRITE_UNITS = 2;
 
-/** The defaults of `CommandLimits.commandKeysMax` and `CommandLimits.entryBytesMax`. */
+/** The note that states the default limits on the keys and the size of one command (`CommandLimits`). */
 const AT_ONCE = 'At most 65,536 keys and 12 MiB.';
 
 const severalKeys = {
@@ -198,7 +198,7 @@ function parsePairs(
   return pairs;
 }
 
-/** A key that is named twice gets its last value, as in Redis. */
+/** Sets all keys to their values. A key that is named twice gets its last value, as in Redis. */
 function setAll(state: CommandContext, pairs: readonly Pair[]): Reply {
   state.spend(WRITE_UNITS * pairs.length);
   for (const { key, value } of pairs) {

@@ -49,7 +49,7 @@ interface Options {
   readonly storeAt: number;
 }
 
-/** @param words what follows the key */
+/** Parses the options of SORT. @param words the arguments after the key */
 function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
   const gets: string[] = [];
   let by: string | null = null;
@@ -96,7 +96,7 @@ interface Collection {
   entries(from?: number, to?: number): Iterable<Entry>;
 }
 
-/** @returns null if the key has another type */
+/** Opens the list, set or sorted set of a key. @returns null if the key has another type */
 function collectionOf(state: CommandContext, key: Uint8Array, type: string): Collection | null {
   if (type === 'list') return listOf(state, key);
   if (type === 'set') return setOf(state, key);
@@ -137,7 +137,10 @@ const numberIn = (text: string | null): number | null =>
 const numberInName = (entry: Entry): number | null =>
   digitsIn(entry.bytes, entry.nameFrom, entry.valueFrom) ?? numberIn(entry.name);
 
-/** Sorts elements by what `by` finds for them, and then by their bytes. @returns those at these ranks */
+/**
+ * Sorts elements by the values that the BY pattern finds for them, and then by their own bytes.
+ * @returns the elements in the given range of ranks
+ */
 function sorted(
   state: CommandContext,
   elements: Collection,
@@ -188,13 +191,16 @@ function selected(
   if (by === null || by.includes('*')) return sorted(state, elements, options, { from, to });
   if (type === 'zset' && isDescending)
     return namesOf(sortedSetOf(state, key).reversed(size - to, size - from));
-  // A set has no order of its own that a list or a script could rely on.
+  // A set has no defined order, so it is sorted anyway if the result is stored or goes to a script.
   if (type === 'set' && (storeAt !== -1 || state.runsScript))
     return sorted(state, elements, { ...options, by: null, isAlphabetic: true }, { from, to });
   return namesOf(elements.entries(from, to));
 }
 
-/** @param emit gets each value of the result; null where a pattern has found nothing */
+/**
+ * Runs SORT.
+ * @param emit is called with each value of the result, or null where a pattern found nothing
+ */
 function sort(
   state: CommandContext,
   key: Uint8Array,

@@ -19,7 +19,7 @@ import { openList, store, WRITE_UNITS, writing } from './list-command.ts';
 
 interface PushFields {
   readonly atEnd: boolean;
-  /** Nothing happens if the key doesn't exist. */
+  /** Whether the push does nothing if the key doesn't exist, as in LPUSHX and RPUSHX. */
   readonly mustExist: boolean;
   readonly key: Uint8Array;
   readonly elements: readonly Uint8Array[];

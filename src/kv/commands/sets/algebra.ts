@@ -30,7 +30,7 @@ const algebra = { group: 'set', featureLevel: 7, exits: [], keys: ALL_KEYS } as 
 const reading = { ...algebra, flags: ['readonly'], access: READ } as const;
 const storing = { ...algebra, flags: ['write'], access: [WRITE, READ] } as const;
 
-/** For commands such as `SUNIONSTORE destination key [key ...]`. */
+/** The name, encoding and parser of a command such as `SUNIONSTORE destination key [key ...]`. */
 const storingKeys = <const K extends string>(kind: K) => ({
   name: kind,
   encoding: fields({ destination: 'bytes', keys: 'keys' }),
@@ -41,12 +41,13 @@ const storingKeys = <const K extends string>(kind: K) => ({
 
 type Combine = (state: CommandContext, sets: readonly Members[]) => Members;
 
-/** @returns an error if a key has another type. A missing key counts as an empty set. */
+/** The sets of these keys, or an error if a key has another type. A missing key counts as an empty
+ *  set. */
 function setsOf(
   state: CommandContext,
   keys: readonly Uint8Array[],
 ): readonly Members[] | ErrorReply {
-  // No client can send this, but a faulty leader could.
+  // The parser refuses an empty list of keys, but a faulty leader could have logged one.
   if (keys.length === 0) return syntaxError;
   for (const key of keys) if (state.hasOtherType(key, ValueType.Set)) return wrongType;
   const sets = keys.map((key) => setOf(state, key));
@@ -119,7 +120,8 @@ function subset(
   return Members.ifLarge(age, tree) ?? addAll(() => tree.entries());
 }
 
-/** As in Redis, the result is sorted by number only if all of its members are integers. */
+/** Creates a set of these members. As in Redis, it is sorted by number only if all members are
+ *  integers. */
 function sortedIfIntegers(age: BlockAge, members: () => Iterable<Entry>): Members {
   const integers = new Members(age);
   for (const entry of members()) {
@@ -149,10 +151,11 @@ const union: Combine = ({ blockAge }, sets) => {
   );
 };
 
-/** The members of all sets, each once, as keys `byHash`. */
+/** Merges the sets into one tree without duplicates, ordered by the hashes of the members. */
 function merged(age: BlockAge, sets: readonly Members[]): BlockTree {
   const builder = new TreeBuilder(age);
-  // Before the first member, its key is empty, which no key with a hash is.
+  // `last` is the previous member. It starts empty, so it equals no real member, whose key includes a
+  // hash.
   const last = new Entry();
   merge(
     age.work,

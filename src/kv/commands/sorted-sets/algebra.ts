@@ -53,7 +53,7 @@ const combineFields = {
 
 const ONE = bytesOf('1');
 
-/** @param countAt where the number of keys is */
+/** Validates the number of keys. @param countAt its position among the arguments */
 function countError(args: readonly Uint8Array[], countAt: number): ErrorReply | null {
   const count = parseInt64(byteString(args[countAt]!));
   if (count === null) return notAnInteger;
@@ -62,7 +62,7 @@ function countError(args: readonly Uint8Array[], countAt: number): ErrorReply | 
   return count > args.length - countAt - 1 ? syntaxError : null;
 }
 
-/** @param countAt as for `countError` */
+/** Parses ZUNION, ZINTER, ZDIFF and their variants. @param countAt the position of the number of keys */
 function parseCombine(
   args: readonly Uint8Array[],
   countAt: number,
@@ -111,9 +111,12 @@ function sourceOf(state: CommandContext, { key, value }: Pair): Source {
   return { count: members.count, weight, members, scoreIn: isSorted ? indexedScoreIn : () => 1 };
 }
 
-/** @returns an error if a key is neither a sorted set nor a set. */
+/**
+ * Opens the input sets with their weights.
+ * @returns an error if a key is neither a sorted set nor a set
+ */
 function sourcesOf(state: CommandContext, pairs: readonly Pair[]): readonly Source[] | ErrorReply {
-  // No client can send this, but a faulty leader could.
+  // The parser refuses an empty list of keys, but a faulty leader could have logged one.
   if (pairs.length === 0) return syntaxError;
   const isWrong = pairs.some(
     ({ key }) =>
@@ -138,12 +141,12 @@ function aggregated(aggregate: number, a: number, b: number): number {
 const bySize = (sources: readonly Source[]): readonly Source[] =>
   [...sources].sort((a, b) => a.count - b.count);
 
-/** Gets a member of the result. @returns whether more are wanted */
+/** A callback that receives each member of the result. @returns whether more members are wanted */
 type Found = (member: Entry, score: number) => boolean;
 
 function unite(work: Work, sources: readonly Source[], aggregate: number, found: Found): void {
   const sorted = bySize(sources);
-  // A member is complete when the merge reaches another one.
+  // The merge yields equal members in a row, so a member's score is final once a different member comes.
   const last = new Entry(HASH_BYTES);
   let sum: number | null = null;
   merge(
@@ -180,7 +183,7 @@ function subtract([first, ...others]: readonly Source[], found: Found): void {
       found(member, first!.scoreIn(member));
 }
 
-/** @returns the members of the result, as keys `byScore` */
+/** Computes the union, intersection or difference. @returns its members, as keys in the form `byScore` */
 function combined(state: CommandContext, command: CombineFields): BlockTree | ErrorReply {
   const { operation, aggregate, pairs } = command;
   const sources = sourcesOf(state, pairs);

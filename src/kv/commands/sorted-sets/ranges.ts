@@ -42,7 +42,7 @@ const SCORES_BY_MEMBER = error(
 /** Whether the ends of a range are ranks, scores or members. */
 const [RANK, SCORE, MEMBER] = [0, 1, 2] as const;
 
-/** @returns an error if an end isn't valid. */
+/** Validates both ends of a range. @returns an error if one is invalid, otherwise null */
 function rangeError(kind: number, min: Uint8Array, max: Uint8Array): ErrorReply | null {
   if (kind === SCORE) return isRange('score', min, max) ? null : NOT_SCORES;
   if (kind === MEMBER) return isRange('member', min, max) ? null : NOT_MEMBERS;

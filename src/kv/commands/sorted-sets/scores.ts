@@ -10,12 +10,15 @@ const INFINITE = /inf/i;
 /** Matches the text of a number that isn't 0, however small. */
 const NOT_ZERO = /^[+-]?(?:0x)?[0.]*[1-9a-d]/i;
 
-/** @returns null if the text isn't a number, or one that a double can't hold, as 1e400 or 1e-400 */
+/**
+ * Parses a score.
+ * @returns null if the text isn't a number, or is out of a double's range, like 1e400 or 1e-400
+ */
 export function parseScore(bytes: Uint8Array): number | null {
   return digitsIn(bytes, 0, bytes.length) ?? parseScoreText(byteString(bytes));
 }
 
-/** Up to this many digits, an integer is exact. */
+/** An integer with up to this many digits is always exact as a double. */
 const EXACT_DIGITS = 15;
 
 /** The number in bytes[from, to) if it consists of a few digits, as most scores do; otherwise null. */
@@ -86,7 +89,8 @@ export function ranksByScore(set: SortedSet, min: Uint8Array, max: Uint8Array): 
   return { from, to: Math.max(from, to) };
 }
 
-/** The ranks of the members in a valid range. They are sorted only if all have the same score. */
+/** The ranks of the members in a valid lexicographic range. The result is meaningful only if all members
+ *  have the same score. */
 export function ranksByMember(set: SortedSet, min: Uint8Array, max: Uint8Array): Ranks {
   const from = rankOfLimit(set, parseMemberLimit(min)!, true);
   const to = rankOfLimit(set, parseMemberLimit(max)!, false);

@@ -53,7 +53,8 @@ function addScored(list: ReplyList, entry: Entry): void {
  *  two. */
 type Layout = 'members' | 'flat' | 'pairs' | 'arrays';
 
-/** Whatever the layout, each member counts with its score against the limit on replies. */
+/** Builds a reply that lists members of a sorted set. Each member counts as two items against the limit
+ *  on replies, even if its score is left out. */
 export function membersReply(
   state: CommandContext,
   entries: Iterable<Entry>,
@@ -86,7 +87,10 @@ const GT_AND_LT = error('ERR GT, LT, and/or NX options at the same time are not 
 const INCR_ONE = error('ERR INCR option supports a single increment-element pair');
 const NOT_A_NUMBER = error('ERR resulting score is not a number (NaN)');
 
-/** @param preset the options that the command's name implies, such as INCR for ZINCRBY */
+/**
+ * Creates a parser for ZADD.
+ * @param preset the options implied by the command's name, as INCR by ZINCRBY
+ */
 const parseZadd =
   (preset: number): Parse<{ readonly kind: 'zadd' } & ZaddFields> =>
   (args, limits) => {
@@ -115,7 +119,7 @@ const parseZadd =
 interface ZaddFields {
   readonly options: number;
   readonly key: Uint8Array;
-  /** Scores, as the client has written them, and members. */
+  /** Pairs of a score, as the client has written it, and a member. */
   readonly pairs: readonly Pair[];
 }
 

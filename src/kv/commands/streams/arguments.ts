@@ -26,7 +26,8 @@ const limitWithoutTilde = error(
   'ERR syntax error, LIMIT cannot be used without the special ~ option',
 );
 
-/** At most this many entries are removed at once, unless the client chooses another limit. */
+/** Approximate trimming ("~") removes at most this many entries at once, unless the client gives a
+ *  LIMIT. */
 const TRIM_MAX = 10_000;
 
 export const streamCommand = { group: 'stream', featureLevel: 7, exits: [] } as const;
@@ -34,7 +35,7 @@ export const streamCommand = { group: 'stream', featureLevel: 7, exits: [] } as 
 export const streamOf = (state: CommandContext, key: Uint8Array): Stream =>
   new Stream(state.blockAge, state.elements(key));
 
-/** The stream, to be changed and then stored. */
+/** Opens the stream of a key for changes, which count only once the stream is stored. */
 export const openStream = (state: CommandContext, key: Uint8Array): Stream =>
   new Stream(state.blockAge, state.openElements(key));
 
@@ -137,9 +138,11 @@ export const trimmingFields = {
   ...referenceFields,
 } as const;
 
-/** Parses the options from args[2] on.
- *  @param other takes an option that isn't about trimming. False ends the options.
- *  @returns where they end */
+/**
+ * Parses the trimming options of XADD and XTRIM, from args[2] on.
+ * @param other is called with any other option, and returns false if the options end there
+ * @returns the trimming options, and the position at which the options end
+ */
 export function parseTrimming(
   args: readonly Uint8Array[],
   other: (word: Uint8Array) => boolean,

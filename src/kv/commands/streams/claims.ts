@@ -67,7 +67,8 @@ export const xpending = defineCommand({
   access: READ,
   complexity: 'O(log N + M) for M returned entries of N.',
   opcode: 249,
-  /** The range is start, end and count, perhaps with a consumer; empty: only a summary is wanted. */
+  /** `range` holds the start, end and count, and optionally a consumer. If it is empty, XPENDING returns
+   *  only a summary. */
   encoding: fields({ idleMinMs: 'u64', key: 'bytes', group: 'bytes', range: 'keys' }),
   parse(args, limits) {
     const [key, group] = [args[1]!, args[2]!];

@@ -25,7 +25,7 @@ import {
   streamCommand,
 } from './arguments.ts';
 
-/** XDELEX and XACKDEL, which look at the groups before they delete an entry. */
+/** XDELEX and XACKDEL, which take consumer groups into account when they delete stream entries. */
 
 const GROUP_UNITS = 2;
 
@@ -69,7 +69,7 @@ function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
 /** Deletes an entry if the options allow it. */
 function deleteIf(stream: Stream, id: StreamId, options: References): Reply {
   if (options.removesPending) acknowledgeInAll(stream, id);
-  // As in Redis, this is the reply even if the entry doesn't exist.
+  // As in Redis, the reply says that a group still needs the entry even if the entry doesn't exist.
   if (options.onlyAcknowledged && isNeeded(stream, id)) return STILL_NEEDED;
   return stream.delete(id) ? DELETED : MISSING;
 }

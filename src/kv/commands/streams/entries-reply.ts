@@ -22,7 +22,8 @@ export function entriesReply(state: CommandContext, entries: Iterable<Entry>): R
       field.read(bytes, at);
       textBytes += field.to - field.keyFrom;
     }
-    // The entry, its ID and its list of fields are items too.
+    // Besides its fields and values, an entry counts as three items: itself, its ID and its list of
+    // fields.
     const writer = list.addPacked((3 + texts) * ITEM_BYTES + textBytes);
     writeHead(writer, 'array', 2);
     writeText(writer, id);

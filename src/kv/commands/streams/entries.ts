@@ -98,7 +98,7 @@ function nextId({ lastId }: Stream, text: Uint8Array, nowMs: number): StreamId |
   return isFull || id <= lastId ? lowId : id;
 }
 
-/** Removes the first entries. @returns how many */
+/** Removes the oldest entries, as the trimming options demand. @returns how many were removed */
 function trim(state: CommandContext, stream: Stream, trimming: Trimming): number {
   const { lengthMax, idMin, countMax, removesPending, onlyAcknowledged } = trimming;
   let count = lengthMax < 0 ? 0 : Math.max(0, stream.length - safe(lengthMax));
@@ -124,8 +124,11 @@ function trim(state: CommandContext, stream: Stream, trimming: Trimming): number
   return count;
 }
 
-/** Removes entries that no group needs. @returns how many
- *  @param countMax this many at most, the first ones in the range */
+/**
+ * Removes entries that no group still needs, oldest first.
+ * @param countMax the most entries to remove
+ * @returns how many were removed
+ */
 function trimAcknowledged(
   state: CommandContext,
   stream: Stream,

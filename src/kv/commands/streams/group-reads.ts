@@ -91,7 +91,7 @@ export const xreadgroupClaim = defineOperation({
   apply: (state, command) => readGroup(state, command, command.minIdleMs),
 });
 
-/** @param minIdleMs of CLAIM; null without that option */
+/** Runs XREADGROUP. @param minIdleMs the operand of CLAIM; null without that option */
 function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number | null): Reply {
   const { streams, group: name, countMax } = command;
   for (const { key, value: id } of streams) {
@@ -108,7 +108,8 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     const group = stream.group(name)!;
     const consumer = findConsumer(state, key, group, command.consumer);
     const isNew = isSign(value, '>');
-    // As in Redis, a stream with an ID turns CLAIM off for itself and for all later streams.
+    // As in Redis, reading a stream from an ID instead of ">" turns CLAIM off for it and all later
+    // streams.
     if (!isNew) claimsAfterMs = null;
     const reader = { state, stream, group, consumer };
     const entries = isNew
@@ -192,7 +193,8 @@ function claimIdle(
     if (entry !== undefined)
       replies.add(claimReply(entry, now - pending.deliveredMs, pending.deliveries));
   }
-  // A delivery moves an entry towards the end of that order, so going backwards meets each one once.
+  // Delivering an entry moves it to the end of the order by idle time, so the loop goes backwards to meet
+  // each entry once.
   while (passed > 0) {
     state.spend(DELIVER_UNITS);
     const pending = group.longestIdle(--passed)!;

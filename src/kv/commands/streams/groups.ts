@@ -24,7 +24,7 @@ import {
 } from './arguments.ts';
 import { createConsumer, storeGroup } from './consumers.ts';
 
-/** XGROUP and XACK. */
+/** The commands XGROUP and XACK, which manage consumer groups and acknowledge their entries. */
 
 const ACK_UNITS = 3;
 /** The cost of each pending entry that is removed with its group or consumer. */

@@ -47,8 +47,10 @@ const unbalanced = (name: string, signs: string): ErrorReply =>
 const OPTIONS = { block: 1, claim: 1, count: 1, group: 2, noack: 0 } as const;
 type Option = keyof typeof OPTIONS;
 
-/** The options before STREAMS with the places of their first operands, and the place of STREAMS. Null:
- *  one of them is unknown or incomplete. */
+/**
+ * Finds the position of STREAMS, and of the first operand of each option before it.
+ * @returns null if an option is unknown or incomplete
+ */
 function optionsOf(
   args: readonly Uint8Array[],
   level: FeatureLevel = FEATURE_LEVEL,

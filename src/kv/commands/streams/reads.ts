@@ -17,7 +17,10 @@ import { parseRead, reading, streamKeys } from './read-options.ts';
 
 /** XREAD returns the entries after an ID, and can wait for new ones. */
 
-/** XREAD returns the entries after this ID. @returns null if the text isn't an ID */
+/**
+ * Parses the ID after which XREAD starts, which may be "$" or "+".
+ * @returns null if the text isn't an ID
+ */
 function placeOf({ topId }: Stream, text: Uint8Array): StreamId | null {
   if (isSign(text, '$')) return ID_MAX; // nothing comes after the last entry
   // For "+", the ID just before the last entry, so that this entry is returned.

@@ -44,7 +44,7 @@ function parseType(text: Uint8Array): Pick<Step, 'isSigned' | 'width'> | ErrorRe
   return isValid && width >= 1 && width <= (isSigned ? 64 : 63) ? { isSigned, width } : badType;
 }
 
-/** @param bytesMax the longest value that the client's node allows */
+/** Parses the operations of BITFIELD. @param bytesMax the longest value that the client's node allows */
 function parseSteps(words: readonly Uint8Array[], bytesMax: number): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = 'wrap';

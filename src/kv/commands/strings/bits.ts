@@ -42,7 +42,7 @@ export function parseBitOffset(
 const isPlace = (offset: Int64, bytesMax: number): offset is number =>
   typeof offset === 'number' && offset >= 0 && offset < 8 * bytesMax;
 
-/** The value of a key, to be changed. It has room for this many bits. */
+/** Returns a copy of a key's string for editing, padded with zeros to at least this many bits. */
 export const openBits = (state: CommandContext, key: Uint8Array, bits: number): Uint8Array =>
   openString(state, key, Math.ceil(bits / 8));
 
@@ -129,9 +129,9 @@ interface Part {
 const WHOLE: Part = { start: 0, end: -1, isInBits: false };
 
 /**
- * Parses a range.
+ * Parses the range of BITCOUNT or BITPOS.
  * @param args `[start [end [BYTE | BIT]]]`
- * @param endIsLast if both the end and the unit are wrong, the error is about the unit
+ * @param endIsLast whether the end is checked after the unit, which decides the error if both are wrong
  */
 function parsePart(args: readonly Uint8Array[], endIsLast = false): Part | ErrorReply {
   const [startText, endText, unit] = args;
@@ -158,7 +158,7 @@ interface StoredPart {
   readonly isInBits: boolean;
 }
 
-/** The first bit of a part, and the one after the last. */
+/** Converts a range of a value to bit positions: its first bit, and the bit after its last one. */
 function bitsOf(
   bytes: Uint8Array,
   { start, end, isInBits }: StoredPart,
@@ -254,15 +254,18 @@ export const bitpos = defineCommand({
   },
 });
 
-/** Combines the first value with all others, byte by byte. */
+/** A BITOP operator, which combines the first value with all others, byte by byte. */
 interface Operator {
   readonly word: string;
   readonly keysMin: number;
-  /** @param first a byte of the first value
-   *  @param any what any of the others has
-   *  @param every what all of them have
-   *  @param odd what an odd number of them has
-   *  @param two what at least two of them have */
+  /**
+   * Computes one byte of the result from the bytes at the same position in all values.
+   * @param first the byte of the first value
+   * @param any the bits that are set in any of the other values
+   * @param every the bits that are set in all of the other values
+   * @param odd the bits that are set in an odd number of the other values
+   * @param two the bits that are set in at least two of the other values
+   */
   readonly byte: (first: number, any: number, every: number, odd: number, two: number) => number;
 }
 

@@ -13,7 +13,7 @@ import { xxh3Hex } from './xxh3.ts';
 export const comparisonOf = (word: Uint8Array): Comparison | undefined =>
   COMPARISONS.find((name) => isWord(word, name));
 
-/** Checks what a value is to be compared with. A digest is converted to lower case. */
+/** Validates the operand of a condition such as IFEQ or IFDEQ. A digest is converted to lower case. */
 export function parseComparand(
   comparison: Comparison | 'ifrev',
   operand: Uint8Array,
@@ -41,7 +41,7 @@ export function compares(comparison: Comparison, comparand: Uint8Array, value: s
   }
 }
 
-/** @returns null unless it is a safe integer from 0 on. */
+/** Parses the operand of IFREV. @returns null unless it is a non-negative safe integer */
 export function parseRevision(operand: Uint8Array): number | null {
   const text = byteString(operand);
   const value = /^(0|[1-9]\d{0,15})$/.test(text) ? Number(text) : Number.NaN;

@@ -11,7 +11,8 @@ import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 
-/** The limit on the product of the two lengths. Two values of 4096 bytes take about 130 ms. */
+/** The limit on the product of the lengths of the two values of LCS. Two values of 4096 bytes take about
+ *  130 ms. */
 const CELLS_MAX = 2 ** 24;
 /** How many cells of the table cost one unit of work (kv/work.ts). */
 const CELLS_PER_UNIT = 128;
@@ -22,7 +23,7 @@ const tooMuch = error(
   `ERR these values are too long for LCS: the product of their lengths may be ${CELLS_MAX}`,
 );
 
-/** A part that both values have, by its places in each. */
+/** A substring that both values contain, given by its position in each. */
 interface Match {
   first: number;
   second: number;

@@ -87,8 +87,11 @@ export class PlainSet {
   /** The value starts where the key ends, and goes on to the end of the bytes. */
   keyTo = 0;
 
-  /** @param at the place of the operation code
-   *  @returns false for everything else, and for a malformed SET. */
+  /**
+   * Locates the key and value of an encoded SET without options.
+   * @param at the offset of the operation code
+   * @returns false for any other command, and for a malformed SET
+   */
   read(bytes: Uint8Array, at: number): boolean {
     if (bytes[at] !== SET_OPCODE || bytes.length - at <= HEADER_BYTES) return false;
     if (bytes[at + 1] !== 0 || bytes[at + 2] !== 0) return false;
@@ -98,7 +101,8 @@ export class PlainSet {
   }
 }
 
-/** With GET, the reply is the old value, and `dkvs` evaluates the condition again. */
+/** The exit code for a SET whose condition fails. With GET, the reply is the old value instead, so `dkvs`
+ *  evaluates the condition on that value. */
 const SET_EXIT: ExitRule = {
   code: 4,
   reply: null,
@@ -255,7 +259,7 @@ export const getset = defineAlias(set, {
   },
 });
 
-/** One place creates these objects, so that they all have the same shape. */
+/** Creates a parsed SET. All of them are created here, so that V8 gives them the same hidden class. */
 function commandOf(
   key: Uint8Array,
   value: Uint8Array,
@@ -269,7 +273,7 @@ function commandOf(
 const comparing = (condition: SetCondition): condition is Comparison | 'ifrev' =>
   CONDITIONS.indexOf(condition) >= FIRST_COMPARISON;
 
-/** As in Redis 8.4, IFEQ never creates a key, and IFNE does. */
+/** Whether the condition of a SET holds. As in Redis 8.4, IFEQ never creates a key, but IFNE does. */
 function holds(
   { condition, comparand }: SetFields,
   before: string | undefined,
@@ -303,8 +307,8 @@ interface SetOptions {
 }
 
 /**
- * The options, in any order: at most one condition and one expiry. As in Redis, NX, XX and an expiry
- * may be repeated.
+ * Parses the options of SET, in any order: at most one condition and one expiry. As in Redis, NX, XX and
+ * an expiry may be repeated.
  * @returns null for a syntax error
  */
 function parseOptions(args: readonly Uint8Array[]): SetOptions | null {

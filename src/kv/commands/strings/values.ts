@@ -18,8 +18,8 @@ import { xxh3Hex } from './xxh3.ts';
 /** Commands that read or change the value of one key. */
 
 /*
- * The fields `valueBytesMax` hold the limit of the node that accepted the command: limits may differ
- * between nodes, but each must come to the same result.
+ * The error for a string that would grow too long. The limit is stored in the command (`valueBytesMax`),
+ * because nodes may be configured with different limits but must all come to the same result.
  */
 export const TOO_LONG = error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
 const LIMITED = "Limited to --value-bytes-max, with Redis's error.";

@@ -60,7 +60,7 @@ function multiplyFold(a: bigint, b: bigint): bigint {
   return (product & MASK) ^ (product >> 64n);
 }
 
-/** XXH64's last step. */
+/** The final mixing step of XXH64, which XXH3 reuses. */
 function avalanche64(hash: bigint): bigint {
   let h = ((hash ^ (hash >> 33n)) * PRIME64_2) & MASK;
   h = ((h ^ (h >> 29n)) * PRIME64_3) & MASK;
@@ -132,7 +132,7 @@ function hashMiddle(bytes: Uint8Array): bigint {
   return avalanche(sum + mix16(bytes, length - 16, 136 - 17));
 }
 
-/** Eight numbers of 64 bits as halves: low, high, low, high … */
+/** Eight 64-bit accumulators, each stored as its low 32 bits followed by its high 32 bits. */
 type Lanes = Int32Array;
 
 function hashLong(bytes: Uint8Array): bigint {
@@ -181,7 +181,8 @@ function lane(lanes: Lanes, i: number): bigint {
   return BigInt(lanes[2 * i]! >>> 0) | (BigInt(lanes[2 * i + 1]! >>> 0) << 32n);
 }
 
-/** Adds one stripe: to each lane the product of its halves, and its bytes to its neighbour. */
+/** Mixes one 64-byte stripe into the accumulators. Each gets the product of the halves of its keyed input
+ *  word, and its neighbour gets the word itself. */
 function accumulate(lanes: Lanes, bytes: Uint8Array, at: number, secretAt: number): void {
   for (let i = 0; i < 8; i++) {
     const low = readU32(bytes, at + 8 * i);
@@ -205,7 +206,7 @@ function scramble(lanes: Lanes): void {
   }
 }
 
-/** @param low, high unsigned 32 bits each */
+/** Adds a 64-bit number, given as two unsigned 32-bit halves, to accumulator `i`. */
 function add64(lanes: Lanes, i: number, low: number, high: number): void {
   const sum = (lanes[2 * i]! >>> 0) + low;
   lanes[2 * i] = sum;
