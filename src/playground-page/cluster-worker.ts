@@ -5,7 +5,7 @@ interface ScriptUrlPolicy {
   createScriptURL(name: string): string;
 }
 
-/** Not yet in TypeScript's library. */
+/** The browser's Trusted Types API, which TypeScript's library doesn't declare yet. */
 declare const trustedTypes:
   | { createPolicy(name: string, rules: ScriptUrlPolicy): ScriptUrlPolicy }
   | undefined;
@@ -20,7 +20,7 @@ const trusted =
 
 /** The state of the playground at one time, as the worker sends it. */
 export interface Frame extends PlaybackState {
-  /** How many of the page's requests the worker had carried out by then. */
+  /** How many of the page's requests the worker had carried out when it sent this frame. */
   readonly answered: number;
 }
 

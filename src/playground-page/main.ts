@@ -14,7 +14,8 @@ import { showLinks, showMessages, showRules } from './views/side-panels.ts';
 import { StoryPanel } from './views/story-panel.ts';
 import { showVerdicts } from './views/verdicts.ts';
 
-/** Browsers limit how often a page may change its address. */
+/** The shortest time between two updates of the URL, because browsers limit how often a page may change
+ *  it. */
 const ADDRESS_MS = 500;
 const COPIED_MS = 1500;
 
@@ -35,13 +36,13 @@ const storyPanel = new StoryPanel({
 });
 const scenes = byId<HTMLSelectElement>('scene');
 const moment = byId<HTMLInputElement>('moment');
-/** It can be chosen only by a link. */
+/** The entry for a run of `dkvs sim` in the list of scenes. Only a link can open such a run. */
 const simRun = element('option', '', 'A run of dkvs sim');
 
 let latest: PlaybackState | null = null;
 let isFirst = true;
 let addressedMs = 0;
-/** The fragment that this page has written itself. */
+/** The last URL fragment that this page has written itself. */
 let written = '';
 
 function show(playback: PlaybackState): void {
@@ -126,7 +127,7 @@ function openScene(scene: SceneName, without: RuleName | null): void {
   history.pushState(null, '', `#${story}`);
   written = '';
   openAddress();
-  // The button may be far below the scene.
+  // The page scrolls to the top, because the button that was clicked may be far below the scene.
   scrollTo({ top: 0, behavior: stillness.matches ? 'instant' : 'smooth' });
 }
 

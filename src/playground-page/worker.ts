@@ -5,7 +5,7 @@ import type { Frame } from './cluster-worker.ts';
 /** The interval between frames, which gives about sixty per second. */
 const FRAME_MS = 16;
 
-// The cluster runs in this worker thread, because it would make the page stutter.
+// The cluster runs in this worker thread, because on the main thread it would make the page stutter.
 
 let session: Session | null = null;
 let lastMs = performance.now();

@@ -18,7 +18,7 @@ export const DELAY_MS = 300;
 /** The delay to a distant node: about that across a continent. */
 export const FAR_MS = 60;
 
-/** The scene's own client, which changes the members. */
+/** The name of the client that changes the members of the cluster. */
 const OPERATOR = 'operator';
 
 /**
@@ -26,19 +26,19 @@ const OPERATOR = 'operator';
  * returns whether the action was possible.
  */
 const ACTIONS = {
-  /** kill -9: the page cache survives, so nothing that was written is lost. */
+  /** Kills a node, like kill -9. The page cache survives, so nothing that was written is lost. */
   kill: on((_, server) => {
     if (!server.isUp) return false;
     server.kill();
     return true;
   }),
-  /** The power fails. Everything that no sync covers is lost. */
+  /** Cuts a node's power. Everything that wasn't synced is lost. */
   power: on((_, server) => {
     if (!server.isUp) return false;
     cutPower(server, new NothingSurvives(0));
     return true;
   }),
-  /** The power fails during the next write, and half of its sectors are on the disk. */
+  /** Cuts a node's power during its next write, so that only half of the sectors reach the disk. */
   tear: on(({ world }, server) => {
     if (!server.isUp) return false;
     tearNextWrite(world, server, server.run);
@@ -76,7 +76,7 @@ const ACTIONS = {
     ofBoth(target, a, b, (from, to) => target.world.network.cut(from, to)),
   join: (target: ActionTarget, a: string, b: string) =>
     ofBoth(target, a, b, (from, to) => target.world.network.heal(from, to)),
-  /** The disk has no space left. */
+  /** Fills a node's disk, so that it has no space left. */
   fill: on((_, { disk }) => {
     disk.capacityBytes = disk.usedBytes;
     return true;
@@ -91,7 +91,7 @@ const ACTIONS = {
     return true;
   }),
   near: on(({ recording }, { host }) => recording.distances.delete(host)),
-  /** The disk takes ten times as long for everything. */
+  /** Makes a node's disk ten times slower. */
   slow: on((_, server) => {
     const { maxMs, minMs } = server.usualDiskDelay;
     server.diskDelay = { ...server.usualDiskDelay, minMs: 10 * minMs, maxMs: 10 * maxMs };
@@ -113,7 +113,7 @@ const ACTIONS = {
       if (outcome.kind !== 'reply' || outcome.value.kind !== 'array') return;
       const [id, configuration] = outcome.value.items;
       if (id?.kind !== 'integer' || configuration?.kind !== 'bulk') return;
-      // The visitor may have asked twice before the first reply.
+      // The member may exist already, if the visitor has asked twice before the first reply.
       if (serverNamed(world, name) !== null) return;
       world.fleet.join(idOf(id.value), configuration.bytes);
       world.servers[Number(id.value) - 1]!.startLater(1);
@@ -165,10 +165,14 @@ export type Action = readonly [name: ActionName, ...words: string[]];
 export const ACTION_NAMES = Object.keys(ACTIONS) as readonly ActionName[];
 export const isActionName = (name: string): name is ActionName => Object.hasOwn(ACTIONS, name);
 
-/** The actions that send a command. The clients of a run of `dkvs sim` rely on being the only ones. */
+/** The actions that send a command. They aren't allowed in a run of `dkvs sim`, whose clients rely on
+ *  being the only ones. */
 const COMMANDS: ReadonlySet<ActionName> = new Set(['ask', 'add', 'remove']);
 
-/** @returns false if it wasn't possible, for example because the node is down already */
+/**
+ * Performs an action.
+ * @returns false if it wasn't possible, for example because the node is down already
+ */
 export function perform(target: ActionTarget, [name, ...words]: Action): boolean {
   const act: (target: ActionTarget, ...words: string[]) => boolean = ACTIONS[name];
   if (target.isSimRun && COMMANDS.has(name)) return false;

@@ -105,14 +105,16 @@ export class Callers {
   }
 }
 
-/** The client library would encode a byte string as UTF-8 once more. The name has to be a string. */
+/** Converts a word with non-ASCII bytes to a byte array, which the client library doesn't encode as UTF-8
+ *  again. The command's name has to stay a string. */
 const argumentOf = (word: string, at: number): string | Uint8Array =>
   at > 0 && /[\x80-\xff]/.test(word) ? bytesOf(word) : word;
 
 const UNBALANCED: Outcome = { kind: 'refused', text: 'ERR a quote is not closed' };
 const UNFOLLOWED: Outcome = { kind: 'unknown', reason: "the checkers can't follow this command" };
 
-/** A script can return any error, so the text of a command's own error doesn't mean "not applied". */
+/** Converts an outcome for the invariant checkers. A command's own error never counts as "not applied",
+ *  because a script can return any error text. */
 const judged = (outcome: Outcome): Outcome =>
   outcome.kind === 'refused' && outcome.isResult === true ? outcome : judgedOutcome(outcome);
 

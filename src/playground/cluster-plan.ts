@@ -29,10 +29,8 @@ export const usualCluster: ClusterSettings = {
 
 const KIB = 1024;
 
-/**
- * Files are small, because each simulated cluster keeps all of them in memory. The log stays in memory,
- * too.
- */
+/** The limits of a scene's nodes. Files are small, because each simulated cluster keeps them in memory.
+ *  Nodes also keep their whole log in memory. */
 const limits: Limits = {
   ...defaultLimits,
   batchBytesMax: 16 * KIB,

@@ -2,7 +2,7 @@ import { Observer, type SimNode, Violation } from '../sim/observer.ts';
 
 /** A violation that an invariant checker has found. */
 export interface Verdict {
-  /** The number in SPEC.md, such as "S7"; for a crash, the error's name. */
+  /** The broken invariant's number in SPEC.md, such as "S7"; for a crash, the error's name. */
   readonly invariant: string;
   /** The checker's own description of the violation. */
   readonly text: string;
@@ -11,11 +11,11 @@ export interface Verdict {
   readonly hash: string;
   /** The node at which the violation was seen; null if it concerns no single node. */
   readonly node: string | null;
-  /** The index of the log entry that it concerns; null if there is none. */
+  /** The index of the log entry that the violation concerns; null if there is none. */
   readonly entry: number | null;
 }
 
-/** Further violations are mostly consequences of the first ones. */
+/** How many violations are kept. Further ones are mostly consequences of the first. */
 const VERDICTS_MAX = 8;
 
 type Event = Exclude<keyof Observer, 'constructor'>;
@@ -29,9 +29,8 @@ const events = Object.getOwnPropertyNames(Observer.prototype).filter(
  */
 export class InvariantMonitor {
   readonly verdicts: Verdict[] = [];
-  /**
-   * The error with which a checker itself has failed; null if none has. It isn't the cluster's fault.
-   */
+  /** The error with which a checker itself has failed, which isn't the cluster's fault; null if none
+   *  has. */
   checkerError: string | null = null;
   readonly members: readonly Observer[];
   private readonly moment: () => Pick<Verdict, 'atMs' | 'hash'>;

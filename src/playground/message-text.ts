@@ -8,7 +8,7 @@ export type MessageFields = Readonly<Record<string, string | number | boolean>>;
 /** Up to this many entries of a message are listed. */
 const LISTED_MAX = 4;
 
-/** @param sender the name of the node that sends the message */
+/** Lists the fields of a message for display. @param sender the name of the node that sends it */
 export function fieldsOf(message: Message, sender: string): MessageFields {
   const { term } = message;
   switch (message.kind) {

@@ -1,8 +1,8 @@
 import type { Stage } from './stage.ts';
 import type { Speed } from './worker-messages.ts';
 
-/** The ratio of simulated to real time while a message is in flight or a disk is writing, and
- *  otherwise. */
+/** The ratios of simulated to real time: slow while a message is in flight or a disk is writing, and
+ *  quick otherwise. */
 const SLOW = 1 / 25;
 const QUICK = 1 / 4;
 /** A message that takes longer than this is stuck, and no longer slows time down. */
@@ -34,7 +34,8 @@ export class Pace {
   }
 
   /**
-   * @param haste see `Scene.haste`
+   * Computes the next step of time.
+   * @param haste how many times faster than usual the scene plays
    * @returns how much simulated time passes in `elapsedMs`
    */
   next({ atMs, recording }: Stage, elapsedMs: number, haste: number): number {

@@ -20,7 +20,7 @@ const STEP_MAX_MS = 2000;
 
 interface Checkpoint {
   readonly stage: Stage;
-  /** How many of the actions were performed on this stage. */
+  /** How many of the story's actions were performed in the checkpoint's simulation. */
   readonly done: number;
 }
 
@@ -40,7 +40,7 @@ export class Player {
   /** The latest time that the visitor has seen in this story. */
   latestMs = 0;
   private checkpoints: Checkpoint[] = [];
-  /** The checkpoint that is being prepared. */
+  /** The checkpoint that is being prepared; null if none is. */
   private preparing: Checkpoint | null = null;
 
   constructor({ atMs, begins, actions }: Pick<Story, 'atMs' | 'begins' | 'actions'>) {
@@ -137,9 +137,8 @@ export class Player {
     return true;
   }
 
-  /**
-   * Once there are enough checkpoints, the oldest one is advanced. That is much faster than a new run.
-   */
+  /** Begins the next checkpoint. Once there are enough, the oldest one is advanced instead, which is much
+   *  faster than a new run. */
   private startCheckpoint(goalMs: number): Checkpoint {
     const [oldest] = this.checkpoints;
     if (oldest === undefined || this.checkpoints.length < KEPT_MAX || oldest.stage.atMs > goalMs) {
@@ -164,7 +163,7 @@ export class Player {
     this.latestMs = Math.max(this.latestMs, this.atMs);
   }
 
-  /** Plays the scene on another stage, to learn the times of its captions in advance. */
+  /** Plays the scene in a second simulation, to learn the times of its captions in advance. */
   private scout(): readonly number[] {
     if (typeof this.begins !== 'string') return [];
     const stage = this.newStage();

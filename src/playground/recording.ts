@@ -25,10 +25,10 @@ export interface RecordedMessage {
   readonly kind: Message['kind'];
   readonly text: string;
   readonly fields: MessageFields;
-  /** False for a heartbeat or its answer. */
+  /** Whether the message is more than a heartbeat or the answer to one. */
   readonly isNews: boolean;
   readonly sentAtMs: number;
-  /** Null while the message is in flight. */
+  /** When the message arrived or was lost; null while it is in flight. */
   endedAtMs: number | null;
   end: 'arrived' | 'lost' | 'held up' | null;
   /** What the visitor or the scene has decided for the message. */
@@ -46,14 +46,14 @@ export interface RecordedCall {
   outcome: Outcome['kind'] | null;
 }
 
-/** From this moment on, a node is in this state. */
+/** A change of a node's state, with the time at which it happened. */
 export interface RecordedState {
   readonly atMs: number;
   readonly node: number;
   readonly state: Role | 'down';
 }
 
-/** A period in the life of a node. */
+/** A period in which something was true of a node, such as that it was frozen. */
 export interface RecordedPeriod {
   readonly node: number;
   readonly fromMs: number;
@@ -77,20 +77,21 @@ export class Recording extends Observer implements MessageFilter {
   /** When the disk of each node was writing, and when the node was frozen. */
   readonly syncs = new Periods(() => this.nowMs);
   readonly pauses = new Periods(() => this.nowMs);
-  /** What each entry does, by `placeInLogs`. A node keeps only the newest ones in memory. */
+  /** A short description of each log entry, by index and term. It is kept here, because a node keeps only
+   *  its newest entries in memory. */
   readonly texts = new Map<string, string>();
   /** What a scene has decided for the next message, by its kind, sender and receiver. */
   readonly planned = new Map<string, Delivery>();
-  /** By node: how much of a torn write it removed from its log when it last started. */
+  /** For each node, how many bytes of a torn write it removed from its log when it last started. */
   readonly tornBytes = new Map<number, number>();
-  /** By term: the nodes that have become its leader. With all rules on, that is at most one. */
+  /** For each term, the nodes that have become its leader. With all rules on, that is at most one. */
   readonly winners = new Map<number, readonly string[]>();
-  /** By host: how far it is from all others, in ms. */
+  /** For each host, the extra delay of its messages to and from all others, in ms. */
   readonly distances = new Map<string, number>();
   /** The messages that the visitor has delayed, and that are not delivered yet. */
   private late: RecordedMessage[] = [];
   private readonly inFlight = new Map<string, RecordedMessage[]>();
-  /** By sender and receiver: the last entry that the sender has acknowledged. */
+  /** For each sender and receiver, the last entry that the sender has acknowledged. */
   private readonly acknowledged = new Map<string, number>();
   private readonly recordsWorkload: boolean;
   private readonly operations = new Map<SimOperation, RecordedCall>();

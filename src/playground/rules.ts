@@ -2,7 +2,7 @@
 export interface Rule {
   /** The rule, as a sentence. */
   readonly text: string;
-  /** The bug of `test/mutants` that is planted in that build. */
+  /** The patch in `test/mutants` that removes the rule from the build. */
   readonly patch: string;
 }
 

@@ -7,7 +7,8 @@ import { storyOf, storyText } from './story.ts';
 import { viewOf } from './view.ts';
 import type { PlaybackState, Progress, Request } from './worker-messages.ts';
 
-/** The limit on one tick, so that a tab that was in the background doesn't jump ahead. */
+/** The most real time that one tick counts, so that a tab that was in the background doesn't jump
+ *  ahead. */
 const ELAPSED_MAX_MS = 250;
 
 /** The playground of one visitor, as it runs in the worker. It carries out the page's requests. */
@@ -16,7 +17,8 @@ export class Session {
   private readonly scene: SceneName | null;
   private readonly without: ReturnType<typeof storyOf>['without'];
   private readonly pace = new Pace();
-  /** `resting`: time has stopped at the result of the scene, and goes on when the visitor acts. */
+  /** The state of playback. `resting` means that time has stopped at the scene's result until the visitor
+   *  acts. */
   private state: 'playing' | 'paused' | 'resting';
 
   constructor(link = '', isStill = false) {
@@ -68,7 +70,7 @@ export class Session {
     if (byMs === 0) return true;
     player.advance(Math.min(momentAfter(player.atMs + byMs), stopMs ?? Number.POSITIVE_INFINITY));
     this.arrived();
-    // Outside a scene, no caption tells of the first violation, so playback stops there.
+    // Playback stops at the first violation, because outside a scene no caption would point it out.
     const isFirstVerdict = !hadVerdict && stage.monitor.verdicts.length > 0;
     if (stage.isOver || (isFirstVerdict && scene === null)) this.state = 'paused';
     return true;

@@ -13,7 +13,7 @@ import type { SimServer } from '../sim/server.ts';
  */
 export class StabilityJudge extends Observer {
   private world: SimWorldView | null = null;
-  /** By node: the term that it leads, and since when. */
+  /** For each node, the term that it leads, and since when. */
   private readonly led = new Map<number, { readonly term: number; readonly sinceMs: number }>();
 
   /** By candidate and term: the nodes that have granted it their pre-votes. */
@@ -57,8 +57,8 @@ export class StabilityJudge extends Observer {
     const followers = nodes.filter((other) => {
       const { clock, raftState } = other as SimServer;
       const isFollower = raftState?.leaderId === node.id && raftState.currentTerm === term;
-      // The follower has heard from its leader so recently that it would refuse to vote for another
-      // node.
+      // A follower counts only if it has heard from its leader so recently that it would refuse other
+      // votes.
       return isFollower && raftState.isLoyal(clock!.now());
     });
     const isMajority = 2 * (followers.length + 1) > membership.voters.length;

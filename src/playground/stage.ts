@@ -22,7 +22,8 @@ export interface Caption {
   readonly text: string;
 }
 
-/** Decides what happens by itself: a scene, or the faults and clients of a run of `dkvs sim`. */
+/** A script drives the cluster without the visitor: it is a scene, or the faults and clients of `dkvs
+ *  sim`. */
 export type Script = (stage: Stage) => Generator<WaitCondition, void, void>;
 
 /**
@@ -40,9 +41,10 @@ export class Stage implements ActionTarget {
   private readonly log = new TraceLog(null);
   private readonly script: Generator<WaitCondition, void, void>;
   private awaited: WaitCondition | null;
-  /** The simulation can't continue: its code has crashed, or has found a violation itself. */
+  /** Whether the simulation can't continue, because its code has crashed or has found a violation
+   *  itself. */
   isOver = false;
-  /** The script has nothing more to do. */
+  /** Whether the script has nothing more to do. */
   isPlayed = false;
   /** Whether this is a run of `dkvs sim`, which has clients and operators of its own. */
   readonly isSimRun: boolean;

@@ -6,15 +6,19 @@ import type { World } from '../sim/world.ts';
 export interface Status {
   /** Which node leads. */
   readonly headline: string;
-  /** What that means for writes. */
+  /** What the state of the cluster means for writes. */
   readonly text: string;
-  /** `down`: no write can be committed now. `broken`: a promise of Raft doesn't hold. */
+  /** How healthy the cluster is. `down` means that no write can be committed now, and `broken` that a
+   *  guarantee of Raft is violated. */
   readonly tone: 'good' | 'down' | 'broken';
 }
 
 const termOf = ({ raftState }: SimServer): number => raftState!.currentTerm;
 
-/** @param winners by term, the nodes that have become its leader */
+/**
+ * Describes the state of the cluster.
+ * @param winners for each term, the nodes that have become its leader
+ */
 export function statusOf(world: World, winners: ReadonlyMap<number, readonly string[]>): Status {
   const { leader, servers } = world;
   const started = servers.filter(({ raftState }) => raftState !== null);

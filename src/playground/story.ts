@@ -35,7 +35,7 @@ export function storyText({ atMs, begins, actions, without }: Story): string {
   return parts.map(([name, value]) => `${name}=${value}`).join('&');
 }
 
-/** The fragment that shows something that happened in a run of `dkvs sim`. */
+/** The URL fragment that opens a run of `dkvs sim` in the playground, at the given time. */
 export const linkTo = (run: RunSettings, ms: number): string =>
   storyText({ begins: run, without: null, actions: [], atMs: momentAfter(ms) });
 

@@ -35,25 +35,25 @@ export interface NodeView {
   readonly id: number;
   readonly name: string;
   readonly condition: 'runs' | 'frozen' | 'stopped' | 'removed';
-  /** The scene has frozen the node, so that another one wins an election. */
+  /** Whether the scene has frozen the node, so that another one wins an election. */
   readonly isHeld: boolean;
-  /** All of its links to other nodes are cut. */
+  /** Whether all of the node's links to other nodes are cut. */
   readonly isCutOff: boolean;
   /** Why the node has stopped by itself; null if it hasn't. */
   readonly trouble: string | null;
   readonly role: Role | null;
   readonly term: number;
   readonly votedFor: string | null;
-  /** The term and the vote are on its disk. */
+  /** Whether the node's term and vote are on its disk. */
   readonly isVoteOnDisk: boolean;
   readonly leader: string | null;
   readonly isVoter: boolean;
   readonly isSuspect: boolean;
-  /** It refuses writes, because its disk has no space. */
+  /** Whether the node refuses writes, because its disk has no space. */
   readonly isDiskFull: boolean;
-  /** A visitor has filled its disk. */
+  /** Whether the visitor has filled the node's disk. */
   readonly isFilled: boolean;
-  /** How much of a torn write it removed from its log when it last started. */
+  /** How many bytes of a torn write the node removed from its log when it last started. */
   readonly tornBytes: number;
   readonly isSlow: boolean;
   readonly isFar: boolean;
@@ -61,13 +61,13 @@ export interface NodeView {
   readonly timer: { readonly leftMs: number; readonly maxMs: number } | null;
   /** What a leader knows of each follower (Figure 2). Empty on other nodes. */
   readonly followers: readonly FollowerView[];
-  /** The first entry of its log. A snapshot has replaced the earlier ones. */
+  /** The first entry of the node's log. A snapshot has replaced the earlier ones. */
   readonly first: number;
   readonly appended: number;
   readonly onDisk: number;
   readonly committed: number;
   readonly applied: number;
-  /** The last entries of its log. For a node that is down, the last ones on its disk. */
+  /** The last entries of the node's log. For a node that is down, the last ones on its disk. */
   readonly entries: readonly EntryView[];
   readonly keys: number | null;
 }
@@ -89,9 +89,9 @@ export interface View {
   readonly syncs: readonly RecordedPeriod[];
   readonly pauses: readonly RecordedPeriod[];
   readonly calls: readonly RecordedCall[];
-  /** The scene has nothing more to do. */
+  /** Whether the scene has nothing more to do. */
   readonly isPlayed: boolean;
-  /** The cluster can't go on. */
+  /** Whether the simulation has ended with a crash or a violation, and can't continue. */
   readonly isOver: boolean;
   readonly verdicts: readonly PlainVerdict[];
   readonly checkerError: string | null;
@@ -102,7 +102,10 @@ const ENTRIES = 12;
 const CALLS = 60;
 const MESSAGES_MAX = 400;
 
-/** @param windowMs how much of the past the diagram shows */
+/**
+ * Builds what the page shows of the current moment.
+ * @param windowMs how much of the past the diagram shows
+ */
 export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): View {
   const { recording, hash, isOver, isPlayed, monitor, world } = stage;
   const fromMs = atMs - windowMs;
@@ -158,14 +161,14 @@ function nodeView(stage: Stage, server: SimServer): NodeView {
   };
   if (core === null) return { ...common, ...UNKNOWN };
   const { durability, hardState, log, membership } = core;
-  // What was only in memory is gone with the process.
+  // A node that is down has lost the entries that were only in its memory.
   const appended = isUp ? log.lastIndex : Math.min(durability.stableIndex, log.lastIndex);
   const saved = isUp ? hardState : durability.durable;
   const { voters, outgoing } = membership;
   const marks = {
     appended,
     onDisk: Math.min(durability.stableIndex, appended),
-    // Figure 2: these two are volatile state.
+    // The commit index and the applied index are volatile (Figure 2), so a node that is down has neither.
     committed: isUp ? core.commitIndex : 0,
     applied: machine?.lastApplied ?? 0,
   };

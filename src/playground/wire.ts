@@ -23,10 +23,12 @@ export type Delivery =
   /** The message arrives this much later, in ms. */
   | number;
 
-/** Is told of every message between nodes, and decides whether it is delivered, dropped or delayed. */
+/** A filter that sees every message between nodes, and decides whether it is delivered, dropped or
+ *  delayed. */
 export interface MessageFilter {
   messageSent(message: Message): void;
-  /** Called in the order in which the messages of one connection were sent. */
+  /** Decides the fate of the next message. It is called in the order in which a connection's messages
+   *  were sent. */
   arriving(from: number, to: number): Delivery;
   /** A message that was delayed or overtaken has now been delivered. */
   arrived(from: number, to: number): void;
@@ -37,9 +39,9 @@ export interface MessageFilter {
 }
 
 /**
- * Sits between the nodes and their simulated network. Until the user interferes, the nodes receive
- * exactly the same bytes at the same time. TCP never loses or reorders single messages, but Raft
- * tolerates both.
+ * Wraps the simulated network of the nodes, so that single messages can be dropped, delayed or reordered.
+ * TCP never does that, but Raft tolerates it. Until the user interferes, the nodes receive exactly the
+ * same bytes at the same time as without this wrapper.
  */
 export class PeerWire implements Network {
   private readonly inner: Network;
@@ -200,7 +202,7 @@ class Gate {
     for (let end = frameEnd(bytes, at); end > 0; end = frameEnd(bytes, at)) {
       const frame = bytes.subarray(at, end);
       const delivery = this.fateOf(frame);
-      // The receiver may already have the beginning of the first frame.
+      // The first frame can't be held back if the receiver already has its beginning.
       if (delivery !== 'delivered' && at >= known) {
         isWhole = false;
         parts.push(bytes.subarray(passedTo, at));

@@ -15,7 +15,8 @@ export type Request =
       readonly kind: 'open';
       /** The story, as the fragment of a link. */
       readonly story: string;
-      /** The visitor prefers reduced motion: text appears at once, and nothing plays by itself. */
+      /** Whether the visitor prefers reduced motion: text appears at once, and nothing plays by
+       *  itself. */
       readonly isStill: boolean;
     }
   | { readonly kind: 'play'; readonly isPlaying: boolean }
@@ -26,14 +27,14 @@ export type Request =
 
 /** How far the scene has come. */
 export interface Progress {
-  /** When each of its captions appears. */
+  /** When each caption of the scene appears. */
   readonly captionsMs: readonly number[];
   /** How many captions have appeared, and how much of the time up to the next is over, from 0 to 1. */
   readonly step: number;
   readonly stepShare: number;
-  /** Null once the visitor has acted, because the caption may no longer be true. */
+  /** The current caption; null once the visitor has acted, because it may no longer be true. */
   readonly caption: string | null;
-  /** The scene has shown its result. */
+  /** Whether the scene has shown its result. */
   readonly hasEnded: boolean;
 }
 
@@ -44,7 +45,7 @@ export interface PlaybackState {
   /** How much simulated time the diagram shows. */
   readonly windowMs: number;
   readonly isPlaying: boolean;
-  /** Null for a run of `dkvs sim`. */
+  /** The name of the scene; null for a run of `dkvs sim`. */
   readonly scene: SceneName | null;
   readonly without: RuleName | null;
   /** The fragment of a link to this moment. */

@@ -5,7 +5,8 @@ import type { PlaybackState } from '../../playground/worker-messages.ts';
 const CLIENTS_HEIGHT = 40;
 /** Lanes that are close together leave this much room for the times below them. */
 const SCALE_HEIGHT = 8;
-/** A diagram of this width shows the whole window of time. A narrower one shows less, down to a share. */
+/** A diagram of this width shows the whole window of time. A narrower one shows proportionally less, but
+ *  at least the share `SHARE_MIN`. */
 const FULL_WIDTH = 560;
 const SHARE_MIN = 0.45;
 /** The assumed travel time between two nodes, until a message between them has arrived. */
@@ -27,7 +28,7 @@ export interface Segment {
  * present, and room for the labels of messages in flight.
  */
 export class DiagramLayout {
-  /** The x of the oldest moment and of the present. */
+  /** The x coordinates of the oldest moment shown and of the present. */
   readonly left: number;
   readonly now: number;
   /** The x at which the links between nodes begin and end. */
@@ -39,7 +40,7 @@ export class DiagramLayout {
   readonly segments: readonly Segment[];
   private readonly atMs: number;
 
-  /** @param hasNames the diagram names the nodes itself, because their rows are elsewhere */
+  /** @param hasNames whether the diagram labels the nodes itself, because their rows aren't next to it */
   constructor({ view, windowMs }: PlaybackState, width: number, height: number, hasNames: boolean) {
     this.atMs = view.atMs;
     this.linksX = hasNames ? 22 : 4;
@@ -61,7 +62,7 @@ export class DiagramLayout {
     });
   }
 
-  /** @param ms null: the present */
+  /** The x coordinate of a time. @param ms null for the present */
   xOf(ms: number | null): number {
     return this.now - ((this.atMs - (ms ?? this.atMs)) / this.shownMs) * (this.now - this.left);
   }

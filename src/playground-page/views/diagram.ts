@@ -43,7 +43,7 @@ export class Diagram {
     });
   }
 
-  /** @param opened the id of the message that the visitor has opened */
+  /** Draws the diagram. @param opened the id of the message that the visitor has opened */
   update(playback: PlaybackState, opened: number | null): void {
     this.playback = playback;
     this.opened = opened;
@@ -84,7 +84,7 @@ class Drawing {
     this.drawTimes();
     this.drawLives();
     this.drawCalls();
-    // Heartbeats lie below the other messages.
+    // Heartbeats are drawn first, so that the other messages cover them.
     const segments = layout.segments.toSorted((a, b) => +a.message.isNews - +b.message.isNews);
     for (const segment of segments) this.drawMessage(segment, segment.message.id === opened);
     this.drawLabels();

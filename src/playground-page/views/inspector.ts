@@ -164,7 +164,8 @@ function timerText({ role, timer }: NodeView): string {
   return role === 'leader' ? 'A leader has no election timer.' : '';
 }
 
-/** The state of Figure 2. A node that is down has only the part that is on its disk. */
+/** Lists a node's state as in Figure 2 of the Raft paper. A node that is down has only its durable
+ *  part. */
 function fieldsOfNode(node: NodeView): readonly Field[] {
   const { entries, first, followers, role } = node;
   const listed = entries

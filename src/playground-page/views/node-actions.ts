@@ -31,7 +31,10 @@ export function mainActions({ condition, isCutOff }: NodeView): readonly NodeAct
   return ['kill', condition === 'frozen' ? 'continue' : 'freeze', link];
 }
 
-/** @param canRemove false in a run of `dkvs sim`, whose own operators change the members */
+/**
+ * Lists all actions for a node.
+ * @param canRemove false in a run of `dkvs sim`, whose own operators change the members
+ */
 export function allActions(node: NodeView, canRemove: boolean): readonly NodeAction[] {
   if (node.condition === 'removed') return [];
   return [

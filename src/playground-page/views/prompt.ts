@@ -7,10 +7,8 @@ import { redraw } from './redraw.ts';
 /** The name of the visitor among the clients. */
 export const VISITOR = 'you';
 
-/**
- * The command line. Its transcript is made from the calls of the moment that the page shows, so going
- * back takes later commands and replies away.
- */
+/** The playground's command line. Its transcript shows only the commands up to the displayed moment, so
+ *  going back in time removes later commands and replies. */
 export class Prompt {
   private readonly input = byId<HTMLInputElement>('line');
   private readonly history: string[] = [];
@@ -47,7 +45,7 @@ export class Prompt {
   }
 
   update({ calls }: View): void {
-    // The explanations that a scene asks for are shown, too.
+    // The transcript has the visitor's commands, and also the EXPLAIN commands that a scene sends.
     const shown = calls.filter(
       ({ client, line }) => client === VISITOR || line.startsWith('EXPLAIN'),
     );

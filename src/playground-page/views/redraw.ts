@@ -12,6 +12,6 @@ export function redraw(parent: Element, state: unknown, children: () => readonly
   const buttons = () => [...parent.querySelectorAll('button')];
   const focused = buttons().indexOf(document.activeElement as HTMLButtonElement);
   parent.replaceChildren(...children());
-  // The keyboard continues at the same place.
+  // The focus returns to the button at the same position, for keyboard users.
   if (focused >= 0) (buttons()[focused] ?? buttons().at(-1))?.focus({ preventScroll: true });
 }

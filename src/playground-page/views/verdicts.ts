@@ -3,7 +3,8 @@ import type { PlainVerdict } from '../../playground/verdict-text.ts';
 import type { View } from '../../playground/view.ts';
 import { redraw } from './redraw.ts';
 
-/** Shows the latest violation, which is usually the worst. The earlier ones are its causes. */
+/** Shows the latest violation of an invariant, which is usually the worst. The earlier ones are its
+ *  causes. */
 export function showVerdicts({ checkerError, verdicts }: View, goTo: (atMs: number) => void): void {
   const section = byId('verdicts');
   section.hidden = verdicts.length === 0 && checkerError === null;

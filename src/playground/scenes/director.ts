@@ -58,7 +58,7 @@ export class Director {
     yield () => this.names.includes(name) && this.core(name) !== null;
   }
 
-  /** Waits until a node sends a message that fits. */
+  /** Waits until a node sends a message for which `fits` is true. */
   *message(fits: (message: RecordedMessage) => boolean): Acting<RecordedMessage> {
     const { recording } = this.stage;
     const afterId = recording.messages.at(-1)?.id ?? 0;
@@ -144,7 +144,7 @@ export class Director {
 
   /**
    * Makes this node the leader, by pausing the others until it asks for their votes.
-   * @param absent a node to leave alone
+   * @param absent a node that isn't paused
    */
   *elect(name: string, absent: string | null = null): Acting {
     const rivals = this.others(name).filter((one) => one !== absent && this.server(one).isUp);

@@ -3,9 +3,9 @@ import { usualCluster } from '../cluster-plan.ts';
 import type { Acting, Director } from './director.ts';
 import type { Scene } from './scene.ts';
 
-/** Sends a write and measures it, as its client sees it. @returns in whole milliseconds */
+/** Sends a write. @returns its latency as the client sees it, in whole milliseconds */
 function* writeMs(director: Director): Acting<number> {
-  // The first command of a client also has to find the leader.
+  // A read comes first, so that the time for finding the leader isn't measured.
   yield* director.answer('GET x');
   const { answeredAtMs, askedAtMs } = yield* director.answer('EXPLAIN SET x 1');
   return Math.round(answeredAtMs! - askedAtMs);

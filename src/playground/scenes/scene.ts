@@ -17,7 +17,8 @@ export interface Scene {
   readonly rule?: { readonly name: RuleName; readonly offer: string };
   /** How many times as fast as usual the scene plays between its captions, to last about a minute. */
   readonly haste?: number;
-  /** The last caption is the scene's result. test/playground/caption-claims.ts checks each of them. */
+  /** Plays the scene. Its last caption states the result. test/playground/caption-claims.ts checks each
+   *  caption. */
   play(director: Director): Acting;
   readonly suggestions?: readonly Suggestion[];
 }

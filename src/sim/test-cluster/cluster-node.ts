@@ -12,10 +12,8 @@ import type { Scheduler } from '../platform/scheduler.ts';
 
 const KIB = 1024;
 
-/**
- * The limits of a real node, but with the smallest log that holds every value: tests write little, and
- * start many clusters.
- */
+/** The limits of a test node. They are those of a real node, but with the smallest log that can hold any
+ *  value, because tests write little and start many clusters. */
 const limits: Limits = {
   ...defaultLimits,
   allowFlushall: true,
@@ -76,7 +74,7 @@ export class ClusterNode {
     return this.replica?.view.lastIndex ?? 0;
   }
 
-  /** Whether the node has applied everything up to `index`, or can't at the moment. */
+  /** Whether the node has applied everything up to `index`. Also true if it can't do so at the moment. */
   hasApplied(index: number): boolean {
     return this.replica === null || this.isFrozen || this.replica.view.lastApplied >= index;
   }

@@ -9,9 +9,9 @@ import type { Transport } from '../../client/transport.ts';
 
 /** A timeout of a year or more counts as an endless wait. */
 const ENDLESS_MS = 365 * 86_400_000;
-/** The value of a lock: the client, the holder and the attempt. */
+/** Matches the value of a lock, which names the client, the holder and the attempt. */
 const LOCK_VALUE = /^client\d+:\d+:\d+$/;
-/** The scripts that are sent again and again, for as long as time passes. */
+/** The scripts that clients send periodically, for as long as simulated time passes. */
 const PERIODIC: ReadonlySet<Argument> = new Set(
   [RENEW, ...SCHEDULE_SCRIPTS].map(({ source }) => source),
 );
@@ -76,7 +76,8 @@ export class CountedClient extends Client {
     this.reporting(answer.args, () => super.answered(answer));
   }
 
-  /** Runs code that tells the transport that this command has begun or ended. */
+  /** Runs code that tells the transport that a command has begun or ended, and notes if it is a periodic
+   *  one. */
   private reporting<T>(args: readonly Argument[], report: () => T): T {
     const isLockValue = (arg: Argument) => typeof arg === 'string' && LOCK_VALUE.test(arg);
     this.counts.isPolling =

@@ -15,7 +15,7 @@ import { ClusterNode } from './cluster-node.ts';
 import { CountedClient, PendingCalls } from './pending-calls.ts';
 
 export interface ClusterOptions {
-  /** The same seed gives the same elections and delays. Default: 1. */
+  /** The seed of the simulation. The same seed gives the same elections and delays. Default: 1. */
   readonly seed?: number;
   /** How many nodes there are. Default: 3. */
   readonly nodes?: number;
@@ -46,11 +46,12 @@ const DEADLINE = '10s';
 const SETTLE_MS = 100;
 /** How long to wait for a node that is behind. The next heartbeat tells it what is committed. */
 const CATCH_UP_MS = 1000;
-/** After a fault, a call that waits gets this long to find a healthy node. */
+/** How much simulated time a waiting call gets after a fault, to find a healthy node. */
 const RECOVERY_MS = 10_000;
 /** Workers and schedules have done what was due if no command begins or ends for this long. */
 const QUIET_MS = 25;
-/** An `advance` gives them a tenth of its duration for that, but at most this. */
+/** The most extra time that `advance` gives workers and schedules to finish what is due. Below this
+ *  limit, they get a tenth of the advance's duration. */
 const OVERTIME_MS_MAX = 60_000;
 /** The most events that are simulated before the program under test gets a chance to run. */
 const EVENTS_PER_STEP = 200;
@@ -111,7 +112,7 @@ export class SimulatedCluster {
     await this.connect().ready();
   }
 
-  /** A client of the cluster, as `connect` of the package returns it. */
+  /** Creates a client of the cluster, like the one that `connect` of the package returns. */
   connect({ timeout = DEADLINE }: { readonly timeout?: Duration } = {}): Database {
     const name = `client${this.databases.length + 1}`;
     const process = new SimProcess(this.scheduler, {
@@ -139,7 +140,7 @@ export class SimulatedCluster {
       deadlineMs,
     });
     const { newAbort, realTimer, warn } = this.host;
-    // Nothing real happens in the background, so there is nothing to wait for.
+    // A simulated cluster has no real background work, so nothing needs to keep the process alive.
     const keepRunning = () => () => {};
     let owners = 0;
     const newOwner = () => `${name}:${++owners}`;
@@ -156,7 +157,7 @@ export class SimulatedCluster {
     return database;
   }
 
-  /** The name of the leader; null: there is none. */
+  /** The name of the leader; null if there is none. */
   get leader(): string | null {
     const [first] = [...this.nodes].sort((a, b) => b.term - a.term);
     return first!.term < 0 ? null : first!.member.name;
@@ -339,7 +340,8 @@ export class SimulatedCluster {
     this.isRunning = true;
     try {
       while (!this.isClosed) {
-        // The caller may be in the middle of a call, and the program may have work to do first.
+        // The loop yields first: the caller may be in the middle of a call, and the program may have work
+        // to do.
         await new Promise<void>((resolve) => this.host.soon(resolve));
         if (this.isClosed || this.isIdle()) break;
         this.step();

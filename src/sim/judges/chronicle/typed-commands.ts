@@ -41,10 +41,10 @@ const WRAPPER_WORDS_MAX = 8;
  */
 export class TypedCommands {
   private readonly limits: CommandLimits;
-  /** The commands that clients have sent, and those whose entries can't be counted, each as one text. */
+  /** The commands that clients have sent, and those exempt from the checks, each as one text. */
   private readonly sent = new Set<string>();
   private readonly exempt = new Set<string>();
-  /** A client has sent a command whose entries can't be predicted. */
+  /** Whether a client has sent a command whose log entries can't be predicted. */
   private expectsOthers = false;
 
   constructor(limits: CommandLimits) {
@@ -62,7 +62,8 @@ export class TypedCommands {
     // passwords.
     const command = this.parse(args);
     if (spec.where === 'replicated' && command !== null) {
-      // A client retries a read, so it must count as a read in the log, too.
+      // A command that clients retry as a read can be followed only if it also counts as a read in the
+      // log.
       const isPlain = spec.waiting === null && spec.isRead === READS.has(command.kind);
       const { changesSettings, earlierForm } = definitionOf(command);
       if (isPlain && !changesSettings && earlierForm === undefined) {
@@ -85,19 +86,20 @@ export class TypedCommands {
     return !this.exempt.has(text) && (this.sent.has(text) || !this.expectsOthers);
   }
 
-  /** The words of the reference machine if it implements the command, otherwise its name and encoding. */
+  /** Identifies a command for the checkers: by its words if the reference machine implements it, and
+   *  otherwise by its name and encoding. */
   wordsOf(command: Command): readonly string[] {
     if (command.kind === 'tick' || command.kind === 'statecheck') return wordsOf(command);
     const encoding = encodingOf(command);
     const words = MODELLED.has(command.kind) ? modelWords(command) : null;
-    // The words count only if they lose nothing, such as an option that was added later.
+    // The words are used only if they parse back to the same command, and so haven't lost an option.
     const again = words === null ? null : this.parse(words);
     if (again !== null && encodingOf(again) === encoding) return words!;
     const kind = READS.has(command.kind) ? ENCODED_READ : ENCODED_WRITE;
     return [kind, command.kind.toUpperCase(), encoding];
   }
 
-  /** @returns null if a node would append nothing for these words */
+  /** Parses a command as a node would. @returns null if the node would append nothing to its log */
   private parse(words: readonly string[]): Command | null {
     const args = words.map(bytesOf);
     const spec = resolveCommand(args);
@@ -107,7 +109,8 @@ export class TypedCommands {
   }
 }
 
-/** @returns null if the command has a field for which the reference machine has no words */
+/** Converts a command to the words of the reference machine; null if it has a field that they can't
+ *  express. */
 function modelWords(command: Command): readonly string[] | null {
   try {
     return normalized(wordsOf(command));
