@@ -9,6 +9,7 @@ export const httpPaths: readonly (readonly [path: string, ...verdicts: HttpVerdi
   ['/', 'login', 'login', 'login', 'yes'],
   ['/live', 'login', 'login', 'login', 'yes'],
   ['/slow', 'login', 'login', 'login', 'yes'],
+  ['/past', 'login', 'login', 'login', 'yes'],
   ['/metrics', 'login', 'login', 'login', 'yes'],
   ['/health/live', 'yes', 'yes', 'yes', 'yes'],
   ['/health/ready', 'yes', 'yes', 'yes', 'yes'],

@@ -28,7 +28,7 @@ script, \`ONCE\`, \`EXPLAIN\` and \`READS\`. So does a follower that forwards co
 `;
 
 const HTTP = `
-The server at [\`--http\`](../operating/monitoring.md#live-page) asks the nodes as the user who has logged in at the page. Here,
+The server at [\`--http\`](../operating/live-page.md) asks the nodes as the user who has logged in at the page. Here,
 \`login\` means that the browser asks for a user with more permissions:
 
 `;
