@@ -13,7 +13,7 @@ export class Arena {
   private readonly blockBytes: number;
   private nextBlockBytes: number;
   private block = new ArrayBuffer(0);
-  /** The block's length, because its getter is slow. */
+  /** The length of the current block, cached because reading it from a typed array is slow. */
   private length = 0;
   private used = 0;
 
@@ -43,10 +43,9 @@ export class Arena {
 const shared = new Arena();
 
 /**
- * Returns zeros that are needed only for a moment, such as during one command. Don't store them, because
- * they keep a whole block in memory.
- *
- * `new Uint8Array` costs ten times as much: above 64 bytes it calls `malloc`, and below, V8 has to move
- * the array off its heap as soon as `subarray`, `buffer` or native code touches it.
+ * Returns a zeroed array that is needed only for a moment, such as during one command. Don't store it,
+ * because it keeps a whole block in memory. `new Uint8Array` costs ten times as much: above 64 bytes it
+ * calls `malloc`, and below, V8 has to move the array off its heap as soon as `subarray`, `buffer` or
+ * native code touches it.
  */
 export const shortLived = (length: number): Uint8Array => shared.take(length);

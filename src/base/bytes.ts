@@ -57,7 +57,8 @@ export function copyBytes(
   }
   let read = from;
   let write = at;
-  // Four bytes in each round take half the time, because V8 checks both arrays once for each round.
+  // Copying four bytes per iteration takes half the time, because V8 checks both arrays once per
+  // iteration.
   for (; read + 4 <= to; read += 4, write += 4) {
     target[write] = source[read]!;
     target[write + 1] = source[read + 1]!;
@@ -113,8 +114,8 @@ export function writeU32(bytes: Uint8Array, at: number, value: number): void {
 export function readU64(bytes: Uint8Array, at: number): number {
   const low = readU32(bytes, at);
   const high = readU32(bytes, at + 4);
-  // Without this test, the engine would treat every result as a floating-point number, and allocate an
-  // object for each term and index.
+  // Without the special case for small numbers, V8 would treat every result as a floating-point number,
+  // and allocate an object for each term and index.
   return high === 0 ? low : low + high * HIGH;
 }
 
@@ -166,12 +167,12 @@ export class ByteReader {
     return 0;
   }
 
-  /** Returns a slice. Copy it to keep it. */
+  /** Reads this many bytes without copying them. The caller must copy them to keep them. */
   slice(length: number): Uint8Array {
     return this.take(length) ? this.bytes.subarray(this.at - length, this.at) : EMPTY_BYTES;
   }
 
-  /** A u16 length, then a byte string. */
+  /** Reads a byte string that is preceded by its u16 length. */
   text(): string {
     const length = this.u16();
     return this.take(length) ? byteString(this.bytes, this.at - length, this.at) : '';
@@ -236,13 +237,13 @@ export class ByteWriter {
     return this;
   }
 
-  /** A u16 length, then a byte string. */
+  /** Writes a byte string, preceded by its u16 length. */
   text(text: string): this {
     this.u16(text.length);
     return this.rawText(text);
   }
 
-  /** A byte string without a length. */
+  /** Writes a byte string without its length. */
   rawText(text: string): this {
     this.reserve(text.length);
     this.length += native.writeByteString(this.bytes, this.length, text);

@@ -20,8 +20,11 @@ const MANTISSA_BITS = 10;
 const EXPONENT_MAX = 31;
 const CEILING_UNIT_BYTES = 16;
 
-/** @param at where the payload starts
- *  @returns ms since 1970; 0 in version 1; not a safe integer if the payload is malformed */
+/**
+ * Reads the leader's time from a command's payload.
+ * @param at where the payload starts
+ * @returns ms since 1970; 0 in version 1; not a safe integer if the payload is malformed
+ */
 export function timeOf(bytes: Uint8Array, at: number): number {
   if (!hasTime(bytes[at])) return 0;
   if (!hasCeiling(bytes, at)) return readU64(bytes, at + TIME_AT);
@@ -29,13 +32,20 @@ export function timeOf(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + TIME_AT) + high * 2 ** 32;
 }
 
-/** Writes the leader's time, and removes any ceiling. @param at where the payload starts. In version 1 it
- *  stays as it is. */
+/**
+ * Writes the leader's time into a command's payload, and removes any ceiling on the data. A payload of
+ * version 1 stays unchanged.
+ * @param at where the payload starts
+ */
 export function writeTime(bytes: Uint8Array, at: number, timeMs: number): void {
   if (hasTime(bytes[at])) writeU64(bytes, at + TIME_AT, timeMs);
 }
 
-/** @param at where the payload starts @returns bytes; Infinity if the payload has no ceiling */
+/**
+ * Reads from a command's payload how large the data may become.
+ * @param at where the payload starts
+ * @returns the size in bytes; Infinity if the payload has no ceiling
+ */
 export function ceilingOf(bytes: Uint8Array, at: number): number {
   if (!hasTime(bytes[at]) || !hasCeiling(bytes, at)) return Number.POSITIVE_INFINITY;
   const packed = bytes[at + CEILING_AT]! | ((bytes[at + CEILING_AT + 1]! - HAS_CEILING) << 8);
@@ -43,8 +53,9 @@ export function ceilingOf(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Must follow `writeTime`. The ceiling is rounded down, by at most 0.2 % or 15 bytes. One above 35 TB is
- * left out, and so is any after the year 10,000.
+ * Writes into a command's payload how large the data may become. Call it after `writeTime`. The ceiling
+ * is rounded down, by at most 0.2 % or 15 bytes. It is left out if it is above 35 TB, or if the time is
+ * after the year 10,000.
  */
 export function writeCeiling(bytes: Uint8Array, at: number, ceilingBytes: number): void {
   const place = at + CEILING_AT;

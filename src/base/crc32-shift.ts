@@ -1,6 +1,6 @@
 /** The polynomial of CRC-32, reflected: the coefficient of x^31 is the lowest bit. */
 const POLYNOMIAL = 0xedb88320;
-/** x^0, reflected. */
+/** The polynomial 1 (x^0) in the reflected bit order of CRC-32. */
 const ONE = 2 ** 31;
 
 /**
@@ -15,7 +15,7 @@ const ONE = 2 ** 31;
  */
 export function crc32Shift(length: number): number {
   let power = ONE;
-  // x^8, x^16, x^32, …
+  // Exponentiation by squaring: this takes the values x^8, x^16, x^32 and so on.
   let square = ONE >>> 8;
   for (let rest = length; rest > 0; rest = Math.floor(rest / 2)) {
     if (rest % 2 === 1) power = crc32Shifted(power, square);

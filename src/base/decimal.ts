@@ -13,7 +13,7 @@ export interface Decimal {
 /** The range of an 80-bit float is 3.6e-4951 to 1.19e4932. Redis accepts nothing beyond it. */
 const EXPONENT_MAX = 4932;
 const EXPONENT_MIN = -4950;
-/** Redis accepts no longer text. */
+/** The longest text that Redis accepts as a floating-point number. */
 const TEXT_MAX = 5 * 1024;
 const FRACTION_DIGITS = 17;
 const LIMIT = 10n ** BigInt(EXPONENT_MAX);
@@ -41,7 +41,7 @@ export function parseDecimal(text: string): Decimal | 'infinite' | null {
   return scale < 0 ? { units: units * 10n ** BigInt(-scale), scale: 0 } : { units, scale };
 }
 
-/** @returns null if the sum is out of range */
+/** Adds two decimals. @returns null if the sum is out of range */
 export function addDecimals(a: Decimal, b: Decimal): Decimal | null {
   const scale = Math.max(a.scale, b.scale);
   const units = scaled(a, scale) + scaled(b, scale);

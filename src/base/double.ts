@@ -16,7 +16,10 @@ export function formatDouble(value: number): string {
   return sign + place(first + rest, Number(exponentText));
 }
 
-/** @param exponent the power of ten of the first digit */
+/**
+ * Formats significant digits in plain or scientific notation, choosing as Redis does.
+ * @param exponent the power of ten of the first digit
+ */
 function place(digits: string, exponent: number): string {
   const { length } = digits;
   // The power of ten of the last digit.
@@ -47,7 +50,7 @@ export function writeDouble(bytes: Uint8Array, at: number, value: number): void 
   for (let i = 0; i < DOUBLE_BYTES; i++) bytes[at + i] = scratch.getUint8(i);
 }
 
-/** The bytes that `writeDouble` writes. */
+/** Encodes a double as 8 bytes, big-endian. */
 export function doubleBytes(value: number): Uint8Array {
   const bytes = new Uint8Array(DOUBLE_BYTES);
   writeDouble(bytes, 0, value);

@@ -23,21 +23,21 @@ export const LEVEL_WITH = {
   logTime: 2,
   /** A command in a session takes effect once. */
   sessions: 2,
-  /** TRANSACTION, GETREV and KEYREV. */
+  /** The commands TRANSACTION, GETREV and KEYREV exist. */
   transactions: 2,
   /** A missing key has the revision of the last removal in its hash slot. */
   removalRevisions: 2,
   /** The state has a history of changes, for CHANGES. */
   changeFeed: 3,
-  /** EVAL, with the first edition of Lua. */
+  /** EVAL runs scripts, in the first edition of the Lua interpreter. */
   scripts: 3,
   /** Configurations have voters and learners, so members can change. */
   memberChanges: 4,
-  /** Users and their permissions. */
+  /** The cluster has users with permissions. */
   users: 5,
-  /** Reads that a majority confirms without a log entry. */
+  /** Reads can be confirmed by a majority without a log entry. */
   readIndex: 6,
-  /** Hashes, sets, sorted sets, lists and streams. */
+  /** Keys can hold hashes, sets, sorted sets, lists and streams. */
   collections: 7,
   /** Scripts get more of Lua, and higher limits. */
   secondLuaEdition: 7,
@@ -45,7 +45,7 @@ export const LEVEL_WITH = {
   stateChecks: 7,
   /** A follower forwards writes in a session of its own. */
   followerSessions: 7,
-  /** The categories `connection` and `dangerous` have all of Redis's commands. */
+  /** The ACL categories `connection` and `dangerous` contain the same commands as in Redis. */
   completeAclCategories: 7,
   /** Above `maxmemory`, a command is refused only if it adds data. */
   exactMaxmemory: 7,
@@ -64,7 +64,7 @@ export const LEVEL_WITH = {
   scriptMemory: 8,
   /** Every reply has a limit on its size, also that of a transaction. */
   limitOnAllReplies: 8,
-  /** TRANSACTION … ATOMIC. */
+  /** A transaction can be ATOMIC, so that it is undone if one of its commands fails. */
   atomicTransactions: 8,
   /** An entry says how large the data may become. */
   dataCeiling: 8,
@@ -72,9 +72,10 @@ export const LEVEL_WITH = {
   markedResults: 8,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: 8,
-  /** XREADGROUP … CLAIM. */
+  /** XREADGROUP accepts the option CLAIM. */
   claimingReads: 8,
-  /** Every command that creates or replaces a key publishes that, and HSETEX a field that it deletes. */
+  /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
+   *  one when it deletes a field. */
   completeKeyEvents: 8,
   /** Above `maxmemory`, an entry that takes an element from a collection may add a few bytes. */
   maxmemoryMargin: 8,
@@ -82,11 +83,12 @@ export const LEVEL_WITH = {
   risingScriptTime: 8,
   /** The script cache evicts the least recently used script, instead of the oldest. */
   scriptCacheByUse: 8,
-  /** The setting `script-steps-max`. */
+  /** The setting `script-steps-max` can change the step limit of scripts. */
   scriptStepsSetting: 8,
   /** The undo of a script doesn't record keys that it tried to delete, but that didn't exist. */
   undoWithoutMissingKeys: 8,
-  /** Larger values and entries, and more keys and arguments in a command (base/limits.ts). */
+  /** Values and entries may be larger, and a command may have more keys and arguments
+   *  (base/limits.ts). */
   largerCommands: 8,
   /** A candidate can win an election that takes longer than its timeout. */
   slowElections: 8,
@@ -99,7 +101,7 @@ export function encodeFeatureLevel(level: FeatureLevel): Uint8Array {
   return payload;
 }
 
-/** @returns null if the payload isn't a level. */
+/** Decodes the payload of a FeatureLevel entry. @returns null if it isn't a valid level */
 export function decodeFeatureLevel(payload: Uint8Array): FeatureLevel | null {
   if (payload.length !== 4) return null;
   const level = readU32(payload, 0);
@@ -126,7 +128,7 @@ export class LevelHistory {
     return this.rises.at(-1)?.level ?? FIRST_FEATURE_LEVEL;
   }
 
-  /** @param payload of the FeatureLevel entry at `from` */
+  /** Records the level in a FeatureLevel entry that was appended at the index `from`. */
   append(from: Index, payload: Uint8Array): void {
     const level = decodeFeatureLevel(payload);
     if (level !== null && level > this.current) this.rises.push({ from, level });

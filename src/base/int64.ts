@@ -12,7 +12,7 @@ export const INT64_MAX = 2n ** 63n - 1n;
 /** The error of Redis for text that isn't such an integer, in a request or in a stored value. */
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 
-/** "-9223372036854775808" */
+/** The length of the longest 64-bit integer as text, "-9223372036854775808". */
 const TEXT_MAX = 20;
 /** Numbers with up to this many digits, and their sums, are always exact. */
 const EXACT_DIGITS = 15;
@@ -43,7 +43,7 @@ export function parseInt64(text: string): Int64 | null {
   return wide < INT64_MIN || wide > INT64_MAX ? null : narrow(wide);
 }
 
-/** @returns null if the sum exceeds 64 bits */
+/** Adds two integers. @returns null if the sum exceeds 64 bits */
 export function addInt64(a: Int64, b: Int64): Int64 | null {
   if (typeof a === 'number' && typeof b === 'number') {
     const sum = a + b;
@@ -53,7 +53,7 @@ export function addInt64(a: Int64, b: Int64): Int64 | null {
   return wide < INT64_MIN || wide > INT64_MAX ? null : narrow(wide);
 }
 
-/** @returns null for the smallest integer, which can't be negated */
+/** Negates an integer. @returns null for the smallest one, whose negation exceeds 64 bits */
 export function negateInt64(value: Int64): Int64 | null {
   if (typeof value === 'number') return value === 0 ? 0 : -value;
   return value === INT64_MIN ? null : narrow(-value);
@@ -63,7 +63,7 @@ export function formatInt64(value: Int64): string {
   return String(value);
 }
 
-/** Two's complement, little-endian, 8 bytes. */
+/** Writes an integer as 8 bytes, in two's complement and little-endian. */
 export function writeInt64(bytes: Uint8Array, at: number, value: Int64): void {
   if (typeof value === 'number') {
     writeU32(bytes, at, value >>> 0); // ToUint32 takes any safe integer modulo 2^32, exactly

@@ -7,7 +7,7 @@ const MIB = 1024 * KIB;
 /** The limits that decide whether a command is valid. The leader checks them, so they may differ between
  *  nodes. */
 export interface CommandLimits {
-  /** The longest key. It has at least one byte. */
+  /** The longest key. The shortest has one byte. */
   readonly keyBytesMax: number;
   /** The longest value. */
   readonly valueBytesMax: number;
@@ -25,23 +25,25 @@ export interface CommandLimits {
 /** The limits on the sessions of clients (kv/sessions/). They are part of the state machine: a node with
  *  other limits would reach another state. */
 export interface SessionLimits {
-  /** An id may create a session for this time by the log's clock, … */
+  /** A session id can open its session for this long after it was made, by the log's clock. */
   readonly freshSeconds: number;
-  /** … and for this many entries, because the clock of an idle cluster is late. */
+  /** A session id can also open its session within this many log entries, because the log's clock lags in
+   *  an idle cluster. */
   readonly freshEntries: number;
   /** A session expires when it was not used for this time, by the log's clock. */
   readonly idleMs: number;
-  /** The sessions of all clients. */
+  /** The most sessions of all clients together. */
   readonly sessionsMax: number;
-  /** The stored replies of one session. Each counts its length and a fixed overhead. */
+  /** The total size of the replies that one session stores. Each counts its length and a fixed
+   *  overhead. */
   readonly sessionBytesMax: number;
-  /** The stored replies of all sessions. */
+  /** The total size of the replies that all sessions store. */
   readonly bytesMax: number;
-  /** A longer reply is not kept. */
+  /** The longest reply that a session stores. */
   readonly replyBytesMax: number;
 }
 
-/** The limits that decide about the state. They are the same on all nodes. */
+/** The limits that affect the replicated state. They must be the same on all nodes. */
 export type StateLimits = Pick<
   Limits,
   'entryWorkMax' | 'historyBytesMax' | 'replyBytesMax' | 'sessions'
@@ -55,50 +57,53 @@ export type EarlierLimits = Pick<
 
 /** All limits of a node. Everything that can grow has one. Sizes are in bytes, times in ms. */
 export interface Limits extends CommandLimits {
-  /** What a released build with the same flags accepts. */
+  /** The lower limits that a build below feature level 8 has with the same flags. */
   readonly earlier: EarlierLimits;
-  /** The entries in one AppendEntries message. A longer entry is sent alone. */
+  /** The total size of the entries in one AppendEntries message. A longer entry is sent alone. */
   readonly appendEntriesBytesMax: number;
-  /** The entries in one message if they are read from the disk. It is lower, because decoding them delays
-   *  other requests. */
+  /** The total size of the entries in one AppendEntries message if they are read from disk. It is low,
+   *  because decoding them delays other requests. */
   readonly readBackBytesMax: number;
   /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
    *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). */
   readonly catchUpBytesPerSecond: number;
-  /** Unanswered AppendEntries messages to one follower. */
+  /** The most unanswered AppendEntries messages to one follower. */
   readonly inflightMessagesMax: number;
   /** The size of the entries in the unanswered messages to one follower. */
   readonly inflightBytesMax: number;
-  /** Entries of this leader that aren't committed yet. Above this, clients have to wait, and then
-   *  get TRYAGAIN. */
+  /** The total size of a leader's uncommitted entries. Above this, clients have to wait, and then get
+   *  TRYAGAIN. */
   readonly uncommittedBytesMax: number;
-  /** Applied and durable entries that stay in memory for followers that are slightly late. */
+  /** The total size of the applied and durable entries that stay in memory for followers that lag
+   *  slightly. */
   readonly logWindowBytesMax: number;
 
   /** The size of one file of the log. */
   readonly segmentBytes: number;
-  /** The data that one fsync makes durable. */
+  /** The most data that one fsync makes durable. */
   readonly batchBytesMax: number;
   /** How much more than the requested entries is read from the log, because its index is sparse and
    *  batches have headers and padding. */
   readonly readAheadBytes: number;
-  /** The log must grow by this much between two snapshots, … */
+  /** The log must grow by at least this much before its size triggers a snapshot. */
   readonly snapshotLogBytesMin: number;
-  /** … and by this many times the size of the last one. This limits both the work for snapshots and
-   *  the length of the log. */
+  /** The log must also grow by this many times the size of the last snapshot before its size triggers a
+   *  new one. This limits both the work for snapshots and the length of the log. */
   readonly snapshotLogFactor: number;
-  /** Or the commands since the last one must have cost this much work (kv/work.ts), because a start
-   *  would do it again. */
+  /** The commands since the last snapshot must cost at least this much work (kv/work.ts) before their
+   *  cost triggers a new one, which spares a restart that work. */
   readonly snapshotWorkMin: number;
-  /** The work of one command or transaction (kv/work.ts): about ten million elements, or up to a
+  /** The most work of one command or transaction (kv/work.ts): about ten million elements, or up to a
    *  minute. */
   readonly entryWorkMax: number;
-  /** The elements that one command returns. Clients with more unread bytes are disconnected anyway. */
+  /** The total size of the elements that one command returns. Clients with more unread bytes are
+   *  disconnected anyway. */
   readonly replyBytesMax: number;
-  /** The latest changes of keys, for CHANGES. They are part of the state: the same on all nodes. */
+  /** The size of the history of changes that CHANGES reads. It is replicated, so it is the same on all
+   *  nodes. */
   readonly historyBytesMax: number;
   readonly sessions: SessionLimits;
-  /** The part of the state that one turn writes to a snapshot. It takes much less than a
+  /** How much of a snapshot is written in one turn of the event loop. This takes much less than a
    *  millisecond. */
   readonly snapshotSliceBytes: number;
   /** The part of a snapshot that is read and sent to a follower at once. */
@@ -108,26 +113,28 @@ export interface Limits extends CommandLimits {
   /** The time between two passes that verify the files of a running node. */
   readonly diskCheckMs: number;
 
-  /** The most client commands in one turn. The others wait for the next turn. */
+  /** The most client commands in one turn of the event loop. The others wait for the next turn. */
   readonly commandsPerTurnMax: number;
-  /** The committed entries that one turn applies. */
+  /** The total size of the committed entries that one turn of the event loop applies. */
   readonly applyBytesPerTurnMax: number;
 
-  /** Requests of all clients that wait for a leader, or for their entry to be applied. */
+  /** The most requests, of all clients together, that wait for a leader or for their entry to be
+   *  applied. */
   readonly pendingRequestsMax: number;
   /** The total length of the pending requests. */
   readonly pendingBytesMax: number;
-  /** Connected clients. */
+  /** The most connected clients. */
   readonly clientsMax: number;
-  /** Rejected connections that the client hasn't closed yet. Above this, further ones are closed
+  /** The most rejected connections that stay open until the client closes them. Further ones are closed
    *  without an error message. */
   readonly clientRefusalsMax: number;
   /** File descriptors that clients can't use, because files, peers and rejected connections need
    *  them. */
   readonly descriptorsReserved: number;
-  /** Incomplete requests and unread replies of all clients. */
+  /** The total size of the incomplete requests and unread replies of all clients. */
   readonly clientsBytesMax: number;
-  /** Incomplete requests and unread replies of all clients that haven't sent a complete command yet. */
+  /** The total size of the incomplete requests and unread replies of all clients that haven't sent a
+   *  complete command yet. */
   readonly clientStrangersBytesMax: number;
   /** The time limit for the first command of a client. */
   readonly clientStrangerMs: number;
@@ -137,9 +144,9 @@ export interface Limits extends CommandLimits {
   readonly clientLingerMs: number;
   /** The most arguments in one command or transaction. Parsing them is the longest step of a parser. */
   readonly argumentsMax: number;
-  /** Unread replies of one client. Above this, it is disconnected. */
+  /** A client with more than this many bytes of unread replies is disconnected. */
   readonly clientOutputBytesMax: number;
-  /** Unread messages of one subscriber, with its unread replies. Above this, it is disconnected. */
+  /** A subscriber with more than this many bytes of unread messages and replies is disconnected. */
   readonly subscriberOutputBytesMax: number;
   /**
    * The node stops reading from a client that has this many bytes of unread replies.
@@ -150,11 +157,12 @@ export interface Limits extends CommandLimits {
   readonly clientPipelineMax: number;
   /** The node also stops reading if the unanswered commands of a client have this total length. */
   readonly clientPipelineBytesMax: number;
-  /** Connections to the peer port that aren't authenticated yet, or were rejected. */
+  /** The most connections to the peer port that aren't authenticated yet, or were rejected. */
   readonly peerStrangersMax: number;
   /** The longest message between peers. */
   readonly peerFrameBytesMax: number;
-  /** Bytes that the network hasn't taken yet. Above this, messages to that peer are dropped. */
+  /** The most unsent bytes that are buffered for one peer. Above this, messages to that peer are
+   *  dropped. */
   readonly peerOutputBytesMax: number;
 }
 
@@ -243,7 +251,7 @@ export function limitsAt(limits: Limits, level: FeatureLevel): Limits {
   };
 }
 
-/** `limitsAt(…).entryBytesMax`, without creating an object. */
+/** The longest entry that is allowed at a feature level. Unlike `limitsAt`, it allocates no object. */
 export const entryBytesMaxAt = ({ earlier, entryBytesMax }: Limits, level: FeatureLevel): number =>
   level >= LEVEL_WITH.largerCommands
     ? entryBytesMax

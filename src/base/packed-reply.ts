@@ -55,7 +55,7 @@ export type ListKind = 'array' | 'set' | 'map' | 'pairs' | 'by-key';
 /** How many values make one element of a list: two for pairs, otherwise one. */
 export const widthOf = (kind: ListKind): number => (kind === 'array' || kind === 'set' ? 1 : 2);
 
-/** @param items for a list of pairs, each name before its value */
+/** Creates a list reply of this kind. @param items for a list of pairs, each name before its value */
 export function listOf(kind: ListKind, items: readonly Reply[]): Reply {
   if (kind === 'array' || kind === 'set') return { kind, items };
   const entries: (readonly [Reply, Reply])[] = [];
@@ -153,7 +153,7 @@ export class ReplyCursor {
   private readonly reader: ByteReader;
   private code: (typeof CODES)[number] = 'null';
 
-  /** Malformed bytes clear `reader.ok`. */
+  /** @param reader provides the packed bytes. Its flag `ok` becomes false if they are malformed. */
   constructor(reader: ByteReader) {
     this.reader = reader;
     this.bytes = reader.bytes;
@@ -175,7 +175,7 @@ export class ReplyCursor {
   next(): void {
     const { bytes, reader } = this;
     const from = reader.at + HEAD_BYTES;
-    // Most values are bulks, so they take the shortest way.
+    // Most values are bulk strings, so they get a fast path.
     const to =
       from <= reader.end && bytes[reader.at] === BULK ? from + readU32(bytes, reader.at + 1) : -1;
     if (to === -1 || to > reader.end || !reader.ok) {

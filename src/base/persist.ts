@@ -5,7 +5,7 @@ import type { SnapshotInfo } from './snapshot.ts';
 /** The persistent state of Figure 2, without the log. */
 export interface HardState {
   readonly currentTerm: Term;
-  /** NOBODY if the node hasn't voted in `currentTerm`. */
+  /** The candidate that this node has voted for in the current term; NOBODY if it hasn't voted. */
   readonly votedFor: NodeId;
   /** The log was corrupt, and may lack entries that this node has acknowledged. The node has no vote
    *  until the leader has repaired its log (docs/internals/suspect-mode.md). */
@@ -23,7 +23,8 @@ export interface Persist {
   /** A received and verified snapshot that replaces the whole log (§7: "discard the entire log"), or
    *  null. The log then begins after it, and `truncateFrom` is INDEX_ZERO. */
   readonly reset: SnapshotInfo | null;
-  /** Entries from here on are removed first. INDEX_ZERO if there are none. */
+  /** The log is truncated from this index before the new entries are appended; INDEX_ZERO means no
+   *  truncation. */
   readonly truncateFrom: Index;
   readonly entries: readonly Entry[];
   /** The known commit index, so that the next start can apply these entries at once. */

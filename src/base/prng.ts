@@ -16,8 +16,8 @@ export class Prng {
     for (let i = 0; i < 15; i++) this.u32();
   }
 
-  /** Uniform in [0, 2^32). The state consists of signed 32-bit numbers, because engines don't
-   *  allocate objects for them. */
+  /** A random integer, uniform in [0, 2^32). The state consists of signed 32-bit numbers, because engines
+   *  don't allocate objects for them. */
   u32(): number {
     const { a, b, c, counter } = this;
     const t = (a + b + counter) | 0;
@@ -28,7 +28,7 @@ export class Prng {
     return t >>> 0;
   }
 
-  /** Uniform in [0, 1). */
+  /** A random number, uniform in [0, 1). */
   float(): number {
     return this.u32() / 2 ** 32;
   }

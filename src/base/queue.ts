@@ -55,7 +55,8 @@ export class Queue<T> {
     this.count = 0;
   }
 
-  /** A separate function, so that `at` doesn't allocate a closure for the message. */
+  /** Throws for a position outside the queue. It is a separate method, so that `at` doesn't allocate a
+   *  closure for the message. */
   private refuse(at: number): void {
     assert(false, () => `queue of ${this.count} has no element ${at}`);
   }

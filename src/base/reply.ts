@@ -16,14 +16,14 @@ export type Reply =
   /** A signed 64-bit integer; a bigint where a number would be inexact. With `isBoolean` it is 0 or 1,
    *  which RESP3 clients get as false or true. */
   | { readonly kind: 'integer'; readonly value: number | bigint; readonly isBoolean?: true }
-  /** RESP2 clients get a bulk with the digits. */
+  /** A floating-point number. RESP2 clients get its digits as a bulk string. */
   | { readonly kind: 'double'; readonly value: number }
-  /** A byte string: one char per byte (base/native.ts). */
+  /** A bulk string, held as a JavaScript string with one character per byte (base/native.ts). */
   | { readonly kind: 'bulk'; readonly bytes: string }
   /** A bulk that is too long to convert or copy. The bytes must not change. */
   | { readonly kind: 'blob'; readonly bytes: Uint8Array }
   | { readonly kind: 'null' }
-  /** EXEC after a WATCH failed. RESP2 has two forms of null. */
+  /** The reply to EXEC after a watched key has changed. RESP2 tells a null array from a null string. */
   | { readonly kind: 'null-array' }
   | { readonly kind: 'array'; readonly items: readonly Reply[] }
   // RESP3 only: RESP2 clients get arrays for maps and sets, and a bulk for verbatim text.

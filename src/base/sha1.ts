@@ -7,7 +7,7 @@ const ROUND_CONSTANTS = [0x5a827999, 0x6ed9eba1, 0x8f1bbcdc, 0xca62c1d6] as cons
 /** SHA-1 (FIPS 180-4) in hexadecimal. It names scripts; don't use it for secrets. */
 export function sha1Hex(bytes: Uint8Array): string {
   const length = Math.ceil((bytes.length + 1 + LENGTH_BYTES) / BLOCK_BYTES) * BLOCK_BYTES;
-  // After the message: a one bit, zeros, and the length in bits.
+  // The message is padded with a one bit, zeros, and its length in bits.
   const padded = new Uint8Array(length);
   padded.set(bytes);
   padded[bytes.length] = 0x80;

@@ -102,8 +102,8 @@ export class TermRuns {
     return this.runs.slice();
   }
 
-  /** The run with this index; -1 if it has the term of the base. It searches from the end, because
-   *  most calls are about recent entries. */
+  /** Finds the run that contains a log index; -1 if that entry has the term of the base. It searches from
+   *  the end, because most calls are about recent entries. */
   private runAt(index: Index): number {
     let at = this.runs.length - 1;
     while (at >= 0 && this.runs[at]!.from > index) at--;

@@ -1,6 +1,6 @@
 import { byteString } from './bytes.ts';
 
-// Every host of JavaScript has these classes, but the language doesn't declare them.
+// Every JavaScript host has TextEncoder and TextDecoder, but the language's own types don't declare them.
 declare const TextEncoder: new () => {
   encode(text: string): Uint8Array;
   encodeInto(text: string, bytes: Uint8Array): { readonly written: number };
@@ -17,7 +17,7 @@ const SHORT_LENGTH_MAX = 256;
 /** A buffer for short texts. A UTF-16 code unit needs up to three bytes, and a surrogate pair four. */
 const short = new Uint8Array(3 * SHORT_LENGTH_MAX);
 
-/** Half of a surrogate pair becomes U+FFFD. */
+/** Encodes text as UTF-8. Half of a surrogate pair becomes U+FFFD. */
 export function utf8Encode(text: string): Uint8Array {
   if (text.length > SHORT_LENGTH_MAX) return encoder.encode(text);
   // Encoding into the shared buffer and copying takes a third of the time of `encode`.
@@ -26,7 +26,7 @@ export function utf8Encode(text: string): Uint8Array {
 
 /** Decodes any bytes. Each maximal part of an invalid sequence becomes U+FFFD. A leading BOM is kept. */
 export function utf8Decode(bytes: Uint8Array): string {
-  // Most text is short and ASCII, for which the decoder takes longer.
+  // Most text is short and ASCII, and a loop converts that faster than TextDecoder.
   for (let at = 0; at < bytes.length; at++) if (bytes[at]! >= 0x80) return decoder.decode(bytes);
   return byteString(bytes);
 }

@@ -2,7 +2,8 @@ import { Work } from '../work.ts';
 import type { Node } from './block.ts';
 import { Journal } from './journal.ts';
 
-/** The length of the journal after about 50 changed elements. */
+/** The most undo steps in the journal, enough for about 50 changed elements. Beyond it, nodes are copied
+ *  instead of changed in place. */
 const JOURNAL_MAX = 256;
 
 /**
@@ -13,7 +14,7 @@ const JOURNAL_MAX = 256;
 export class BlockAge {
   now = 0;
   work = new Work();
-  /** The changes that the current command hasn't stored yet. */
+  /** Records the current command's changes in place, so that they can be undone until they are stored. */
   readonly journal = new Journal();
 
   /** Freezes all existing nodes: later changes copy them first. */
@@ -22,9 +23,9 @@ export class BlockAge {
   }
 
   /**
-   * Must be called before each change of a tree.
+   * Decides how the next change of a tree can be undone. Call it before each change.
    * @param stored the root with which the tree was opened. No node is younger than its parent.
-   * @returns null if the change will leave all nodes of that root as they are
+   * @returns the journal that must record the change; null if the change will copy nodes instead
    */
   beforeChange(stored: Node): Journal | null {
     if (stored.age !== this.now) return null;

@@ -44,8 +44,10 @@ import { checkTree } from './tree-check.ts';
 const SEARCH_UNITS = 3 / 16;
 const CHANGE_UNITS = 5 / 16;
 
-/** A small collection is copied back to the cell of its key, so its block can be short-lived. The block
- *  is too short for a large collection, so none keeps it. */
+/**
+ * Allocates the block of a small collection. It can be short-lived, because the collection is copied back
+ * into the cell of its key. No large collection keeps such a block, because it is too short for one.
+ */
 const packedBytes: Allocate = (length) =>
   length <= PACKED_BYTES_MAX ? shortLived(length) : ownBytes(length);
 
@@ -70,7 +72,7 @@ export class BlockTree {
   private journal: Journal | null = null;
   /** The length of all entries. */
   bytes: number;
-  // The current place: a block, the nodes above it, and a position in the block.
+  // The inner nodes from the root to the current block.
   private readonly parents: Inner[] = [];
   /** Which child of each parent is on the way to the block. */
   private readonly slots: number[] = [];
@@ -83,8 +85,10 @@ export class BlockTree {
   /** Provides the bytes of blocks that are copied or grow. */
   private allocate: Allocate;
 
-  /** @param sortBytes how many bytes each key has before the element's own (`Entry.name`)
-   *  @param bytes the length of all entries */
+  /**
+   * @param sortBytes the length of the sort prefix of each key, such as a hash or a score
+   * @param bytes the length of all entries
+   */
   constructor(age: BlockAge, sortBytes: number, root: Node = NO_ENTRIES, bytes = 0) {
     this.age = age;
     this.stored = root;
@@ -142,13 +146,12 @@ export class BlockTree {
     return entry.compare(key, from, to) === 0;
   }
 
-  /** `find` with the key of an entry of another tree. */
+  /** Searches for the key of an entry of another tree. @returns whether it exists in this tree */
   findKeyOf({ bytes, keyFrom, valueFrom }: Entry): boolean {
     return this.find(bytes, keyFrom, valueFrom);
   }
 
-  /** Looks at each entry of a tree without keys that has a single block. @returns whether one has this
-   *  name */
+  /** Searches an unsorted tree of one block linearly. @returns whether an entry has this name */
   findName(name: Uint8Array): boolean {
     this.toRank(0);
     const { bytes, length } = this.block;
@@ -165,7 +168,7 @@ export class BlockTree {
     this.seek(rank);
   }
 
-  /** `toRank` without its cost, for operations that call it once for each block. */
+  /** Goes to a rank without counting the work, for operations that do so once for each block. */
   private seek(rank: number): void {
     let rest = rank;
     this.depth = 0;
@@ -194,7 +197,7 @@ export class BlockTree {
     return new EntryRange(this.top, this.sortBytes, this.age.work, from, to, false);
   }
 
-  /** The same entries as `entries`, in reverse order. */
+  /** The entries with these ranks, in reverse order. */
   reversed(from = 0, to = this.count): EntryRange {
     return new EntryRange(this.top, this.sortBytes, this.age.work, from, to, true);
   }
@@ -346,7 +349,7 @@ export class BlockTree {
     return true;
   }
 
-  /** Puts these nodes in place of the one at this depth. Its parents are changeable. */
+  /** Replaces the node at this depth of the current path. Its ancestors must already be changeable. */
   private replaceNode(depth: number, nodes: readonly Node[]): void {
     if (depth > 0) {
       const parent = this.parents[depth - 1]!;
@@ -366,14 +369,17 @@ export class BlockTree {
     while (!this.top.isBlock && this.top.children.length === 1) this.top = this.top.children[0]!;
   }
 
-  /** See `checkTree`. */
+  /** Throws if the tree is malformed. For tests. @returns the length of all entries */
   check(isSorted: boolean): number {
     return checkTree(this.top, isSorted);
   }
 }
 
-/** Negative if the key of the entry at bytes[at] sorts before key[from, to), 0 if they are equal.
- *  @param entry may be changed */
+/**
+ * Compares the key of the entry at bytes[at] with key[from, to): negative if the entry sorts first, 0 if
+ * they are equal.
+ * @param entry a scratch cursor, which may be moved
+ */
 function compareAt(
   bytes: Uint8Array,
   at: number,

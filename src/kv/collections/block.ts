@@ -6,15 +6,17 @@ export const BLOCK_BYTES = 2048;
 /** Maximum number of children of an inner node. */
 const CHILDREN_MAX = 64;
 const START_BYTES = 6;
-/** A shorter block is merged with a neighbour, … */
+/** A block that is shorter than this is merged with a neighbour, if the result isn't too long. */
 const SPARSE_BYTES = BLOCK_BYTES / 4;
-/** … if both together aren't longer than this, so that the next entry doesn't split them again. */
+/** The longest result of merging two blocks. It leaves room, so that the next entry doesn't split them
+ *  again. */
 const MERGED_BYTES_MAX = (BLOCK_BYTES * 3) / 4;
 
-/** Packed entries (entry.ts). */
+/** A leaf of the tree, which holds packed entries (entry.ts). */
 export interface Block {
   readonly isBlock: true;
-  /** `BlockAge.now` when the node was created. */
+  /** The epoch (`BlockAge.now`) in which the node was created. A node of an earlier epoch is copied on
+   *  write. */
   readonly age: number;
   /** The number of entries in or below this node. */
   count: number;
@@ -27,14 +29,16 @@ export interface Inner {
   readonly isBlock: false;
   readonly age: number;
   count: number;
-  /** Never empty. */
+  /** The nodes below this one. There is always at least one. */
   readonly children: Node[];
-  /** The count of each child, side by side in memory, like `starts`. */
+  /** The number of entries below each child. One array holds them, so that a search needn't visit the
+   *  children. */
   readonly counts: number[];
   /**
-   * For each child, the first bytes of a key as a number: no key in or below the child starts with less,
-   * and no key to its left with more. The first child's number isn't used. A search compares these
-   * numbers, which lie side by side, and reads a key elsewhere in memory only if two are equal.
+   * The separators of the children: for each child, a number made of a key's first bytes. No key in the
+   * child starts with a lower number, and no key to its left with a higher one. The first child's number
+   * isn't used. A search compares these numbers, which are adjacent in memory, and reads a whole key only
+   * if two are equal.
    */
   readonly starts: number[];
 }
@@ -128,8 +132,11 @@ export type Allocate = (length: number) => Uint8Array;
 
 export const ownBytes: Allocate = (length) => new Uint8Array(length);
 
-/** Returns the node itself, or a copy if it is too old to be changed.
- *  @param more how many bytes a block will need in addition */
+/**
+ * Returns a node that may be changed: the node itself, or a copy if a snapshot or an undo may still use
+ * it.
+ * @param more how many bytes a block will need in addition
+ */
 export function changeable(node: Node, age: number, more: number, allocate = ownBytes): Node {
   if (node.age === age) return node;
   const { count } = node;

@@ -8,12 +8,12 @@ import { ValueType } from './value-type.ts';
 
 /** A large collection that is read from a snapshot, piece by piece. */
 export interface CollectionBuilder {
-  /** @returns false if the piece is malformed */
+  /** Adds the next piece of packed elements. @returns false if the piece is malformed */
   append(packed: Uint8Array): boolean;
   readonly stored: Stored;
 }
 
-/** @returns null if no large collection has this type */
+/** Creates a builder for a large collection. @returns null if no large collection has this type */
 export function collectionBuilder(type: ValueType, age: BlockAge): CollectionBuilder | null {
   switch (type) {
     case ValueType.Hash:

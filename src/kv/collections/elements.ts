@@ -11,7 +11,7 @@ import type { Stored } from './stored.ts';
 export abstract class Elements {
   protected tree: BlockTree;
 
-  /** @param sortBytes as in `BlockTree` */
+  /** @param sortBytes the length of the sort prefix of each key, such as a hash or a score */
   constructor(age: BlockAge, sortBytes: number, stored: Stored) {
     this.tree =
       stored instanceof Uint8Array
@@ -34,7 +34,7 @@ export abstract class Elements {
     return this.tree.entries(from, to);
   }
 
-  /** The same as `entries`, the last one first. */
+  /** The elements with these ranks, or all, in reverse order. */
   reversed(from?: number, to?: number): EntryRange {
     return this.tree.reversed(from, to);
   }

@@ -19,12 +19,13 @@ export class EntryRange implements IterableIterator<Entry> {
   private readonly work: Work;
   /** The rank of the next entry. */
   private rank: number;
-  /** Forwards: where the entries of the current block end. */
+  /** The offset at which the entries of the current block end. It is used when iterating forwards. */
   private blockEnd = 0;
-  /** Backwards: where the entries of the current block start that are still to come. Forwards: null. */
+  /** When iterating backwards, the offsets of the current block's entries that are still to come;
+   *  otherwise null. */
   private readonly starts: number[] | null;
 
-  /** @param sortBytes see `Entry` */
+  /** @param sortBytes the length of the sort prefix of each key, such as a hash or a score */
   constructor(
     root: Node,
     sortBytes: number,
@@ -61,7 +62,7 @@ export class EntryRange implements IterableIterator<Entry> {
     return this;
   }
 
-  /** Goes to the entry at `rank`, from the root. */
+  /** Finds the block that has the next entry, by searching for its rank from the root. */
   private enterBlock(): void {
     let node = this.root;
     let rest = this.rank;

@@ -42,7 +42,7 @@ export class Entry {
   deadlineMs = NO_DEADLINE;
   /** The length of the prefix of the key that only serves to sort it, such as a hash or a score. */
   private readonly sortBytes: number;
-  /** Measures the bytes that a command copies, compares or hashes. */
+  /** The counter that is charged for the bytes that a command copies, compares or hashes. */
   private readonly work: Work | null;
 
   constructor(sortBytes = 0, work: Work | null = null) {
@@ -93,7 +93,7 @@ export class Entry {
     return byteString(this.bytes, this.nameFrom, this.valueFrom);
   }
 
-  /** A short-lived copy of the name, like `valueBytes`. */
+  /** A copy of the name in short-lived memory, which must not be stored. */
   get nameBytes(): Uint8Array {
     this.work?.measureBytes(this.valueFrom - this.keyFrom);
     return shortLivedCopy(this.bytes, this.nameFrom, this.valueFrom);
@@ -110,7 +110,7 @@ export class Entry {
     return shortLivedCopy(this.bytes, this.valueFrom, this.to);
   }
 
-  /** Where `name` starts. */
+  /** The offset at which the key continues after its sort prefix. */
   get nameFrom(): number {
     return this.keyFrom + this.sortBytes;
   }
@@ -133,7 +133,7 @@ export class Entry {
     return compareBytes(this.bytes, this.keyFrom, this.valueFrom, key, from, to);
   }
 
-  /** `compare` with the key of another entry. */
+  /** Compares the keys of two entries: negative if this one sorts first, 0 if they are equal. */
   compareTo({ bytes, keyFrom, valueFrom }: Entry): number {
     return this.compare(bytes, keyFrom, valueFrom);
   }
@@ -214,8 +214,10 @@ function varintBytes(value: number): number {
   return length;
 }
 
-/** The entries that are packed in these bytes, one after another. Each is valid until the next one.
- *  @param sortBytes see `Entry` */
+/**
+ * The entries that are packed in these bytes, one after another. Each is valid until the next one.
+ * @param sortBytes the length of the sort prefix of each key, such as a hash or a score
+ */
 export function* packedEntries(packed: Uint8Array, sortBytes: number): Generator<Entry, void> {
   const entry = new Entry(sortBytes);
   for (let at = 0; at < packed.length; at = entry.to) {

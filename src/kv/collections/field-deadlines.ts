@@ -6,7 +6,8 @@ import type { Stored } from './stored.ts';
 /** When the first field of a hash expires, in ms since 1970; null if none does. */
 export function firstDeadline(stored: Stored): number | null {
   if (stored instanceof Uint8Array) {
-    // This runs after each change of a small hash, so it avoids the cost of a generator.
+    // A plain loop avoids the cost of a generator, because this function runs after each change of a
+    // small hash.
     const entry = new Entry();
     let earliestMs = Number.POSITIVE_INFINITY;
     for (let at = 0; at < stored.length; at = entry.to) {

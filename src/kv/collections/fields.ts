@@ -69,7 +69,7 @@ export class Fields extends Elements {
     return isNew;
   }
 
-  /** @returns whether the name was there. */
+  /** Removes the element with this name. @returns whether it existed */
   delete(name: Uint8Array): boolean {
     if (!this.find(this.keyOf(name))) return false;
     this.leaving(this.tree.entry);
@@ -90,7 +90,7 @@ export class Fields extends Elements {
     return !this.isLarge;
   }
 
-  /** A tree whose keys are the names `byHash`, to be read. */
+  /** A read-only tree of the names, sorted by their hashes. */
   inHashOrder(): BlockTree {
     if (this.isLarge) return this.tree;
     const sorter = new Sorter(this.age);
@@ -151,7 +151,10 @@ export class Fields extends Elements {
     this.deadlines.check(true);
   }
 
-  /** Goes to the key of a name (`keyOf`), or to where it belongs. */
+  /**
+   * Moves the tree's cursor to a key, or to where it would be inserted.
+   * @returns whether the key exists
+   */
   private find(key: Uint8Array): boolean {
     return this.isLarge ? this.tree.find(key) : this.tree.findName(key);
   }
@@ -174,7 +177,7 @@ export class Fields extends Elements {
     this.deadlines.removeHere();
   }
 
-  /** Changes the order if the collection has become large or small. */
+  /** Converts between insertion order and hash order if the collection has become large or small. */
   private convert(): void {
     const { age, isLarge, tree } = this;
     if (isLarge ? tree.bytes > SHRUNK_BYTES_MAX : tree.bytes <= PACKED_BYTES_MAX) return;

@@ -42,7 +42,7 @@ export class Journal {
     });
   }
 
-  /** bytes[from, to) will be replaced by `length` others. */
+  /** Records that bytes[from, to) of a block are about to be replaced by `length` other bytes. */
   bytes(block: Block, from: number, to: number, length: number): void {
     const before = from === to ? null : shortLivedCopy(block.bytes, from, to);
     this.inverses.push(() => {

@@ -1,7 +1,7 @@
 import type { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
 
-/** Odd, so it has an inverse modulo 2^32: their product is 1. */
+/** The base of the polynomial hash. It is odd, so it has a multiplicative inverse modulo 2^32. */
 const BASE = 0x01000193;
 const INVERSE = 0x359c449b;
 
@@ -31,7 +31,7 @@ export class ListDigest {
     this.value = (before + Math.imul(after, power(INVERSE, to - from))) | 0;
   }
 
-  /** Accounts for `shorten`, which removes some of the elements with these ranks, and runs it. */
+  /** Runs `shorten`, which removes some of the elements in a range of ranks, and updates the hash. */
   thinOut(tree: BlockTree, from: number, to: number, shorten: () => void): void {
     const { count } = tree;
     const before = this.below(tree, from);

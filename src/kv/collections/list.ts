@@ -6,8 +6,8 @@ import { ListDigest } from './list-digest.ts';
 import type { RankList } from './rank-list.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 
-/** Elements in the order in which they were placed. Each is the key of an entry without a value. Changes
- *  are made in place where possible, as in `Fields`. */
+/** The value of a Redis list. Each element is stored as the key of an entry without a value. Changes are
+ *  made in place where possible, so the list must be stored again after a change. */
 export class List extends Elements {
   /** The hash of the content; null while the list is small. */
   private digest: ListDigest | null = null;

@@ -23,11 +23,11 @@ export class Members {
     this.areSorted = areSorted;
   }
 
-  /** The large set with these members, which are keys `byHash`; null if they might fit into a small one,
-   *  whose order depends on how they are added. */
+  /** Creates a large set from a tree of members that is sorted by hash. Returns null if they might fit
+   *  into a small set, whose order depends on the order in which they are added. */
   static ifLarge(age: BlockAge, members: BlockTree): Members | null {
     const { root, bytes, count } = members;
-    // Without the hash, the length of a key may also need one byte less.
+    // A small set stores no hashes, and the length of each key may then also take one byte less.
     if (bytes - count * (HASH_BYTES + 1) <= PACKED_BYTES_MAX) return null;
     let digest = 0;
     for (const { hash } of members.entries()) digest = (digest + hash) | 0;
@@ -38,7 +38,7 @@ export class Members {
     return this.fields.isSmall;
   }
 
-  /** See `Fields.inHashOrder`. */
+  /** A read-only tree of the members, sorted by their hashes. */
   inHashOrder(): BlockTree {
     return this.fields.inHashOrder();
   }
@@ -60,7 +60,7 @@ export class Members {
     return this.fields.get(member) !== undefined;
   }
 
-  /** @returns whether the member is new. */
+  /** Adds a member. @returns whether it is new */
   add(member: Uint8Array): boolean {
     const { fields } = this;
     const number = this.areSorted ? parseInt64(byteString(member)) : null;
@@ -74,7 +74,7 @@ export class Members {
     return true;
   }
 
-  /** @returns whether the member was there. */
+  /** Removes a member. @returns whether it existed */
   delete(member: Uint8Array): boolean {
     return this.fields.delete(member);
   }

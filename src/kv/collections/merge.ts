@@ -23,7 +23,8 @@ export function merge(
 ): void {
   const { length } = ranges;
   const levels = 32 - Math.clz32(length - 1);
-  /** The places from `length` on have the ranges. Place i has the winner of the places 2i and 2i + 1. */
+  /** The tournament tree, as an array. Its second half holds the ranges, and element i holds the winner
+   *  of the elements 2i and 2i + 1. */
   const winners = new Array<number>(2 * length).fill(ENDED);
   const advance = (index: number): void => {
     const range = ranges[index]!;

@@ -7,7 +7,7 @@ import { Entry } from './entry.ts';
  * most significant digit first).
  */
 
-/** The most entries of a batch. With five bytes of a key, an index stays below 2^53. */
+/** The most entries in a batch. An index below this and five bytes of a key fit into one safe integer. */
 export const BATCH_MAX = 4096;
 const DIGIT_BYTES = 5;
 /** Each byte counts as its value plus 1, so that the end of a key is 0 and sorts first. */
@@ -17,7 +17,7 @@ const RADIX = 257;
 const starts = new Uint32Array(BATCH_MAX + 1);
 const keyFroms = new Uint32Array(BATCH_MAX);
 const keyTos = new Uint32Array(BATCH_MAX);
-/** For each rank: a digit times BATCH_MAX, plus the index of an entry. */
+/** The numbers that are sorted. Each combines five bytes of a key with the index of its entry. */
 const order = new Float64Array(BATCH_MAX);
 
 /** Visits the entries in bytes[0, length) in the order of their keys. Equal keys keep their order.
@@ -43,7 +43,7 @@ export function sortBatch(
     visit(starts[indexAt(rank)]!, starts[indexAt(rank) + 1]!);
 }
 
-/** Ranks whose keys agree in their first `depth` bytes. */
+/** A range of the sorted order whose keys agree in their first `depth` bytes. */
 interface Group {
   readonly from: number;
   readonly to: number;
@@ -53,7 +53,10 @@ interface Group {
 const digitAt = (rank: number): number => Math.floor(order[rank]! / BATCH_MAX);
 const indexAt = (rank: number): number => order[rank]! - digitAt(rank) * BATCH_MAX;
 
-/** Sorts a group by its next digit. @param unsorted gets the groups that agree in this digit too */
+/**
+ * Sorts a group by the next five bytes of its keys.
+ * @param unsorted receives the subgroups that agree in these bytes too
+ */
 function sortGroup(bytes: Uint8Array, { from, to, depth }: Group, unsorted: Group[]): void {
   let isInOrder = true;
   for (let rank = from; rank < to; rank++) {

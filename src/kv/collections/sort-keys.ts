@@ -18,7 +18,7 @@ export function byHash(name: Uint8Array): Uint8Array {
   return key;
 }
 
-/** Writes the key `byHash` of name[from, to) to key[at]. @returns where it ends */
+/** Writes the hash of name[from, to) and then the name itself to key[at]. @returns where they end */
 export function writeByHash(
   key: Uint8Array,
   at: number,
@@ -36,14 +36,14 @@ export const byDeadline = (deadlineMs: number, name: Uint8Array): Uint8Array =>
 
 export const hashPrefix = (hash: number): Uint8Array => byNumber(hash, HASH_BYTES, EMPTY_BYTES);
 
-/** @param score -0 becomes 0 */
+/** A key that sorts by score and then by member. The score -0 becomes 0. */
 export function byScore(score: number, member: Uint8Array): Uint8Array {
   const key = shortLived(SCORE_BYTES + member.length);
   writeByScore(key, 0, score, member, 0, member.length);
   return key;
 }
 
-/** Writes the key `byScore` of member[from, to) to key[at]. */
+/** Writes the score in its sortable form and then member[from, to) to key[at]. */
 export function writeByScore(
   key: Uint8Array,
   at: number,
@@ -80,9 +80,9 @@ export const readHash = (bytes: Uint8Array, from: number): number =>
   readBigEndian(bytes, from, HASH_BYTES);
 
 /**
- * Turns the bytes of a floating-point number into bytes that sort like it, or back: positive numbers get
- * the first bit, and negative ones are inverted.
- * @param positive the first bit of positive numbers
+ * Converts the bytes of a double into bytes that sort in numeric order, or back. It flips the sign bit of
+ * a positive number, and all bits of a negative one.
+ * @param positive the first bit that marks a positive number in the input
  */
 function flip(bytes: Uint8Array, from: number, positive: 0 | 0x80): void {
   if ((bytes[from]! & 0x80) === positive) bytes[from]! ^= 0x80;
@@ -93,7 +93,7 @@ function flip(bytes: Uint8Array, from: number, positive: 0 | 0x80): void {
 export const readDeadline = (bytes: Uint8Array, from: number): number =>
   readBigEndian(bytes, from, DEADLINE_BYTES);
 
-/** A big-endian number of this length, and then the name. */
+/** Builds a key from a big-endian number of this length, followed by the name. */
 function byNumber(value: number, length: number, name: Uint8Array): Uint8Array {
   const key = shortLived(length + name.length);
   let rest = value;

@@ -14,7 +14,7 @@ import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 /** The score of an element of a sorted set. */
 export const scoreIn = ({ bytes, keyFrom }: Entry): number => readScore(bytes, keyFrom);
 
-/** The score of an entry of `inHashOrder`. */
+/** Reads the score from an entry of the index that is sorted by the members' hashes. */
 export const indexedScoreIn = ({ bytes, valueFrom }: Entry): number => readDouble(bytes, valueFrom);
 
 /**
@@ -37,7 +37,7 @@ export class SortedSet extends Elements {
     }
   }
 
-  /** The set with these members. @param tree its keys are `byScore`, and no member occurs twice */
+  /** Creates a sorted set from a tree. @param tree has keys made by `byScore`, and no member twice */
   static of(age: BlockAge, tree: BlockTree): SortedSet {
     const set = new SortedSet(age);
     set.tree = tree;
@@ -45,7 +45,7 @@ export class SortedSet extends Elements {
     return set;
   }
 
-  /** A tree whose keys are the members `byHash` and whose values are their scores, to be read. */
+  /** A read-only tree of the members, sorted by their hashes, with their scores as values. */
   inHashOrder(): BlockTree {
     if (this.members !== null) return this.members;
     const sorter = new Sorter(this.age);
@@ -60,14 +60,14 @@ export class SortedSet extends Elements {
     return { root: tree.root, index: members.root, bytes: tree.bytes, digest };
   }
 
-  /** @returns undefined if the member isn't there. */
+  /** The score of a member; undefined if it isn't in the set. */
   scoreOf(member: Uint8Array): number | undefined {
     const { tree, members } = this;
     if (members === null) return tree.findName(member) ? scoreIn(tree.entry) : undefined;
     return members.find(byHash(member)) ? indexedScoreIn(members.entry) : undefined;
   }
 
-  /** @returns undefined if the member isn't there. */
+  /** The rank of a member; undefined if it isn't in the set. */
   rankOf(member: Uint8Array): number | undefined {
     const score = this.scoreOf(member);
     return score === undefined ? undefined : this.countBelow(score, member);
@@ -94,7 +94,8 @@ export class SortedSet extends Elements {
     return before;
   }
 
-  /** `set` for a caller that has just got `before` from `scoreOf`, and has another score. */
+  /** Gives a member a different score. The caller passes the old score, which saves looking it up
+   *  again. */
   move(member: Uint8Array, before: number | undefined, score: number): void {
     const { tree } = this;
     if (before !== undefined) {
@@ -111,7 +112,7 @@ export class SortedSet extends Elements {
     this.convert();
   }
 
-  /** @returns whether the member was there. */
+  /** Removes a member. @returns whether it existed */
   delete(member: Uint8Array): boolean {
     const rank = this.rankOf(member);
     if (rank === undefined) return false;

@@ -16,7 +16,7 @@ const SORT_UNITS = 1 / 8;
 /** A batch of long entries ends at this length, so that sorting it never takes long. */
 const BATCH_BYTES_MAX = 256 * 1024;
 const FIRST_BATCH_BYTES = 1024;
-/** With a limit, this many entries above twice the limit are collected before the surplus is dropped. */
+/** A sorter that keeps only N entries drops the surplus once it has collected 2 × N plus this many. */
 const SURPLUS_MIN = 64;
 
 /**
@@ -35,7 +35,8 @@ export class Sorter {
   private runs: BlockTree[] = [];
   /** The number of entries in the batch and the runs. */
   private count = 0;
-  /** Once entries were dropped, the last one that was kept. */
+  /** The last entry that was kept when the surplus was dropped. New entries that sort after it are
+   *  ignored. */
   private worst: Entry | null = null;
   /** The entry that is being added. */
   private readonly added = new Entry();
@@ -53,14 +54,17 @@ export class Sorter {
     this.end();
   }
 
-  /** Adds the key `byScore` of an element's name. */
+  /** Adds an element's name, to be sorted by this score. */
   addByScore(score: number, { bytes, nameFrom, valueFrom }: Entry): void {
     const at = this.begin(SCORE_BYTES + valueFrom - nameFrom, 0);
     writeByScore(this.batch.bytes, at, score, bytes, nameFrom, valueFrom);
     this.end();
   }
 
-  /** Adds the key `byHash` of an element's name. @param score becomes the value, unless it is null */
+  /**
+   * Adds an element's name, to be sorted by its hash.
+   * @param score becomes the value, unless it is null
+   */
   addByHash({ bytes, nameFrom, valueFrom }: Entry, score: number | null): void {
     const at = this.begin(HASH_BYTES + valueFrom - nameFrom, score === null ? 0 : DOUBLE_BYTES);
     const valueAt = writeByHash(this.batch.bytes, at, bytes, nameFrom, valueFrom);
@@ -74,7 +78,10 @@ export class Sorter {
     return this.isDescending ? tree.reversed(0, tree.count - skipped) : tree.entries(skipped);
   }
 
-  /** The entries that are kept, in ascending order. @param sortBytes see `Entry` */
+  /**
+   * Builds a tree of the kept entries, in ascending order.
+   * @param sortBytes the length of each key's sort prefix
+   */
   finish(sortBytes: number): BlockTree {
     const { count, countMax, runs } = this;
     const last = this.sortBatch(sortBytes);

@@ -37,7 +37,7 @@ export class TreeBuilder {
     }
   }
 
-  /** @param sortBytes see `Entry` */
+  /** Returns the finished tree. @param sortBytes the length of each key's sort prefix */
   finish(sortBytes: number): BlockTree {
     this.endBlock();
     return new BlockTree(this.age, sortBytes, treeOver(this.age.now, this.blocks), this.bytes);

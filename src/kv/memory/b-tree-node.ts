@@ -2,21 +2,21 @@ import type { Address } from './slab.ts';
 
 /** Maximum number of cells in a leaf, and of children of an inner node. */
 export const NODE_MAX = 64;
-/** Minimum for all nodes except the root and the last leaf (see `splitLeaf`). */
+/** The fewest cells in a node, except in the root and the last leaf (see `splitLeaf`). */
 export const NODE_MIN = NODE_MAX / 2;
 
 /** The value of `shared` while the common prefix is unknown. The next search computes it. */
 const UNKNOWN = -1;
 /**
- * If the words of all keys differ only in this many low bits, the keys share two more bytes. Words
- * taken after those bytes tell keys apart better.
+ * A node compares keys by the four bytes after their common prefix. If those differ only in this many low
+ * bits, the prefix can grow by two bytes, and the next four bytes tell the keys apart better.
  */
 const NARROW_BITS = 16;
 
 /** The part that leaves and inner nodes share. */
 interface Cells {
-  /** The addresses of the cells in key order. From index NODE_MAX on, the array has the word of each cell
-   *  (see `shared`). */
+  /** The addresses of the cells in key order. From index NODE_MAX on, the array has the four bytes of
+   *  each key that follow the node's common prefix. */
   readonly cells: Int32Array;
   count: number;
   /**
@@ -90,7 +90,7 @@ export function learn(node: Node, keys: CellKeys): void {
   }
 }
 
-/** Whether the words match the cells. For tests. */
+/** Whether a node's cached key bytes match the keys in its cells. For tests. */
 export function isSound(node: Node, keys: CellKeys): boolean {
   const { cells, count, shared } = node;
   if (shared === UNKNOWN) return true;
@@ -101,7 +101,7 @@ export function isSound(node: Node, keys: CellKeys): boolean {
   return true;
 }
 
-/** Marks the words as unknown, after many cells have changed. */
+/** Invalidates a node's common prefix and cached key bytes, after many of its cells have changed. */
 export function forget(node: Node): void {
   node.shared = UNKNOWN;
 }

@@ -156,7 +156,7 @@ export class BTree {
     return low;
   }
 
-  /** @returns the new right neighbour if the node was split. */
+  /** Inserts a cell into a subtree. @returns the node's new right neighbour if the node was split */
   private insert(node: Node, address: Address): Node | null {
     const behind = this.notAbove(node);
     if (node.leaf) {

@@ -91,7 +91,7 @@ export class CellTable {
     }
   }
 
-  /** @param pairsMax a power of two. */
+  /** Rehashes a shard into a new array. @param pairsMax its capacity, a power of two */
   private resize(shard: number, pairsMax: number): Int32Array {
     const before = this.shards[shard]!;
     const after = new Int32Array(2 * pairsMax);

@@ -22,7 +22,8 @@ const SERIAL_HIGH_MASK = 0x1f_ffff;
  *  on. */
 const TYPE_SHIFT = 24;
 const TYPE_MASK = 0xf;
-/** Added to the type: the cell has only the summary of a large collection (collections/stored.ts). */
+/** A flag in the type code that says that the cell holds only the summary of a large collection
+ *  (collections/stored.ts). */
 export const LARGE = 8;
 const WORD = 2 ** 32;
 const IS_LITTLE_ENDIAN = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
@@ -324,7 +325,7 @@ export class Cells {
   }
 }
 
-/** @param length of key and value together. */
+/** The size of a cell. @param length the length of its key and value together */
 function cellBytes(length: number, hasDeadline: boolean): number {
   return hasDeadline ? 4 * deadlineWord(length) + DEADLINE_BYTES : HEADER_BYTES + length;
 }
@@ -334,7 +335,7 @@ function deadlineWord(length: number): number {
   return (HEADER_BYTES + length + 3) >> 2;
 }
 
-/** @param at the cell's first word; its lengths are there already. */
+/** Writes the deadline of a cell whose lengths are already set. @param at the cell's first word */
 function writeDeadline(words: Int32Array, at: number, deadlineMs: number): void {
   const deadlineAt = at + deadlineWord(words[at + KEY_LENGTH]! + words[at + VALUE_LENGTH]!);
   words[deadlineAt] = deadlineMs;

@@ -17,15 +17,15 @@ export class CollectionTable {
   private readonly large = new ChurnMap<number, LargeCollection>();
   /** For each hash with fields that expire: when the first one does. */
   private readonly deadlines = new ChurnMap<number, number>();
-  /** The same deadlines, sorted by time and then by serial. */
+  /** The earliest field deadline of each hash, sorted by time and then by the serial of the key. */
   private readonly order = new BlockTree(new BlockAge(), 0);
 
-  /** @returns undefined for a small collection, or a string */
+  /** The large collection of a key; undefined for a small collection or a string. */
   largeOf(serial: number): LargeCollection | undefined {
     return this.large.get(serial);
   }
 
-  /** @param stored the elements of a key that wasn't a collection before */
+  /** Records the elements of a key that wasn't a collection before. */
   add(serial: number, type: ValueType, stored: Stored): void {
     this.count++;
     this.update(serial, type, stored);
@@ -44,7 +44,7 @@ export class CollectionTable {
     this.setDeadline(serial, null);
   }
 
-  /** @param deadlineMs when the first field of the key expires; null: none does */
+  /** Records when the first field of a hash expires; null if none does. */
   private setDeadline(serial: number, deadlineMs: number | null): void {
     const { deadlines, order } = this;
     const beforeMs = deadlines.get(serial) ?? null;

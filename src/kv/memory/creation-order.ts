@@ -69,7 +69,7 @@ export class CreationOrder {
     this.numbers = numbers;
   }
 
-  /** @param address of a cell with a higher serial than all others. */
+  /** Appends a cell, whose serial must be higher than all others. */
   append(address: Address): void {
     const last = this.chunks[this.chunks.length - 1]!;
     if (last.count < CHUNK_MAX) {

@@ -2,11 +2,12 @@ import type { SerialNumbers } from './creation-order.ts';
 import type { Address } from './slab.ts';
 
 const CHUNK_MAX = 512;
-/** The first chunk starts with room for this many cells, and doubles: most orders are short. */
+/** The initial capacity of the first chunk. It starts small and doubles, because there are often only a
+ *  few deadlines. */
 const CHUNK_MIN = 16;
-/** Two neighbours with no more cells than this together are merged. */
+/** Two neighbouring chunks with at most this many cells together are merged. */
 const MERGE_MAX = CHUNK_MAX / 2;
-/** `averageMs` reads no more deadlines than this. */
+/** The mean deadline is estimated from at most this many samples. */
 const SAMPLES_MAX = 1000;
 
 /** A short sorted array of cells with copies of their deadlines. Reading the deadlines from the cells

@@ -17,8 +17,8 @@ export function halfSipHash(bytes: Uint8Array, from: number, to: number, key: Ha
   let v3 = 0x74656462 ^ key.high;
   const tail = from + ((to - from) & ~3);
   let at = from;
-  // First the words, then the last bytes together with the length, then the finalization. A single
-  // loop keeps the round in one place.
+  // One loop handles the whole words, then the last bytes with the length, and then the finalization, so
+  // that the code of a SipHash round appears only once.
   for (let left = ((to - from) >> 2) + 4; left > 0; left--) {
     let word = 0;
     if (at < tail) {

@@ -14,7 +14,7 @@ export class Item {
     this.address = address;
   }
 
-  /** The key as a byte string, like the value. */
+  /** The key as a byte string. */
   get key(): string {
     return this.cells.key(this.address);
   }
@@ -40,7 +40,7 @@ export class Item {
     return typeIn(this.cells.type(this.address));
   }
 
-  /** Whether it is a large collection. */
+  /** Whether the value is a large collection. */
   get isLarge(): boolean {
     return this.cells.type(this.address) >= LARGE;
   }
@@ -61,7 +61,7 @@ export class Item {
   }
 }
 
-/** @param code see `Cells.type` */
+/** Extracts the value type from a cell's type code, which also has a flag for large collections. */
 export const typeIn = (code: number): ValueType => (code & ~LARGE) as ValueType;
 
 /** The length of a string, or of the packed elements of a collection. */

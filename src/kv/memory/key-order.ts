@@ -5,7 +5,7 @@ import type { Address } from './slab.ts';
 
 /** Adding a cell to the tree costs as much as visiting this many cells. */
 const ADD_UNITS = 16;
-/** Higher than every serial: all cells are in the tree. */
+/** A value above every serial, which means that all cells are in the tree. */
 const ALL = Number.POSITIVE_INFINITY;
 
 /**
@@ -22,7 +22,7 @@ export class KeyOrder {
   /** The tree contains exactly the cells up to this serial. */
   private upTo = ALL;
 
-  /** @param creation has all cells that the tree has, or will have */
+  /** @param creation all cells in the order of creation, from which the tree is built */
   constructor(cells: Cells, creation: CreationOrder) {
     this.cells = cells;
     this.creation = creation;

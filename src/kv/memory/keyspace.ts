@@ -41,14 +41,14 @@ export interface CellWatch {
 export interface KeptItem {
   readonly value: Uint8Array;
   readonly type: ValueType;
-  /** Null for a string or a small collection. */
+  /** The tree of a large collection; null for a string or a small collection. */
   readonly large: LargeCollection | null;
   readonly modRevision: Revision;
   readonly serial: number;
   readonly deadlineMs: number;
 }
 
-/** What `clear` has removed. */
+/** The keys that `clear` has removed, kept so that it can be undone. */
 export interface ClearedKeys {
   readonly parts: KeyspaceParts;
   readonly watch: CellWatch | null;
@@ -77,8 +77,8 @@ export interface KeyspaceParts {
  * The garbage collector doesn't scan the data (slab.ts), so a million keys cost it no more than one.
  */
 export class Keyspace {
-  /** Shared by the trees of all collections. Code that keeps a large collection besides its key must call
-   *  `protect`. */
+  /** The copy-on-write state that the trees of all collections share. Code that keeps a second reference
+   *  to a large collection must call `protect`. */
   readonly age: BlockAge;
   private readonly hashKey: HashKey;
   private readonly source = new SourceView();
@@ -128,22 +128,22 @@ export class Keyspace {
     return this.hasDue ? this.table.size - this.deadlines.countUpTo(this.clock) : this.table.size;
   }
 
-  /** The number of keys including those that are due. */
+  /** The number of stored keys, including expired ones that haven't been removed yet. */
   get storedSize(): number {
     return this.table.size;
   }
 
-  /** The number of keys that have a deadline and aren't due. */
+  /** The number of keys that have a deadline and haven't expired. */
   get expiringSize(): number {
     return this.deadlines.size - (this.hasDue ? this.deadlines.countUpTo(this.clock) : 0);
   }
 
-  /** See `DeadlineOrder.averageMs`. */
+  /** The mean deadline of the keys that have one, in ms since 1970; an estimate if there are many. */
   get averageDeadlineMs(): number {
     return this.deadlines.averageMs;
   }
 
-  /** The time that decides which keys are due, in ms since 1970. It never goes back. */
+  /** The time that decides which keys have expired, in ms since 1970. It never goes back. */
   get clockMs(): number {
     return this.clock;
   }
@@ -166,17 +166,18 @@ export class Keyspace {
     return Math.min(this.deadlines.earliestMs, this.collections.earliestMs);
   }
 
-  /** Whether any key is due. */
+  /** Whether any key has expired but hasn't been removed yet. */
   get hasDue(): boolean {
     return this.deadlines.earliestMs <= this.clock;
   }
 
-  /** Whether a field of any hash is due. */
+  /** Whether a field of any hash has expired but hasn't been removed yet. */
   get hasDueField(): boolean {
     return this.collections.earliestMs <= this.clock;
   }
 
-  /** The key of the hash whose field expires first. It is valid as long as `earliestKey` is. */
+  /** The key of the hash whose field expires first. The bytes survive one change of the keyspace, but not
+   *  a second one. */
   get keyOfEarliestField(): Uint8Array {
     const [address] = this.creation.oldestFrom(this.collections.first!.serial);
     return this.keyAt(address!);
@@ -218,7 +219,7 @@ export class Keyspace {
     return this.find(key) !== NOWHERE;
   }
 
-  /** Whether the key exists, or is due. */
+  /** Whether the key is stored, even if it has expired. */
   isStored(key: Uint8Array): boolean {
     return this.findStored(key) !== NOWHERE;
   }
@@ -242,7 +243,7 @@ export class Keyspace {
     return this.collections.count > 0;
   }
 
-  /** @returns undefined if the key doesn't exist */
+  /** The type of a key's value; undefined if the key doesn't exist. */
   typeOf(key: Uint8Array): ValueType | undefined {
     const address = this.find(key);
     return address === NOWHERE ? undefined : typeIn(this.cells.type(address));
@@ -259,9 +260,10 @@ export class Keyspace {
   }
 
   /**
-   * Copies the key and the value, which can be parts of larger arrays. A due key must have been removed.
+   * Stores a key and its value, copying both from ranges of larger arrays. If the key has expired, it
+   * must be removed first.
    * @param deadlineMs later than the clock, or NO_DEADLINE.
-   * @param large of a large collection, whose value is its summary
+   * @param large the tree of a large collection, whose value is then its summary
    */
   set(
     key: Uint8Array,
@@ -338,7 +340,7 @@ export class Keyspace {
     this.set(key, 0, key.length, bytes, from, to, modRevision, deadlineMs, type, large);
   }
 
-  /** Deletes the key even if it is due. @returns whether it was stored. */
+  /** Deletes the key even if it has expired. @returns whether it was stored. */
   delete(key: Uint8Array): boolean {
     const { table } = this;
     const hash = table.hash(key, 0, key.length);
@@ -390,8 +392,8 @@ export class Keyspace {
     this.watch = watch;
   }
 
-  /** @returns null if the key isn't stored. The value isn't copied, so it is valid only until the next
-   *  change. */
+  /** The content of a key's cell, for an undo; null if the key isn't stored. The value isn't copied, so
+   *  it is valid only until the next change. */
   itemOf(key: Uint8Array): KeptItem | null {
     const address = this.findStored(key);
     if (address === NOWHERE) return null;
@@ -451,8 +453,8 @@ export class Keyspace {
     return this.order.arrange(workMax);
   }
 
-  /** The keys that aren't due, as byte strings, in the order of their bytes: `start` or the first key
-   *  after it, and those that follow. Nothing may change during the iteration. */
+  /** The keys that haven't expired, as byte strings, in the order of their bytes: `start` or the first
+   *  key after it, and those that follow. Nothing may change during the iteration. */
   *keysFrom(start: Uint8Array = EMPTY_BYTES): Generator<string, void> {
     for (const address of this.order.notBelow(start, 0, start.length)) {
       const item = new Item(this.cells, address);
@@ -492,7 +494,7 @@ export class Keyspace {
     if (this.watch === watch) this.watch = null;
   }
 
-  /** See `rereadKeys`. */
+  /** Hashes all keys and values again, to find memory corruption. */
   reread(findings: RereadFindings): Reread {
     const current = () => {
       const { age, cells, collections, creation, table } = this;
@@ -501,7 +503,8 @@ export class Keyspace {
     return rereadKeys(current, findings);
   }
 
-  /** The address of a key, or NOWHERE if it is missing or due. Valid until the next change. */
+  /** The address of a key's cell, or NOWHERE if it is missing or has expired. Valid until the next
+   *  change. */
   private find(key: Uint8Array): Address {
     const address = this.findStored(key);
     if (address === NOWHERE || !this.hasDue) return address;

@@ -9,7 +9,8 @@ export class RereadFindings {
   /** By how much the hash of the state would differ if it were made from these values. */
   private sum = 0;
 
-  /** @param found,wanted the hash of a value, and the one from when it was written */
+  /** Compares the hash that a value has now with the one from when it was written, and records a
+   *  mismatch. */
   compare(found: number, wanted: number): void {
     if (found === wanted) return;
     this.count++;

@@ -26,10 +26,8 @@ const SHARED_UNITS_MAX = 2048;
 /** Maximum number of empty pages kept for reuse by any size. */
 const SPARE_PAGES_MAX = 16;
 
-/**
- * Cell sizes in units. Consecutive sizes differ by one unit at first, later by an eighth, so at
- * most an eighth of a cell is wasted.
- */
+/** The size classes of cells, in units of 16 bytes. Consecutive sizes differ by one unit at first, later
+ *  by an eighth, so at most an eighth of a cell is wasted. */
 const CLASS_UNITS: readonly number[] = makeClasses();
 const CLASS_OF_UNITS = makeClassOfUnits();
 
@@ -37,9 +35,9 @@ const CLASS_OF_UNITS = makeClassOfUnits();
 class Page {
   readonly number: number;
   bytes: Uint8Array;
-  /** The same memory as `bytes`. */
+  /** The page's memory as 32-bit words. */
   words: Int32Array;
-  /** Length of the page in units. */
+  /** The length of the page, in units of 16 bytes. */
   readonly units: number;
   cellUnits = 0;
   used = 0;

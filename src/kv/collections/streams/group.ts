@@ -7,7 +7,7 @@ import { ID_MAX, type StreamId } from './stream-id.ts';
 
 export interface Consumer {
   readonly number: number;
-  /** A byte string. */
+  /** The consumer's name, as a byte string. */
   readonly name: string;
   /** When the consumer last asked for entries, in ms since 1970. */
   seenMs: number;
@@ -24,7 +24,8 @@ export interface Pending {
   readonly deliveries: number;
 }
 
-/** No consumer has this number. The records under it sort all pending entries by their idle time. */
+/** A consumer number that no consumer has. The records stored under it form an index of all pending
+ *  entries by idle time. */
 const BY_IDLE_TIME = 0;
 
 /** Consumers that share the entries of a stream: each entry goes to one of them. */
@@ -32,7 +33,7 @@ export class Group {
   readonly name: Uint8Array;
   /** The ID of the last entry that was delivered to the group. */
   lastId: StreamId = 0n;
-  /** How many entries the stream has ever had up to `lastId`; null: unknown. */
+  /** How many entries were ever added to the stream up to the group's position; null if unknown. */
   entriesRead: number | null = null;
   private readonly records: Records;
   private readonly number: number;
@@ -123,7 +124,7 @@ export class Group {
     return count;
   }
 
-  /** How many entries are pending. @param consumer the number of one; absent: all of them */
+  /** Counts the pending entries of the consumer with this number, or by default of all consumers. */
   pendingCount(consumer?: number): number {
     const { from, to } = this.pendingRanks(consumer);
     return to - from;
@@ -194,8 +195,7 @@ export class Group {
       this.records.set(this.idleKey(pending), EMPTY_BYTES);
   }
 
-  /** The pending entry at this position, from the one with the longest idle time on. It finds only
-   *  indexed entries. */
+  /** The pending entry at this position in the index by idle time, where 0 has been idle the longest. */
   longestIdle(position: number): Pending | undefined {
     const { from, to } = this.ranks(Kind.Held, BY_IDLE_TIME);
     return from + position < to
@@ -203,7 +203,7 @@ export class Group {
       : undefined;
   }
 
-  /** Removes a pending entry from that index, until it is delivered again. */
+  /** Removes a pending entry from the index by idle time, until it is delivered again. */
   forgetIdleTime(pending: Pending): void {
     if (this.isIndexed) this.records.delete(this.idleKey(pending));
   }

@@ -12,7 +12,7 @@ const WORD = 2 ** 32;
 const WORD_BITS = 32n;
 const NUMBER_BYTES_MAX = 9;
 
-/** The numbers of the parts that are being joined. No record has more than this many. */
+/** A scratch buffer for the encoded numbers of one key or value. No record has more than 16 numbers. */
 const numbers = new Uint8Array(16 * NUMBER_BYTES_MAX);
 /** Splits an ID into words, which is quicker than arithmetic with bigints. */
 const idWords = new DataView(new ArrayBuffer(16));
@@ -31,8 +31,8 @@ export function join(...parts: readonly Part[]): Uint8Array {
   return bytes;
 }
 
-/** A key of one kind. The first byte also has the length of the first number, so that a search, which
- *  compares the first bytes of keys, sees more of an ID. */
+/** Builds the key of a record. Its first byte holds both the kind and the length of the first number, so
+ *  that the few bytes that a search compares first contain more of an ID. */
 export function keyOf(kind: number, ...parts: readonly Part[]): Uint8Array {
   const isNamed = parts.length === 0 || parts[0] instanceof Uint8Array;
   const key = isNamed ? join(0, ...parts) : join(...parts);
@@ -90,7 +90,7 @@ function writeId(bytes: Uint8Array, at: number, id: StreamId): number {
   return writeWords(bytes, sequenceAt, idWords.getUint32(8), idWords.getUint32(12));
 }
 
-/** @returns where the next part starts */
+/** Writes a number as its length and then its bytes. @returns where the next part starts */
 const writeNumber = (bytes: Uint8Array, at: number, value: number): number =>
   value < WORD
     ? writeWords(bytes, at, 0, value)

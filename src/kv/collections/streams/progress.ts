@@ -3,8 +3,8 @@ import type { Stream } from './stream.ts';
 import type { StreamId } from './stream-id.ts';
 
 /*
- * How far a group has read. A stream only counts its entries, so this is known as long as XDEL hasn't
- * removed one that is still to come. The rules are Redis's.
+ * Computes how far a consumer group has read, by Redis's rules. A stream only counts its entries, so the
+ * progress is unknown once XDEL has removed an entry that the group hasn't read yet.
  */
 
 /** The counters and IDs of a stream from which the progress of a group follows. */

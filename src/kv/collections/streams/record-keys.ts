@@ -20,7 +20,7 @@ export const Kind = {
   Name: 3,
   /** A pending entry, found by its ID. */
   Pending: 4,
-  /** The same pending entry, found by its consumer. */
+  /** A pending entry in the index by consumer. */
   Held: 5,
   Entry: 6,
 } as const;

@@ -51,7 +51,7 @@ export class Records extends Elements {
     this.comes(key, value);
   }
 
-  /** @returns whether the key was there */
+  /** Removes the record with this key. @returns whether it existed */
   delete(key: Uint8Array): boolean {
     const { tree } = this;
     if (!tree.find(key)) return false;

@@ -76,27 +76,26 @@ export class Stream {
     return this.records.get(entryKey(id));
   }
 
-  /** @param id higher than `lastId`
-   *  @param fields each name before its value */
+  /** Appends an entry. @param id higher than `lastId` @param fields each name before its value */
   add(id: StreamId, fields: readonly Uint8Array[]): void {
     this.records.push(entryKey(id), packFields(fields));
     this.lastId = id;
     this.entriesAdded++;
   }
 
-  /** @returns whether it was there */
+  /** Deletes an entry. @returns whether it existed */
   delete(id: StreamId): boolean {
     if (!this.trimOne(id)) return false;
     if (id > this.maxDeletedId) this.maxDeletedId = id;
     return true;
   }
 
-  /** Removes an entry without a change of `maxDeletedId`. @returns whether it was there */
+  /** Removes an entry as trimming does, without raising `maxDeletedId`. @returns whether it existed */
   trimOne(id: StreamId): boolean {
     return this.records.delete(entryKey(id));
   }
 
-  /** The entries with these IDs. */
+  /** The range of ranks of the entries between two IDs. */
   range(from: StreamId, to: StreamId = ID_MAX): Range {
     const { records } = this;
     const start = from > ID_MAX ? records.count : records.rankOf(entryKey(from));
