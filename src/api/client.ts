@@ -40,7 +40,7 @@ export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
   readonly tls?: boolean | ClientTls;
   /** Logs in as this user on every connection. It needs the password. */
   readonly user?: string;
-  /** The password of `user`; without one, that of the user `default`. */
+  /** The password of `user`, or of the user `default` if no user is given. */
   readonly password?: string | Uint8Array;
 }
 

@@ -89,8 +89,8 @@ export interface DatabaseOptions {
   readonly password?: string | Uint8Array;
   /** How long a call may take, elections included, before it fails. Default: 10 s. */
   readonly timeout?: Duration;
-  /** `index`, the default, reads from any node and is linearizable, as `log` is; `stale` may return old
-   *  values. */
+  /** The consistency of reads. `index`, the default, reads from any node and is linearizable, as `log`
+   *  is; `stale` may return old values. */
   readonly reads?: ReadLevel;
 }
 
@@ -158,12 +158,12 @@ interface Target {
   readonly security?: Security;
 }
 
-/** @throws UsageError */
+/** Parses a list of nodes or a `dkvs://` URL. @throws UsageError */
 function targetOf(text: string): Target {
   const nodesIn = (list: string) => list.split(/[\s,]+/).filter((node) => node !== '');
   if (!text.includes('://')) return { nodes: nodesIn(text) };
   const [, , secure, user, password, hosts] = URL_FORM.exec(text.trim()) ?? [];
-  // The text may contain a password.
+  // The error doesn't quote the URL, because it may contain a password.
   if (hosts === undefined) throw new UsageError('the URL must be dkvs://[user:password@]host:port');
   return {
     nodes: nodesIn(hosts),
@@ -186,7 +186,8 @@ function securityIn(env: NodeJS.ProcessEnv): Security {
 
 class NodeHost implements DatabaseHost {
   private readonly sleepingClock = new SleepingClock();
-  // The client's own clock stands still while the process is blocked, so it can't time a lease.
+  // The clock for leases. The client's own clock can't time them, because it stops while the process is
+  // blocked.
   readonly leaseClock: DatabaseHost['leaseClock'] = {
     now: () => this.sleepingClock.now(),
     timer: (atMs, callback) => {

@@ -23,8 +23,8 @@ export interface NodeOptions {
   readonly join?: readonly string[];
   /** With `join`: where the others reach this node. */
   readonly address?: string;
-  /** If the data directory is empty: the lost member whose place this node takes, such as
-   *  its own name. */
+  /** The name of a lost member whose place this node takes, which may be its own. It applies only if the
+   *  data directory is empty. */
   readonly replace?: string;
   /** Any other setting of `dkvs serve`, such as `{ 'peer-secret-file': 'secret' }`. */
   readonly settings?: Readonly<Record<string, string | number | boolean | undefined>>;
@@ -65,7 +65,7 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
 /** A node that runs inside this program. */
 export class EmbeddedNode {
   readonly name: string;
-  /** `host:port` for clients. */
+  /** The address at which clients reach the node, as `host:port`. */
   readonly address: string;
   /** Resolves with the reason if the node ends by itself, for example because its disk has failed. */
   readonly failed: Promise<NodeError>;
@@ -120,7 +120,7 @@ export class EmbeddedNode {
   }
 }
 
-/** @throws NodeError */
+/** Starts the node's child process. @throws NodeError */
 function processWith(settings: NodeSettings, log: (line: NodeLogLine) => void): NodeProcess {
   try {
     return new NodeProcess(settings, log);
@@ -129,7 +129,7 @@ function processWith(settings: NodeSettings, log: (line: NodeLogLine) => void): 
   }
 }
 
-/** @throws UsageError */
+/** Converts the options of `startNode` into the settings of `dkvs serve`. @throws UsageError */
 function settingsIn(
   { address, data, join, replace, settings = {} }: NodeOptions,
   name: string,
@@ -143,7 +143,11 @@ function settingsIn(
   return Object.fromEntries(given.map(([setting, value]) => [setting, String(value)]));
 }
 
-/** Reads the files for each client, because certificates are renewed. @throws UsageError */
+/**
+ * The TLS options for a client of the node. The files are read anew each time, because certificates are
+ * renewed.
+ * @throws UsageError
+ */
 function clientTls(tls: ReadyNode['tls']): ClientTls | false {
   if (tls === null) return false;
   try {
@@ -157,7 +161,7 @@ function clientTls(tls: ReadyNode['tls']): ClientTls | false {
   }
 }
 
-/** The only member at an address of this machine. @throws UsageError */
+/** Finds the name of the only member whose address belongs to this machine. @throws UsageError */
 function nameIn(cluster: Readonly<Record<string, string>>): string {
   const own = new Set([hostname(), 'localhost']);
   for (const addresses of Object.values(networkInterfaces())) {

@@ -35,7 +35,7 @@ export function parseDecimal(text: string): Decimal | 'infinite' | null {
   if (digits === '') return { units: 0n, scale: 0 };
   const exponent = Number(exponentText);
   const scale = fraction.length + bare.length - exponent;
-  const magnitude = digits.length - scale - 1; // of the first digit
+  const magnitude = digits.length - scale - 1; // The power of ten of the first digit.
   if (magnitude >= EXPONENT_MAX || magnitude < EXPONENT_MIN) return null;
   const units = BigInt(text.startsWith('-') ? `-${digits}` : digits);
   return scale < 0 ? { units: units * 10n ** BigInt(-scale), scale: 0 } : { units, scale };

@@ -18,7 +18,7 @@ import type { CancelSignal, Transport } from './transport.ts';
 export type ChangeEvent = 'set' | 'expire' | 'del' | 'expired' | 'flushall' | 'update';
 
 export interface Change {
-  /** Several changes have the same revision if one command or transaction made them. */
+  /** The revision of the change. Changes that one command or transaction made share a revision. */
   readonly revision: number;
   readonly event: ChangeEvent;
   /** The key that has changed; empty for `flushall`. */

@@ -165,7 +165,7 @@ export class Client {
    * CHANGES; without `from`, what `nextRevision` throws
    */
   changes(prefix: Argument, options: ChangesOptions = {}): AsyncGenerator<Change, void, undefined> {
-    // A generator runs nothing before its first value is requested.
+    // The prefix is copied now, because a generator doesn't run until its first value is requested.
     return this.follow(copied(prefix), options);
   }
 
@@ -211,7 +211,7 @@ export class Client {
   }
 
   /**
-   * `command` without promises, for hosts that step through single events.
+   * Sends a command with a callback instead of a promise, for hosts that step through single events.
    * @param done called exactly once, later
    * @throws UsageError
    */

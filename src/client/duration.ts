@@ -25,6 +25,6 @@ export function msOf(duration: Duration, name: string): number {
   throw new UsageError(`${name} must be a time such as 500 (ms), "10s" or "30m", not ${given}`);
 }
 
-/** Like `msOf`, but also accepts zero. */
+/** Converts a duration to milliseconds, and also accepts zero. */
 export const msOrZeroOf = (duration: Duration, name: string): number =>
   /^0+(ms|[smhd])?$/.test(String(duration)) ? 0 : msOf(duration, name);

@@ -11,7 +11,7 @@ export abstract class DkvsError extends Error {
   abstract readonly code: ErrorCode;
   /** The name of the command that failed, if the error is about one. */
   declare readonly command?: string;
-  /** Its first key. */
+  /** The first key of the command that failed. */
   declare readonly key?: string;
   /** The node that was asked last, as `host:port`. */
   declare readonly node?: string;

@@ -20,7 +20,7 @@ export class LeaderQuestion {
   /** The index in `QUESTIONS` of the first command that wasn't refused for lack of permission. */
   private allowed = 0;
 
-  /** @returns null if the node didn't say */
+  /** Asks one node whether it has a leader. @returns null if the node didn't say */
   async ask(send: (words: readonly string[]) => Promise<AttemptOutcome>): Promise<boolean | null> {
     const asked = this.allowed;
     const words = QUESTIONS[asked];

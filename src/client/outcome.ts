@@ -4,7 +4,7 @@ import type { Finding } from './nodes/findings.ts';
 
 /** How a command ended. It is always certain, never a guess. */
 export type Outcome =
-  /** `ageMs`: how old the state may be that a read of level `stale` has seen; null: unknown. */
+  /** The command succeeded. For a `stale` read, `ageMs` says how old the data may be; null if unknown. */
   | { readonly kind: 'reply'; readonly value: RespValue; readonly ageMs?: number | null }
   /** The cluster refused the command. `text` is the error reply. `isResult`: the command ran, and that
    *  is its own error. */
@@ -24,15 +24,17 @@ export type Outcome =
 export interface Recipient {
   /** Called exactly once. */
   ended(outcome: Outcome): void;
-  /** Absent: the command needn't keep an order. */
+  /** The command's place in the order of its keys; absent if it needn't keep an order. */
   readonly turn?: Turn;
 }
 
 /** The place of a command among the others on its keys (calls/key-order.ts). */
 export interface Turn {
-  /** A retry could change the order: others come before this command, or were sent after it. */
+  /** Whether a retry could change the order, because other commands come before this one or were sent
+   *  after it. */
   readonly hasOthers: boolean;
-  /** A command on one of its keys has to be retried, so nothing may follow it yet. */
+  /** Whether a command on one of the same keys has to be retried, so that nothing may follow this one
+   *  yet. */
   readonly isInterrupted: boolean;
   /** The nodes that know of no leader. The commands that wait for this one share the record. */
   readonly leaderless: LeaderlessNodes;

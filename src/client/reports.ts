@@ -6,7 +6,7 @@ export interface Channel<Message> {
   publish(message: Message): void;
 }
 
-/** A command has ended. Nothing here says which key or value it was about. */
+/** The report that a command has ended. It doesn't reveal the command's key or value. */
 export interface CommandReport {
   /** The name of the command, in upper case. */
   readonly name: string;
@@ -20,11 +20,11 @@ export interface ConnectionReport {
   readonly node: string;
   /** `failed` means that the connection ended before it could be used. */
   readonly state: 'open' | 'closed' | 'failed';
-  /** Why it has closed or failed; empty while it is open. */
+  /** Why the connection has closed or failed; empty while it is open. */
   readonly reason: string;
 }
 
-/** The client has learned of another leader. */
+/** The report that the client has learned of another leader. */
 export interface LeaderReport {
   readonly node: string;
 }

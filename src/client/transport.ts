@@ -30,11 +30,11 @@ export interface Transport {
   readonly reports?: Reports | null | undefined;
   /** How long it may take to connect, as for `Network.connect`. */
   readonly connectMs?: number;
-  /** Uniform in [0, 1): for jitter, not for secrets. */
+  /** A random number, uniform in [0, 1). It is for jitter, not for secrets. */
   random(): number;
 }
 
-/** The same transport for work that the process needn't wait for. */
+/** Derives a transport for background work, which doesn't keep the process running. */
 export const inBackground = (transport: Transport): Transport => ({
   ...transport,
   clock: transport.idleClock ?? transport.clock,

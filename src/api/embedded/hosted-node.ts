@@ -36,7 +36,7 @@ export class HostedNode {
     this.send = send;
   }
 
-  /** Resolves when the node has ended, and the program was told. */
+  /** Runs the node. It resolves when the node has ended, and the program has been told. */
   async run(settings: NodeSettings): Promise<void> {
     const ending = await this.serveUntilStopped(settings).then(
       (): FromNode => ({ kind: 'stopped', hasLeft: this.hasLeft }),
@@ -115,7 +115,7 @@ export class HostedNode {
   }
 }
 
-/** Warns a node that is listed alone as soon as it has other members. */
+/** Warns if the options list only this node, although the cluster now has other members. */
 async function adviseList(server: StartedServer, serve: ServeSettings): Promise<void> {
   if ((await unlistedMembers(server, serve)) === null) return;
   const message =
@@ -136,7 +136,8 @@ function readyNode(server: StartedServer, { join, members, self, tls }: ServeSet
     return kind === 'ca' || tls.needsClientCertificate;
   });
   const files = Object.fromEntries(needed.map(([kind, file]) => [kind, resolve(file)]));
-  // The certificate names the node as the others reach it.
+  // With TLS, the node is listed by the address at which others reach it, because its certificate names
+  // that one.
   const nodes = [...new Set([formatAddress(self), ...others])];
   return { address, nodes, tls: { mode: tls.mode, files } };
 }

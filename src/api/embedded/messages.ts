@@ -21,10 +21,11 @@ export interface ReadyNode {
   readonly address: string;
   /** The node itself, and other members. */
   readonly nodes: readonly string[];
-  /** Null: without TLS. */
+  /** How clients connect with TLS; null if the node doesn't use it. */
   readonly tls: {
     readonly mode: 'optional' | 'required';
-    /** Absolute paths. `cert` and `key` only if clients need a certificate. */
+    /** The absolute paths of the TLS files. `cert` and `key` are set only if clients need a
+     *  certificate. */
     readonly files: { readonly ca?: string; readonly cert?: string; readonly key?: string };
   } | null;
 }
@@ -34,6 +35,7 @@ export type FromNode =
   | { readonly kind: 'ready'; readonly node: ReadyNode }
   /** The node was asked to leave, but is still a member and keeps running. */
   | { readonly kind: 'stays'; readonly reason: string }
-  /** One of these two is the last message. `stopped` follows a request to stop or to leave. */
+  /** The last message is either `stopped`, which follows a request to stop or to leave, or a report of
+   *  failure. */
   | { readonly kind: 'stopped'; readonly hasLeft: boolean }
   | { readonly kind: 'failed'; readonly reason: string };

@@ -29,14 +29,14 @@ export type Ending = Extract<FromNode, { readonly kind: 'stopped' | 'failed' }>;
  * one pool for disk syncs, DNS and password hashes, which the program can fill.
  */
 export class NodeProcess {
-  /** Stays pending if the node ends first. */
+  /** Resolves when the node is ready for clients. It stays pending if the node ends first. */
   readonly ready: Promise<ReadyNode>;
   /** Resolves when the process is gone. */
   readonly ended: Promise<Ending>;
   private readonly child: ChildProcess;
   private stays = settlable<string>();
 
-  /** @throws Error if there is no way to start it */
+  /** @throws Error if the child process can't be started */
   constructor(settings: NodeSettings, log: (line: NodeLogLine) => void) {
     const { env, execArgv } = process;
     const flags = [...(env['NODE_OPTIONS']?.split(/\s+/) ?? []), ...execArgv];
@@ -89,13 +89,15 @@ export class NodeProcess {
     return outcome.hasLeft ? null : 'the node was stopped before it had left the cluster';
   }
 
-  /** A process that has ended needs no message, and `ended` says why. */
+  /** Sends a message to the node. If its process has ended, the message is dropped, and `ended` says
+   *  why. */
   private send(message: ToNode): void {
     if (this.child.connected) this.child.send(message, () => {});
   }
 }
 
-/** Not `new URL(name, import.meta.url)`: bundlers would copy that file without those that it imports. */
+/** The path of the child's main script. It avoids `new URL(name, import.meta.url)`, because bundlers
+ *  would then copy that file without those that it imports. */
 function mainScript(): string {
   // A bundle in CommonJS has no URL.
   const url: string | undefined = import.meta.url;

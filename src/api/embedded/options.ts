@@ -9,18 +9,23 @@ import { OpenClusterError } from '../../server/settings/open-network.ts';
 import { serveOptions } from '../../server/settings/serve-settings.ts';
 import type { NodeSettings } from './messages.ts';
 
-// The options of `startNode` are the settings of `dkvs serve`. This file turns the first into the second,
-// and names them in messages as a program writes them.
+// Converts the options of `startNode` into the settings of `dkvs serve`, and rewrites messages so that
+// they name the options instead of the flags.
 
 const SPECS = [...serveOptions, ...commonOptions];
 const NAMES = SPECS.map(({ name }) => name);
 /** The settings that are top-level options of `startNode`. All others are keys of its option
  *  `settings`. */
 const OWN_OPTIONS = ['address', 'cluster', 'data', 'join', 'name', 'replace'];
-/** A command of `dkvs`, up to the end of its quotation or line; or a flag outside of one. */
+/** Matches a `dkvs` command in a message, up to the end of its quotation or line, or a flag outside of
+ *  one. */
 const COMMAND_OR_FLAG = /(?<=^|[\s"`])dkvs [a-z][^"`\n]*|(?<=^|[\s(])--([a-z][a-z-]*)(?:=(\w+))?/g;
 
-/** `replaces` is for a node without `join`; null: none. @throws CliError */
+/**
+ * Converts the options of `startNode` into settings. The result's `replaces` names the lost member that a
+ * node without `join` replaces, or is null.
+ * @throws CliError
+ */
 export function settingsOf(given: NodeSettings): { settings: Settings; replaces: string | null } {
   const values = new Map(Object.entries(given).map(([name, text]) => [name, [text]]));
   const unknown = [...values.keys()].find((name) => !NAMES.includes(name));

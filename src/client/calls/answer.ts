@@ -21,7 +21,7 @@ const OUTCOMES = {
 export interface PendingCall {
   /** The node that has decided the outcome, if one has. */
   readonly node: Address | null;
-  /** Ends the call at once: as unknown if a write may have been sent. */
+  /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void;
 }
 
@@ -38,7 +38,7 @@ export interface AnswerHost {
 export class Answer implements Recipient {
   readonly args: readonly Argument[];
   readonly signal: CancelSignal | undefined;
-  /** Null until the call has begun, and if it never will. */
+  /** The call that carries the command; null until it has begun, and if it never will. */
   call: PendingCall | null = null;
   private readonly host: AnswerHost;
   /** When the call was made; null if no listener wants its duration. */
@@ -111,7 +111,10 @@ export function placeOf(args: readonly Argument[], node: Address | null): Place 
   };
 }
 
-/** @param place null: the message doesn't need it */
+/**
+ * Turns a failed outcome into the program's error.
+ * @param place the command, key and node for the message; null leaves them out
+ */
 function errorOf(outcome: Failure, place: Place | null): DkvsError {
   const { command = '', key = '', node } = place ?? {};
   const subject = `${command} ${shortened(key)}`.trim();
@@ -124,7 +127,7 @@ function errorOf(outcome: Failure, place: Place | null): DkvsError {
     case 'unavailable': {
       const why = outcome.summary ?? outcome.reason;
       const error = new UnavailableError(place === null ? why : `${subject}: ${why}`);
-      // Not enumerable, because the message says it, too.
+      // The property `nodes` isn't enumerable, because the message already has the same information.
       return Object.defineProperty(error, 'nodes', { value: outcome.nodes });
     }
     case 'unknown': {

@@ -16,7 +16,7 @@ import type { Transport } from '../transport.ts';
 import { LeaderlessNodes } from './leaderless-nodes.ts';
 
 export interface CallOptions {
-  /** The command changes nothing, so it may be sent again if its reply is lost. */
+  /** Whether the command changes nothing, so that it may be sent again if its reply is lost. */
   readonly isRead: boolean;
   /**
    * Where the command goes: to the leader, to any node, or only to this address and only once. A
@@ -36,7 +36,7 @@ export interface CallOptions {
 const BACKOFF_MIN_MS = 10;
 const BACKOFF_MAX_MS = 250;
 
-/** Why a command is unavailable, for people. */
+/** Builds the sentence that explains to a person why a command failed as unavailable. */
 export const sentenceOf = (why: string, isRead: boolean): string =>
   isRead ? `${why}.` : `${why}. Nothing was written.`;
 
@@ -77,15 +77,13 @@ export class Call {
    * at once.
    */
   private isHurried = false;
-  /** The attempt that only asks a node whether it knows a leader. It can't apply anything. */
+  /** The pending request that only asks a node whether it knows a leader; it can't apply anything. */
   private inquiry: Attempt | null = null;
-  /** When `current` began. */
+  /** When the latest attempt began. */
   private askedAtMs = 0;
   private readonly leaderless: LeaderlessNodes;
-  /**
-   * A copy of this write was sent, and its outcome is unknown. Only a write with a session is
-   * retried then.
-   */
+  /** Whether a copy of this write was sent with an unknown outcome. Then it is retried only if it has a
+   *  session. */
   private isDoubtful = false;
   private rounds = 0;
   private reason = 'no node answered in time';
@@ -118,7 +116,7 @@ export class Call {
     this.deadlineTimer = this.clock.timer(deadlineAtMs, () => this.outOfTime());
   }
 
-  /** @param handedOver null: nothing was sent */
+  /** Starts the search. @param handedOver the attempt of a direct call; null if nothing was sent */
   start(handedOver: HandedOverAttempt | null): void {
     if (handedOver === null) {
       this.askNext();
@@ -170,7 +168,7 @@ export class Call {
     else this.finish({ kind: 'unavailable', reason, ...this.explanation() });
   }
 
-  /** Ends the call at once: as unknown if a write may have been sent. */
+  /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void {
     this.finish({ kind: this.mayBeApplied ? 'unknown' : 'unavailable', reason });
   }
@@ -249,7 +247,7 @@ export class Call {
     return (this.isForAnyNode ? nodes.chooseReader(tried) : null) ?? nodes.choose(tried);
   }
 
-  /** @returns whether to wait for this node before the next one is tried */
+  /** Makes an attempt at one node. @returns whether to wait for this node before the next one is tried */
   private ask(address: Address): boolean {
     const name = formatAddress(address);
     this.tried.add(name);
@@ -351,7 +349,7 @@ export class Call {
     this.begin(attempt, connection, address);
   }
 
-  /** The attempt that this node gets when its connection opens; null: there is none. */
+  /** The attempt that waits for the connection to this node to open; null if there is none. */
   private waitingFor(address: Address): readonly [Attempt, Connection] | null {
     const name = formatAddress(address);
     for (const [attempt, connection] of this.live) {
@@ -384,9 +382,10 @@ export class Call {
       }
       this.reason = `${formatAddress(address)} does not answer`;
       if (attempt.isSent) {
-        // A write that was sent can't go to another node. A read can, and this reply still counts if it
-        // comes first: otherwise a slow leader could never answer a read. A read that is ordered with
-        // other commands on its key would have to give up this reply, so it waits for the leader, too.
+        // A write that was sent can't go to another node. A read can, and the first node's reply still
+        // counts if it comes first; otherwise a slow leader could never answer a read. But a read that
+        // must stay in order with other commands on its key can't accept that late reply, so it waits
+        // like a write.
         const staysInOrder = this.turn?.hasOthers === true && this.nodes.isLeader(address);
         if ((!this.options.isRead || staysInOrder) && attempt !== this.inquiry) {
           this.endSearch();

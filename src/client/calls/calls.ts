@@ -29,13 +29,14 @@ export class Calls {
   private readonly nodes: Nodes;
   private readonly attemptMs: number;
   private readonly searching: Set<Call> = new Set();
-  /** The direct calls, in any order. Adding and removing them would take longer in a set. */
+  /** The pending direct calls, in any order. An array is faster for adding and removing them than a
+   *  Set. */
   private readonly direct: DirectCall[] = [];
   /** Whether a node has replied with a result. */
   private isConnected = false;
   /** The timer that watches the direct calls; null while there are none. */
   private timer: Timer | null = null;
-  /** When that timer fires. */
+  /** When the timer that watches the direct calls fires next. */
   private lookAtMs = 0;
 
   constructor(transport: Transport, nodes: Nodes, attemptMs: number) {
@@ -52,7 +53,10 @@ export class Calls {
     return this.transport.clock.now();
   }
 
-  /** @param recipient gets the outcome later, never at once */
+  /**
+   * Starts a command, as a direct call if possible.
+   * @param recipient gets the outcome later, never at once
+   */
   begin(
     request: ClientRequest,
     options: CallOptions,
@@ -68,7 +72,10 @@ export class Calls {
     return this.beginAt(connection, request, options, deadlineAtMs, recipient);
   }
 
-  /** @param connection null: the call waits until another one has found the right node */
+  /**
+   * Starts a command as a direct call.
+   * @param connection null if the call has to wait until another one has found the right node
+   */
   beginAt(
     connection: Connection | null,
     request: ClientRequest,
@@ -129,7 +136,7 @@ export class Calls {
     this.nodes.refreshMembers(address);
   }
 
-  /** Tries one node after the other. */
+  /** Starts a `Call`, which tries one node after the other. */
   search(
     request: ClientRequest,
     options: CallOptions,
@@ -150,10 +157,8 @@ export class Calls {
     return call;
   }
 
-  /**
-   * Called when one of the first calls has ended. Those that wait now know their node, or have to
-   * search.
-   */
+  /** Called when one of the first calls of a burst has ended. The calls that waited for it then either go
+   *  to the node that it has found, or search themselves. */
   private scouted({ kind }: Outcome): void {
     this.isConnected = kind === 'reply';
     for (const call of this.listed()) {

@@ -21,9 +21,9 @@ const WAIT_MS = 100;
 export class DirectCall extends Attempt {
   readonly options: CallOptions;
   deadlineAtMs: number;
-  /** Its index in the list of `Calls`, which sets it; -1 once it has ended or was handed over. */
+  /** This call's index in the list of direct calls; -1 once it has ended or was handed over. */
   place = -1;
-  /** Null until the client has found a node. */
+  /** The connection that carries the command; null until the client has found a node. */
   connection: Connection | null = null;
   private readonly calls: Calls;
   private readonly recipient: Recipient;
@@ -48,7 +48,8 @@ export class DirectCall extends Attempt {
     return this.successor === null ? (this.connection?.address ?? null) : this.successor.node;
   }
 
-  /** The connection on which it waits for its reply; null: it has ended, or a `Call` has taken over. */
+  /** The connection on which the command awaits its reply; null once it has ended, or a `Call` has taken
+   *  over. */
   get pendingAt(): Connection | null {
     return this.place >= 0 ? this.connection : null;
   }
@@ -86,13 +87,16 @@ export class DirectCall extends Attempt {
     connection.submit(this);
   }
 
-  /** Ends the call at once: as unknown if a write may have been sent. */
+  /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void {
     this.successor ??= this.handOver(null);
     this.successor.giveUp(reason);
   }
 
-  /** Hands the command over to a `Call`. @param outcome of this attempt; null: there is none yet */
+  /**
+   * Hands the command over to a `Call`.
+   * @param outcome how this attempt ended; null if it is still pending
+   */
   handOver(outcome: AttemptOutcome | null): Call {
     this.calls.remove(this);
     if (this.mayWait) this.restartClock();
@@ -116,7 +120,8 @@ export class DirectCall extends Attempt {
   }
 }
 
-/** A plain function that all calls share, which saves a closure for each. */
+/** Asks a direct call whether its command may still be sent. All calls share this function, which saves a
+ *  closure for each. */
 function claim(this: Attempt): boolean {
   return (this as DirectCall).leave();
 }

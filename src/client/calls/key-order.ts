@@ -33,11 +33,12 @@ class KeyQueue {
   readonly key: string;
   first: Link | null = null;
   last: Link | null = null;
-  /** How many of these commands have been started, and don't wait here. */
+  /** How many commands of this queue are running, as opposed to waiting for their turn. */
   running = 0;
-  /** A command has to be retried. Nothing is sent until none is running, and then only the first. */
+  /** Whether a command of this queue has to be retried. Then nothing is sent until no command is running,
+   *  and after that only the first one. */
   isInterrupted = false;
-  /** The number of the latest write that is known to be applied. */
+  /** The call number of the latest write on this key that is known to be applied. */
   applied = 0;
   /** When the cluster last answered a command that others were waiting for. */
   answeredAtMs = Number.NEGATIVE_INFINITY;
@@ -67,17 +68,18 @@ export class OrderedCall implements Recipient, Turn {
   deadlineAtMs: number;
   readonly recipient: Recipient;
   links: readonly Link[] = [];
-  /** The call that carries the command to the cluster; null while it waits here. */
+  /** The call that carries the command to the cluster; null while the command waits for its turn. */
   running: Call | DirectCall | null = null;
-  /** It was sent before its predecessor had ended. */
+  /** Whether the command was sent before its predecessor had ended. */
   hasFollowed = false;
-  /** The command returns to this queue, so the next outcome of its call isn't its result. */
+  /** Whether the command is returning to its queue, so that the next outcome of its call isn't its
+   *  result. */
   hasSteppedBack = false;
-  /** It is in `KeyOrder.candidates`. */
+  /** Whether the command is already listed among those that may be free to start. */
   isCandidate = false;
-  /** Why the program no longer wants it; null: it does. */
+  /** Why the program has given up on the command; null if it hasn't. */
   abortReason: string | null = null;
-  /** The timer for the deadline while the command waits here. */
+  /** The timer for the command's deadline while it waits for its turn. */
   timer: Timer | null = null;
   private readonly order: KeyOrder;
 
@@ -102,7 +104,7 @@ export class OrderedCall implements Recipient, Turn {
     return this.running?.node ?? null;
   }
 
-  /** Ends the call at once: as unknown if a write may have been sent. */
+  /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void {
     this.abortReason = reason;
     if (this.running !== null) this.running.giveUp(reason);
@@ -162,7 +164,7 @@ export class KeyOrder {
    */
   private readonly candidates: OrderedCall[] = [];
   private isAdvancing = false;
-  /** Null until the client is closed. */
+  /** Why the client was closed; null while it is open. */
   private closeReason: string | null = null;
   private lastNumber = 0;
 
@@ -171,13 +173,16 @@ export class KeyOrder {
     this.calls = calls;
   }
 
-  /** The number of commands that wait here. */
+  /** The number of commands that wait for their turn. */
   get size(): number {
     return this.waiting.size;
   }
 
-  /** @param keys at least one, all different
-   *  @param recipient gets the outcome later, never at once */
+  /**
+   * Queues a command behind the earlier ones on its keys.
+   * @param keys at least one, all different
+   * @param recipient gets the outcome later, never at once
+   */
   begin(
     keys: readonly string[],
     request: ClientRequest,
@@ -198,7 +203,7 @@ export class KeyOrder {
     return call;
   }
 
-  /** Fails the commands that wait here, because the client is closed. */
+  /** Fails the commands that wait for their turn, because the client is closed. */
   close(reason: string): void {
     this.closeReason = reason;
     for (const call of this.waiting) call.giveUp(reason);
@@ -222,7 +227,7 @@ export class KeyOrder {
     this.finish(call, outcome);
   }
 
-  /** Ends a command that waits here. */
+  /** Ends a command that is still waiting for its turn. */
   refuse(call: OrderedCall, outcome: Outcome): void {
     this.endWait(call);
     this.finish(call, outcome);
@@ -249,7 +254,7 @@ export class KeyOrder {
     if (queue.first === null) this.queues.delete(queue.key);
   }
 
-  /** @returns false if the command has to wait */
+  /** Starts a command if the order of its keys allows it. @returns false if it has to wait */
   private start(call: OrderedCall): boolean {
     const { calls } = this;
     const { deadlineAtMs, isFirst, isInterrupted, links, options, request } = call;
@@ -314,7 +319,10 @@ export class KeyOrder {
     this.advance();
   }
 
-  /** @param hasRun false: the command was refused before it ran */
+  /**
+   * Records in a command's queues that the cluster has answered it.
+   * @param hasRun false if the command was refused before it ran
+   */
   private noteAnswer(call: OrderedCall, hasRun: boolean): void {
     for (const { previous, next, queue } of call.links) {
       if (previous === null && next === null) continue;
@@ -335,7 +343,8 @@ export class KeyOrder {
     this.advance();
   }
 
-  /** Checking a command walks over all its keys, so it is listed once, however many of them name it. */
+  /** Lists a command as possibly free to start. It is listed only once, because checking it walks over
+   *  all its keys. */
   private consider(call: OrderedCall): void {
     if (call.isCandidate) return;
     call.isCandidate = true;

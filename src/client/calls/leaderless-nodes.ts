@@ -3,14 +3,14 @@ import type { NodeError } from '../nodes/findings.ts';
 
 /** The next "no leader" reply may be slower than the earlier ones by this factor. */
 const AGAIN_FACTOR = 1.1;
-/** The delay of any reply on a busy machine. */
+/** An allowance for the delay that any reply can have on a busy machine. */
 const AGAIN_MS = 50;
 
 /** The nodes that have told a call that they know of no leader. Each has waited for an election first. */
 export class LeaderlessNodes {
   private readonly replies = new Map<string, { readonly reply: NodeError; readonly ms: number }>();
 
-  /** @param ms the time that the reply took */
+  /** Records that a node knows of no leader. @param ms the time that its reply took */
   add(node: Address, reply: NodeError, ms: number): void {
     this.replies.set(formatAddress(node), { reply, ms });
   }

@@ -36,7 +36,7 @@ export class WaitingCalls {
     return this.busy.size;
   }
 
-  /** @param recipient gets the outcome later, never at once */
+  /** Starts a blocking command. @param recipient gets the outcome later, never at once */
   begin(
     request: BlockingRequest,
     options: CallOptions,
@@ -49,7 +49,8 @@ export class WaitingCalls {
       this.busy.delete(line);
       if (this.closeReason !== null) line.nodes.destroy(this.closeReason);
       else {
-        // The node may still be waiting. It would take an element although the caller has given up.
+        // The connections are closed, because the node may still be waiting, and would take an element
+        // although the caller has given up.
         if (outcome.kind === 'unknown') line.nodes.destroy('a command that waits was given up');
         this.idle.push(line);
       }

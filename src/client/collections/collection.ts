@@ -25,7 +25,7 @@ const OPTIONS: OptionNames<CollectionOptions<unknown>> = { schema: true };
 
 /** What all collections have. A collection exists while it has elements. */
 export class Collection {
-  /** Its key, for `db.delete` and `db.expire`. */
+  /** The collection's key, for `db.delete` and `db.expire`. */
   readonly key: string;
   protected readonly read: Read;
 
@@ -78,7 +78,7 @@ export async function* scanned(read: Read, name: string, key: string): AsyncGene
   } while (cursor !== '0');
 }
 
-/** @throws UsageError */
+/** Formats a whole number for a command. @throws UsageError if it is anything else */
 export function integerOf(value: number, name: string): string {
   if (Number.isSafeInteger(value)) return String(value);
   throw new UsageError(`${name} must be a whole number, not ${String(value)}`);

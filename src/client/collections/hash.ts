@@ -15,12 +15,12 @@ class HashReads<T> extends Collection {
     this.json = json;
   }
 
-  /** @returns null if the field doesn't exist */
+  /** Reads a field. @returns null if it doesn't exist */
   async get(field: string): Promise<T | null> {
     return await this.json.decodeOrNull(await this.read(['HGET', this.key, fieldOf(field)]));
   }
 
-  /** @returns a value for each field, in the same order; null for a missing field */
+  /** Reads several fields. @returns a value for each, in the same order; null for a missing field */
   async getMany(fields: readonly string[]): Promise<(T | null)[]> {
     const names = listOf(fields, 'the fields').map(fieldOf);
     const pages: Promise<(string | null)[]>[] = [];
@@ -78,7 +78,7 @@ export class Hash<T> extends HashReads<T> {
     this.caller = caller;
   }
 
-  /** @returns whether the field is new */
+  /** Sets a field. @returns whether it is new */
   async set(field: string, value: T): Promise<boolean> {
     return (await this.caller.write(this.setting([[field, value]]))) === 1;
   }
@@ -94,7 +94,7 @@ export class Hash<T> extends HashReads<T> {
     return Number(await this.caller.write(this.adding(field, by)));
   }
 
-  /** @returns how many of the fields existed */
+  /** Removes fields. @returns how many of them existed */
   async delete(...fields: readonly string[]): Promise<number> {
     return fields.length === 0 ? 0 : await this.caller.write(this.deleting(fields));
   }

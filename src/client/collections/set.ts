@@ -34,12 +34,12 @@ export class SetOf<M extends string = string> extends SetReads<M> {
     this.caller = caller;
   }
 
-  /** @returns how many of the members are new */
+  /** Adds members. @returns how many of them are new */
   async add(...members: readonly M[]): Promise<number> {
     return members.length === 0 ? 0 : await this.caller.write(this.changing('SADD', members));
   }
 
-  /** @returns how many of the members existed */
+  /** Removes members. @returns how many of them existed */
   async delete(...members: readonly M[]): Promise<number> {
     return members.length === 0 ? 0 : await this.caller.write(this.changing('SREM', members));
   }

@@ -18,7 +18,7 @@ const endsOf = ({ min = -Infinity, max = Infinity }: ScoreRange): readonly [stri
 ];
 
 class SortedSetReads<M extends string> extends Collection {
-  /** @returns null if it isn't a member */
+  /** Reads a member's score. @returns null if it isn't a member */
   async score(member: M): Promise<number | null> {
     const text = await this.read<string | null>(['ZSCORE', this.key, memberOf(member)]);
     return text === null ? null : scoreIn(text);
@@ -86,7 +86,7 @@ export class SortedSet<M extends string = string> extends SortedSetReads<M> {
     return scoreIn(await this.caller.write(this.scoring('ZINCRBY', member, by)));
   }
 
-  /** @returns how many of the members existed */
+  /** Removes members. @returns how many of them existed */
   async delete(...members: readonly M[]): Promise<number> {
     return members.length === 0 ? 0 : await this.caller.write(this.deleting(members));
   }

@@ -18,7 +18,7 @@ export type Task = 'lock' | 'holder' | 'transaction' | 'command';
  * Each kind of task therefore runs out, even under constant load.
  */
 export class Activity {
-  /** Aborted by `end` and `close`. Everything that waits without a limit follows it. */
+  /** A signal that `end` and `close` abort. It ends every wait that has no time limit. */
   readonly ending: Cancellation = new Cancellation();
   private readonly counts: Record<Task, number> = {
     lock: 0,

@@ -13,7 +13,7 @@ export type Plain = string | number | bigint | Uint8Array;
  */
 export function argumentOf(value: unknown, name: string): Argument {
   if (typeof value === 'string') return value;
-  // The `slice` of a Buffer doesn't copy.
+  // Bytes are copied with the constructor, because the `slice` method of a Buffer doesn't copy.
   if (value instanceof Uint8Array) return new Uint8Array(value);
   if (typeof value === 'bigint' || (typeof value === 'number' && Number.isFinite(value))) {
     return String(value);
@@ -34,7 +34,7 @@ export function keyOf(key: unknown, name = 'the key'): Argument {
 export const nameOf = (key: Argument): string =>
   byteString(typeof key === 'string' ? utf8Encode(key) : key);
 
-/** @throws UsageError */
+/** Converts an argument to text. @throws UsageError if it is bytes or has a wrong type */
 export function textOf(value: unknown, name: string): string {
   const found = argumentOf(value, name);
   if (typeof found === 'string') return found;
@@ -44,29 +44,27 @@ export function textOf(value: unknown, name: string): string {
 /** Checks a name from which keys are made. @throws UsageError if it is empty or has a wrong type */
 export const textKeyOf = (key: unknown, name: string): string => textOf(keyOf(key, name), name);
 
-/** @throws UsageError unless it is a whole number of at least 1 */
+/** Checks that an argument is a whole number of at least 1. @throws UsageError */
 export function countOf(value: unknown, name: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 1) return value;
   throw new UsageError(`${name} must be a whole number of at least 1, not ${shown(value)}`);
 }
 
-/** @throws UsageError */
+/** Checks that an argument is an array. @throws UsageError */
 export function listOf<T>(value: readonly T[], name: string): readonly T[] {
   if (Array.isArray(value)) return value;
   throw new UsageError(`${name} must be a list, not ${shown(value)}`);
 }
 
-/** @throws UsageError */
+/** Checks that an argument is a function. @throws UsageError */
 export function checkFunction(value: unknown, name: string): void {
   if (typeof value !== 'function') {
     throw new UsageError(`${name} must be a function, not ${shown(value)}`);
   }
 }
 
-/**
- * The names that Redis clients use for the options of `set`, with ours. They are errors, because
- * ignoring one could make a key live forever.
- */
+/** Maps the option names that other Redis clients use for `set` to this library's names. Using one is an
+ *  error, because ignoring it could make a key live forever. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   ex: 'ttl',
   px: 'ttl',
@@ -76,7 +74,10 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   keepttl: 'keepTtl',
 };
 
-/** @throws UsageError if it isn't an object, or has an option of another client */
+/**
+ * Checks an object of options.
+ * @throws UsageError if it isn't an object, or has an option of another Redis client
+ */
 export function checkOptions(options: object): void {
   if (typeof options !== 'object' || options === null) {
     throw new UsageError(

@@ -9,13 +9,14 @@ import { isFenced } from './script.ts';
 
 type Command = readonly Argument[];
 
-/** The number of the command that has failed in a TRANSACTION … ATOMIC, and its own error. */
+/** Matches the error of an undone TRANSACTION … ATOMIC, and captures the failed command's number and
+ *  error. */
 const UNDONE = /^EXECABORT command (\d+) [^:]*: (.*) \(TRANSACTION/s;
 
 /**
- * Sends a TRANSACTION so that a command that fails undoes the others.
- * @param commands those in the request
- * @param fences the errors to throw if one of these commands fails with FENCED
+ * Sends a TRANSACTION in which a failing command undoes the others.
+ * @param commands the commands in the request
+ * @param fences for each command that checks a lock or job, the error to throw if it fails with FENCED
  * @returns null if the cluster is below feature level 8, and nothing was applied
  */
 export async function atomic(

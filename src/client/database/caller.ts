@@ -40,7 +40,7 @@ export interface AbortHandle {
   abort(reason: unknown): void;
 }
 
-/** `AbortSignal`, if the program is compiled with a library that has it. */
+/** The type `AbortSignal`, if the program's TypeScript libraries declare it. */
 export type HostSignal = typeof globalThis extends { AbortSignal: { prototype: infer Signal } }
   ? Signal
   : CancelSignal;
@@ -50,7 +50,7 @@ const UPDATE_MS_MAX = 1000;
 
 export const CLOSED = 'the client is closed';
 
-/** What all parts of a `Database` share. Each of their commands passes here. */
+/** The state that all parts of a `Database` share. They send all their commands through it. */
 export class Caller {
   readonly client: Client;
   readonly host: DatabaseHost;
@@ -63,7 +63,7 @@ export class Caller {
   /** The commands that wait for an asynchronous schema, and those that must not overtake them. */
   private readonly unsent: Turns;
   private readonly warnedOf = new Set<string>();
-  /** What the ids of this client begin with; empty until the first one is needed. */
+  /** The prefix of the ids that this client creates; empty until the first id is needed. */
   private idPrefix = '';
   private ids = 0;
   private readonly answered = (): void => this.activity.finish('command');
@@ -82,8 +82,9 @@ export class Caller {
   }
 
   /**
-   * Sends one command. The functions below take its reply, and throw as `Client.command` does.
-   * @param check must be fulfilled before the command is sent
+   * Sends one command. Its reply is read with functions such as `countIn`, which throw as
+   * `Client.command` does.
+   * @param check a schema check that must succeed before the command is sent
    */
   ask(
     args: readonly Argument[],
@@ -107,7 +108,8 @@ export class Caller {
     options: CommandOptions | undefined,
     check: Promise<unknown> | undefined,
   ): Promise<Answer> {
-    // Any argument of an arbitrary command may be a key. The commands with a schema check are known.
+    // Commands with a schema check are this library's own, so their keys are known. For any other
+    // command, every argument is treated as a key.
     const name = String(args[0]).toLowerCase();
     const keys = (check === undefined ? args.slice(1) : keysOf(name, args)).map(nameOf);
     const copy = { ...options };
@@ -129,7 +131,7 @@ export class Caller {
     return plainReply((await this.ask(args, options)).take().value) as R;
   }
 
-  /** Like `call`, for a command that may have to wait for a schema. */
+  /** Sends a write once its schema check has succeeded, and returns its reply as plain values. */
   async write<R = PlainReply>({ command, check }: Write): Promise<R> {
     return plainReply((await this.ask(command, undefined, check)).take().value) as R;
   }
@@ -166,7 +168,10 @@ export class Caller {
     return await activity.during('transaction', run);
   }
 
-  /** Limits the wait for a function of the program. @param callback may be called twice */
+  /**
+   * Starts a timer that limits the wait for a function of the program.
+   * @param callback may be called twice, by the simulated clock and by the real one
+   */
   programTimer(ms: number, callback: () => void): Timer {
     const own = this.client.transport.clock.timer(this.nowMs + ms, callback);
     const real = this.host.realTimer?.(ms, callback);
@@ -179,8 +184,8 @@ export class Caller {
   }
 
   /**
-   * Tells the program of a problem that no call waits for. Never throws.
-   * @param listener of the program; undefined: the problem becomes a warning
+   * Reports a background problem to the program. Never throws.
+   * @param listener the program's callback; without one, the problem becomes a warning
    */
   report(subject: string, problem: unknown, listener?: (error: Error) => void): void {
     const error = errorFrom(problem);
@@ -199,7 +204,7 @@ export class Caller {
     this.warnedOf.add(topic);
   }
 
-  /** Runs a call that also waits between its commands. */
+  /** Runs a call that also waits between its commands, and lets a simulated clock advance meanwhile. */
   async whileWaiting<T>(run: () => Promise<T>): Promise<T> {
     const { transport } = this.client;
     transport.callsChanged?.(1);
@@ -216,7 +221,8 @@ export function catchRejection(returned: unknown, onError: (error: unknown) => v
   if (isPromise(returned)) returned.then(undefined, onError);
 }
 
-/** Unlike `instanceof`, this also knows the errors of another realm, as in Jest. */
+/** Whether a value is an error. Unlike `instanceof`, it also recognises errors of another realm, as in
+ *  Jest. */
 const isError = (value: unknown): value is Error =>
   typeof (value as Partial<Error> | null)?.message === 'string';
 
@@ -253,7 +259,7 @@ export function listIn(answer: Answer): readonly RespValue[] {
 
 /**
  * Checks the replies to the commands of a transaction.
- * @param remark for the message of the error
+ * @param remark is appended to the error's message
  * @throws ReplyError for the first command that has failed
  */
 export function checkReplies(

@@ -56,9 +56,9 @@ type Holder<R> = (held: Held) => R | Promise<R>;
 
 /** What happened to a key. */
 export interface TextChange extends Omit<Change, 'key' | 'value'> {
-  /** Empty for `flushall`. */
+  /** The key that has changed; empty for `flushall`. */
   readonly key: string;
-  /** Null except for `set`. */
+  /** The new value for `set`, otherwise null. */
   readonly value: string | null;
 }
 
@@ -67,11 +67,11 @@ export interface TextChange extends Omit<Change, 'key' | 'value'> {
  * write was applied. The client retries calls by itself, and each takes effect once.
  */
 export class Database extends Values<string> {
-  /** The same methods, returning values as `Uint8Array` instead of text. */
+  /** The same key-value methods, but returning values as `Uint8Array` instead of text. */
   readonly bytes: Values<Uint8Array>;
   private readonly client: Client;
   private readonly hub: MessageHub;
-  /** Null until `end` is called. */
+  /** The promise that `end` returns; null until `end` is called. */
   private ended: Promise<void> | null = null;
   private onClosed: () => void = () => {};
 
@@ -299,7 +299,7 @@ export class Database extends Values<string> {
   }
 }
 
-/** The last arguments of a method whose options can be left out. @throws UsageError */
+/** Splits a method's last arguments into its optional options and its function. @throws UsageError */
 function optionsAndFunction<Options extends object, F extends (held: Held) => unknown>(
   second: Options | F,
   third: F | undefined,

@@ -22,10 +22,10 @@ export class Feed<T> implements AsyncIterable<T> {
   private readonly source: AsyncIterable<Change>;
   private readonly convert: (change: Change) => T | Promise<T>;
   private readonly cancellation: Cancellation;
-  /** The first revision that it returns. */
+  /** The first revision whose changes the feed returns. */
   readonly from: number;
 
-  /** Resolves once no change after this call can be missed. */
+  /** Opens a feed. It resolves once no change after this call can be missed. */
   static async open<T>(
     caller: Caller,
     prefix: string,
@@ -61,7 +61,10 @@ export class Feed<T> implements AsyncIterable<T> {
     this.from = from;
   }
 
-  /** @throws TooOldError if the reader was so slow that the cluster has forgotten changes */
+  /**
+   * Iterates over the changes.
+   * @throws TooOldError if the reader was so slow that the cluster has forgotten changes
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
     const release = this.caller.host.keepRunning();
     try {

@@ -6,7 +6,7 @@ import { isPromise, parsed, type Schema, withWarning } from './schema.ts';
 /** A command that may be sent only once an asynchronous schema has accepted its values. */
 export interface Write {
   readonly command: readonly Argument[];
-  /** Undefined if there is nothing to wait for. */
+  /** The pending schema check; undefined if there is nothing to wait for. */
   readonly check?: Promise<unknown> | undefined;
 }
 
@@ -22,7 +22,10 @@ export class JsonValues<T> {
     this.schema = withWarning(schema, warn);
   }
 
-  /** @throws UsageError if the text isn't JSON, or the schema rejects it */
+  /**
+   * Parses JSON and applies the schema.
+   * @throws UsageError if the text isn't JSON, or the schema rejects it
+   */
   decode(text: string): T | Promise<T> {
     return parsed(this.schema, text, this.subject);
   }
@@ -40,7 +43,8 @@ export class JsonValues<T> {
     for (const text of texts) {
       const result = this.decode(text);
       if (!isPromise(result)) continue;
-      // If a later value throws, nothing awaits this one.
+      // If the check of a later value throws, nothing awaits this check, so its rejection is handled
+      // here.
       result.then(undefined, () => {});
       checks.push(result);
     }
@@ -48,7 +52,7 @@ export class JsonValues<T> {
   }
 }
 
-/** @param subject names the value's owner in the error @throws UsageError */
+/** Converts a value to JSON. @param subject names the value's owner in the error @throws UsageError */
 export function jsonOf(value: unknown, subject: string): string {
   let reason = '';
   try {

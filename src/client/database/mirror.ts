@@ -14,8 +14,8 @@ import type { OptionNames } from './unknown-options.ts';
 export interface MirrorOptions<T> {
   /** Called after each change of the copy. The copy then has all changes of the same transaction. */
   readonly onChange?: (change: TypedChange<T>) => void;
-  /** A value is invalid and was left out, `onChange` has failed, or the copy can't follow the cluster.
-   *  The mirror goes on by itself. Default: a warning of the process. */
+  /** Called if a value is invalid and was left out, `onChange` has failed, or the copy can't follow the
+   *  cluster. The mirror goes on by itself. Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
 }
 
@@ -35,7 +35,8 @@ interface Copied<T> {
 }
 
 const PAUSE_MS = 500;
-/** The longest pause between retries. A refusal, such as a missing permission, tends to last. */
+/** The longest pause between retries. It is long because a refusal, such as a missing permission, tends
+ *  to last. */
 const PAUSE_MAX_MS = 30_000;
 
 /**
@@ -93,7 +94,10 @@ export class Mirror<T> implements Iterable<[string, T]> {
     return Promise.resolve();
   }
 
-  /** Replaces the copy. @returns the revision of the first change that it lacks */
+  /**
+   * Loads all keys, replacing the copy.
+   * @returns the revision of the first change that the new copy lacks
+   */
   private async load(): Promise<number> {
     const { entries, next } = await copyPrefix(this.source.caller, this.source.prefix);
     const copies = new Map<string, Copied<T>>();
@@ -105,7 +109,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     return next;
   }
 
-  /** Loads the copy again, and tells how it differs, because the changes in between are unknown. */
+  /** Loads the copy again after changes were missed, and reports the differences as changes. */
   private async reload(): Promise<number> {
     const before = this.copies;
     const next = await this.load();
@@ -118,7 +122,8 @@ export class Mirror<T> implements Iterable<[string, T]> {
     return next;
   }
 
-  /** Never rejects, and never keeps the process running. */
+  /** Applies changes to the copy until the mirror is closed. Never rejects, and never keeps the process
+   *  running. */
   private async follow(first: number): Promise<void> {
     const { closing } = this;
     const { clock } = inBackground(this.source.caller.client.transport);
@@ -146,7 +151,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     }
   }
 
-  /** The changes of one command or transaction at a time. */
+  /** Yields the changes from a revision on, grouped by the command or transaction that made them. */
   private async *revisionsFrom(from: number): AsyncGenerator<readonly Change[], void> {
     const { caller, prefix } = this.source;
     const onTrouble = (reason: string | null) => {
@@ -196,7 +201,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
     for (const change of applied) this.notify(change);
   }
 
-  /** @returns null if there is no value, or an invalid one */
+  /** Parses a stored value for the copy. @returns null if there is no value, or an invalid one */
   private async copyOf(
     stored: Pick<Change, 'key' | 'value' | 'revision'>,
   ): Promise<Copied<T> | null> {

@@ -26,7 +26,8 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
   const changesFrom = async (from: string) =>
     replyOf(await caller.command(['CHANGES', prefix, 'FROM', from]));
   let { next } = await changesFrom('NOW');
-  // A stale list could lack a key that was written before `next`.
+  // The keys are listed with a linearizable read, because a stale one could miss a key that was written
+  // before the replayed changes begin.
   const fresh = { ask: (args: readonly Argument[]) => caller.ask(args, { reads: 'index' }) };
   const pages: Uint8Array[][] = [];
   for await (const page of keysWith(fresh, prefix)) pages.push(page);

@@ -12,7 +12,7 @@ export function pauseBeforeRetry({ transport }: Client, tries: number): Promise<
   return pause(transport.clock, longestMs * transport.random());
 }
 
-/** @param signal ends the pause early, without an error */
+/** Sleeps for this many ms. @param signal ends the pause early, without an error */
 export function pause(clock: Clock, ms: number, signal?: CancelSignal): Promise<void> {
   if (signal?.aborted) return Promise.resolve();
   return new Promise((resolve) => {

@@ -14,14 +14,14 @@ type SchemaResult<T> =
   | { readonly value: T; readonly issues?: undefined }
   | { readonly issues: readonly { readonly message: string; readonly path?: unknown }[] };
 
-/** A schema of such a library, or a function that returns the value, or throws. */
+/** A Standard Schema, such as one of Zod, or a function that returns the checked value or throws. */
 export type Schema<T> = StandardSchema<T> | ((value: unknown) => T);
 
 /**
- * The value of a stored text, as the schema returns it. It is a promise only if the schema is
- * asynchronous.
- * @param key for the error
- * @throws UsageError if the text isn't JSON or doesn't fit; what a function throws
+ * Parses stored JSON and applies the schema. The result is a promise only if the schema is asynchronous.
+ * @param key names the value in the error
+ * @throws UsageError if the text isn't JSON or doesn't fit the schema, or whatever a schema function
+ *   throws
  */
 export function parsed<T>(
   schema: Schema<T> | undefined,
@@ -47,9 +47,10 @@ export function parsed<T>(
 }
 
 /*
- * A function that only checks is a common mistake: a predicate returns a boolean, an assertion nothing.
- * One result can't tell it from a function that transforms, such as `Boolean`. So reads and `set` only
- * warn. `update` refuses, because it would replace the data by something made of that result.
+ * A schema function must return the value, but a common mistake is to pass one that only checks it: a
+ * predicate returns a boolean, and an assertion nothing. From one result, that can't be told from a real
+ * transformation such as `Boolean`. So reads and `set` only warn. `update` refuses, because it would
+ * overwrite the data with something made from that result.
  */
 
 const RULE = 'A function as schema must return the value, or throw.';

@@ -10,7 +10,7 @@ export class Script<Key extends string> {
   readonly source: string;
   private readonly keys: readonly Key[];
 
-  /** @param flags as in the first line of a script, such as `allow-oom` */
+  /** @param flags the flags for the script's `#!lua` line, such as `allow-oom` */
   constructor(keys: readonly Key[], body: string, flags = '') {
     const lines = [
       `local call, ${keys.join(', ')} = redis.call, unpack(KEYS)`,

@@ -5,12 +5,12 @@ import { halvesOf, KEYS_MAX, mayBeTooLong } from './values.ts';
 /** A key as the cluster has it. */
 export interface StoredEntry {
   readonly key: Uint8Array;
-  /** Null: the key is gone, or has a collection. */
+  /** The key's value; null if the key is gone, or has a collection. */
   readonly value: Uint8Array | null;
   readonly revision: number;
 }
 
-/** Reads keys in pages of some hundred. Each page is read as the cluster has it then. */
+/** Reads keys in pages of a few hundred. Each page shows the data at the time when it is read. */
 export async function* storedEntries(
   caller: Caller,
   keys: readonly Uint8Array[],

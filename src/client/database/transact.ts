@@ -26,7 +26,7 @@ export interface Transaction<T> {
   /** The message of the `ConflictError`. */
   readonly conflict: string;
   body(run: TransactionRun): Promise<T>;
-  /** Replaces `run.commit()`, and has to call it before it returns. */
+  /** A custom commit step. It must call `run.commit()` before it returns. */
   commit?(run: TransactionRun): Promise<boolean>;
 }
 
@@ -47,7 +47,10 @@ export function transact<T>(caller: Caller, transaction: Transaction<T>): Promis
   });
 }
 
-/** @param earlier the run that had a conflict; null: this is the first one */
+/**
+ * Runs the transaction again and again until it commits.
+ * @param earlier the run that had a conflict; null if there was none yet
+ */
 async function retry<T>(
   caller: Caller,
   transaction: Transaction<T>,
@@ -89,7 +92,8 @@ async function finish<T>(
   try {
     value = await returned;
   } catch (error) {
-    // After an outage, the check would only double the time until the caller gets the error.
+    // The function's error counts only if its reads were consistent. After an outage that isn't checked,
+    // because the check would only double the time until the caller gets the error.
     if (isOutage(error) || (await run.isConsistent())) throw error;
     return null;
   }

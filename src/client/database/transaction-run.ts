@@ -20,7 +20,7 @@ import { KEYS_MAX } from './values.ts';
 /** A key as a transaction has found it. */
 export type Found = Guard & ValueAndRevision;
 
-/** Some keys as they all were at one moment, by their names (`nameOf`). */
+/** Several keys as they all were at the same moment, by their names (`nameOf`). */
 export type KeysAtOnce = ReadonlyMap<string, Found>;
 
 const TOO_LATE =
@@ -41,11 +41,13 @@ export class TransactionRun {
   private readonly pending: Promise<unknown>[] = [];
   /** The names of the keys that the commands write, apart from those of scripts. */
   private readonly written = new Set<string>();
-  /** The commands that fail if a lock or job is lost, each with the error to throw then. */
+  /** The commands that check that a lock or job is still held, each with the error to throw if it is
+   *  lost. */
   private readonly fences = new Map<readonly Argument[], () => Error>();
-  /** The fences that change nothing. */
+  /** The checks of locks that only read, and so can also be sent on their own. */
   private readonly requirements: (readonly Argument[])[] = [];
-  /** The feature that can't do without an atomic commit; null if there is none. */
+  /** The name of a used feature that needs an atomic commit, for the error on older clusters; null if
+   *  none. */
   private needsAtomic: string | null = null;
   private isSealed = false;
 
@@ -73,7 +75,7 @@ export class TransactionRun {
     if (reading === undefined) {
       reading = this.fetch(name, key);
       this.reads.set(name, reading);
-      // A failed read is forgotten, so that the key can be read again.
+      // A read that fails is forgotten, so that the key can be read again.
       reading.catch(() => this.reads.delete(name));
     }
     return reading;
@@ -90,11 +92,12 @@ export class TransactionRun {
 
   /**
    * Reads a collection, which then must not change before the commit.
-   * @throws UsageError if the run has written it, because the reply wouldn't show that
+   * @throws UsageError if this transaction has written the collection, because the read wouldn't see that
    */
   query<R>(key: string, command: readonly Argument[]): Promise<R> {
     const reading = this.fetchFrom(key, command);
-    // Its caller gets the error, and may catch it.
+    // The commit ignores a failure of this read, because the code that started it gets the error and may
+    // catch it.
     this.pending.push(reading.catch(() => {}));
     return reading as Promise<R>;
   }
@@ -112,7 +115,7 @@ export class TransactionRun {
     return reply;
   }
 
-  /** Adds any command on data to the commit, also a script. If it fails there, all others are undone. */
+  /** Adds a command or script to the commit. If it fails there, all other writes are undone. */
   write(command: readonly Argument[]): void {
     if (this.isSealed) this.caller.warnOnce(TOO_LATE, TOO_LATE);
     else {
@@ -121,33 +124,37 @@ export class TransactionRun {
     }
   }
 
-  /** Adds a write of `tx.in`. */
+  /** Adds a write to a collection or queue (`tx.in`), together with its schema check. */
   writeChecked({ command, check }: Write): void {
     this.checkBeforeCommit(check);
     this.write(command);
   }
 
-  /** Announces a write of `tx.in`. If its check rejects, the transaction does, and writes nothing. */
+  /** Makes the commit wait for the schema check of a write. If the check rejects, so does the
+   *  transaction, and nothing is written. */
   checkBeforeCommit(check: Promise<unknown> | undefined): void {
     this.needsAtomic ??= 'tx.in';
     check?.catch(() => {});
     if (check !== undefined) this.pending.push(check);
   }
 
-  /** Adds a script that undoes the commit by failing with FENCED. The commit then throws `lost()`. */
+  /** Adds a script that checks that a lock or job is still held. If it fails with FENCED, the commit is
+   *  undone and throws `lost()`. */
   fence(command: readonly Argument[], lost: () => Error): void {
     this.write(command);
     this.needsAtomic ??= 'tx.require';
     this.fences.set(command, lost);
   }
 
-  /** Like `fence`, for a script that only reads. It is also checked after a conflict. */
+  /** Adds a read-only script that checks that a lock is still held. It runs in the commit, and again
+   *  after a conflict. */
   require(command: readonly Argument[], lost: () => Error): void {
     this.fence(command, lost);
     this.requirements.push(command);
   }
 
-  /** Takes no more writes. A late one doesn't throw, because it comes from code that nothing awaits. */
+  /** Stops accepting writes. A late write doesn't throw, because it comes from code that nothing
+   *  awaits. */
   seal(): void {
     this.isSealed = true;
   }
@@ -158,12 +165,15 @@ export class TransactionRun {
     for (const pending of this.pending) await pending;
   }
 
-  /** Sends the commit before it returns. @returns false if another client has changed what was read */
+  /**
+   * Commits the writes. The request is sent before the first `await`, so later commands follow it.
+   * @returns false if another client has changed what was read
+   */
   async commit(): Promise<boolean> {
     const { caller, commands } = this;
     if (commands.length === 0) return await this.isConsistent();
     const request = transactionRequest(commands, this.guards);
-    // A single command that fails has changed nothing. Only a script may have.
+    // A single command that fails has changed nothing, so it needs no undo, unless it is a script.
     const mayNeedUndo =
       this.needsAtomic !== null || commands.length > 1 || /^eval/i.test(String(commands[0]![0]));
     const reply = mayNeedUndo ? await atomic(caller, request, commands, this.fences) : null;
@@ -177,7 +187,8 @@ export class TransactionRun {
     return true;
   }
 
-  /** A function that has lost its lock isn't called again, although the conflict was found first. */
+  /** Throws if a required lock is lost, so that the transaction isn't retried after a conflict without
+   *  it. */
   private async checkRequirements(): Promise<void> {
     for (const command of this.requirements) {
       await this.caller.command(command, { reads: 'log' }).catch((error: unknown) => {

@@ -105,7 +105,10 @@ export class TransactionScope {
   }
 }
 
-/** @throws UsageError if the old value is no whole number */
+/**
+ * Computes the value that a pending increment will give.
+ * @throws UsageError if the old value isn't a whole number
+ */
 function sum(old: Uint8Array | null, by: bigint): Uint8Array {
   const text = old === null ? '0' : utf8Decode(old);
   if (!/^-?\d+$/.test(text)) throw new UsageError(`can't add to ${JSON.stringify(text)}`);

@@ -9,7 +9,8 @@ export interface TurnHost {
   programTimer(ms: number, callback: () => void): Timer;
 }
 
-/** Waits for the result of a function of the program. */
+/** Awaits the result of a function of the program, and lets the next task start if that takes too
+ *  long. */
 export type AwaitProgram = <T>(result: Promise<T>) => Promise<T>;
 
 /** After an outage, queued tasks fail if they have waited for this share of the timeout. It is below 1

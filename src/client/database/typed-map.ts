@@ -235,7 +235,8 @@ export class TypedMap<T> {
     return parsed(this.options.schema, text, this.prefix + key);
   }
 
-  /** Throws if a read would reject this text. What the schema returns isn't stored: it may transform. */
+  /** Throws if the schema would reject this JSON on a read. The schema's result isn't stored, because a
+   *  schema may transform the value. */
   private check(key: string, text: string): unknown {
     return this.options.schema === undefined ? undefined : this.parsed(key, text);
   }

@@ -1,7 +1,8 @@
 /** The names of all options of a method. The compiler checks that none is missing. */
 export type OptionNames<Options> = { readonly [Name in keyof Options]-?: true };
 
-/** Warns once of each option that a method doesn't have. It is no error: programs pass larger objects. */
+/** Warns once about each option that a method doesn't have. That isn't an error, because programs may
+ *  pass objects with extra properties. */
 export class UnknownOptions {
   private readonly warn: (message: string) => void;
   private readonly warned = new Set<string>();

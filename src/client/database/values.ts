@@ -16,9 +16,9 @@ export interface SetOptions {
   readonly keepTtl?: boolean | undefined;
   /** Writes only if the key doesn't exist. */
   readonly ifAbsent?: boolean | undefined;
-  /** Acts only if the key has this value. */
+  /** Writes or deletes only if the key has this value. */
   readonly ifValue?: Plain | undefined;
-  /** Acts only if the key still has this revision, as `entry` has returned it. */
+  /** Writes or deletes only if the key still has this revision, which `entry` returns. */
   readonly ifRevision?: number | undefined;
 }
 
@@ -35,7 +35,7 @@ const SET_OPTIONS: OptionNames<SetOptions> = {
 /** A value with everything that the cluster knows about its key. */
 export interface Entry<V> {
   readonly value: V;
-  /** Rises with each write of the key. Pass it as `ifRevision` for a compare-and-set. */
+  /** The key's revision, which rises with each write. Pass it as `ifRevision` for a compare-and-set. */
   readonly revision: number;
   /** When the key expires, in ms since 1970; null: never. */
   readonly expiresAt: number | null;
@@ -140,7 +140,7 @@ export class Values<V> {
 
   /** Iterates over the keys that begin with `prefix`. */
   keys(prefix: Plain = ''): AsyncGenerator<V, void, undefined> {
-    // Copy now: a generator doesn't run until its first value is requested.
+    // The prefix is copied now, because a generator doesn't run until its first value is requested.
     return this.keysWith(prefix instanceof Uint8Array ? new Uint8Array(prefix) : prefix);
   }
 

@@ -11,23 +11,21 @@ import type { Trouble } from './trouble.ts';
 
 /** What the function of a worker or a schedule gets for each run. */
 export interface RunContext {
-  /** 1 for the first attempt. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   /**
    * Aborted when the lease is lost, the time limit has passed, or the client ends. The run then counts
    * as unfinished, whether the function returns or throws.
    */
   readonly signal: HostSignal;
-  /**
-   * Its writes commit together with the end of the run, so they happen exactly once. If another client
-   * changes what it has read, the function is called again.
-   */
+  /** A transaction whose writes commit together with the end of the run, so they happen exactly once. If
+   *  another client changes what it has read, the function is called again. */
   readonly tx: TransactionScope;
 }
 
-/** A job or a period that the cluster has given to this process. */
+/** A job, or a run of a schedule, that the cluster has assigned to this process. */
 export interface Claim {
-  /** Names it in errors. */
+  /** The name of the job or schedule, for error messages. */
   readonly name: string;
   readonly attempt: number;
   readonly leaseMs: number;
@@ -35,9 +33,9 @@ export interface Claim {
   readonly atMs: number;
   /** The time limit of the function; null: there is none. */
   readonly timeoutMs: number | null;
-  /** Extends the lease, and returns 1, unless the claim is lost. */
+  /** Builds the command that extends the lease. It returns 1 unless the claim is lost. */
   readonly renew: () => readonly Argument[];
-  /** Records success, or fails with FENCED if the claim is lost. */
+  /** The command that records success. It fails with FENCED if the claim is lost. */
   readonly finish: readonly Argument[];
   /** Called when a commit was sent that can't conflict, so that the function won't be called again. */
   readonly onLastCommit?: () => void;
@@ -72,12 +70,12 @@ export class Attempt {
     this.report = report;
   }
 
-  /** Never rejects. */
+  /** Runs the function once under the claim's lease, and says how the attempt ended. Never rejects. */
   async run(run: (context: RunContext) => unknown): Promise<Ending> {
     const { caller, claim } = this;
     let { atMs } = claim;
     try {
-      // The claim has taken so long, as in a failover, that another process may have it by now.
+      // If getting the claim took long, as in a failover, another process may have it by now.
       if (this.nowMs - atMs > claim.leaseMs * RENEW) {
         const isHeld = await this.trouble.persist(() => {
           atMs = this.nowMs;
@@ -123,7 +121,8 @@ export class Attempt {
     // A function that is called again after a conflict needs a lease that is still valid.
     holding.check();
     if (stopped.aborted) throw stopped.reason;
-    // This comes first, so that the function can add a job with the id of its own.
+    // The command that finishes the job comes before the function's writes, so that the function can add
+    // a new job with the same id.
     current.fence(
       claim.finish,
       () => new Refused(`${claim.name} was removed, or given to another`),
@@ -161,7 +160,8 @@ export class Attempt {
         reject(this.timeout);
         holding.stop(this.timeout);
       });
-      // An ending client has its own time limit, and this timer would keep the process running.
+      // The timeout is cancelled when the client ends, because ending has its own time limit, and this
+      // timer would keep the process running.
       const cancel = () => {
         timer.cancel();
         ending.removeEventListener('abort', cancel);
@@ -171,7 +171,8 @@ export class Attempt {
     });
   }
 
-  /** A commit can be sent again, because the first one that is applied ends the claim. */
+  /** Commits, and retries after outages. That is safe because the first commit that is applied ends the
+   *  claim, so a second one is refused. */
   private async commit(current: TransactionRun): Promise<boolean> {
     const committed = this.trouble.persist(() =>
       current.commit().catch((error: unknown) => {
@@ -182,7 +183,8 @@ export class Attempt {
     if (current.keys.length === 0) this.claim.onLastCommit?.();
     const isCommitted = await committed;
     if (isCommitted || !this.isInDoubt) return isCommitted;
-    // The conflict may be with the earlier copy of this very commit.
+    // The conflict may come from an earlier copy of this same commit. If the claim is gone, that copy is
+    // taken to have been applied.
     return !(await this.trouble.persist(() => this.renew()));
   }
 

@@ -28,13 +28,14 @@ export const QUEUE_PARTS = [
 
 export type QueuePart = (typeof QUEUE_PARTS)[number];
 
-/** The fields are stored in this order, without spaces, because scripts compare the text. */
+/** The state of a job that was started. Its JSON has the fields in this order and no spaces, because
+ *  scripts compare it as text. */
 export interface JobState {
   /** How often the job was started. */
   readonly attempts: number;
-  /** Only while it runs: names the process, and differs for each attempt. */
+  /** While the job runs, a name for the process that runs it, which differs for each attempt. */
   readonly holder?: string;
-  /** Only after its last attempt has failed: the reason. */
+  /** The reason why the job's last attempt failed. It is set only once the job has no attempts left. */
   readonly error?: string;
 }
 

@@ -12,14 +12,14 @@ import { NOW_US, REFUSE, Script } from '../database/script.ts';
  * lease. The work for a job therefore doesn't grow with the number of idle workers.
  */
 
-/** Workers have to be able to empty a queue that has filled the memory. */
+/** The script flag that lets workers empty a queue that has filled `maxmemory`. */
 const AT_MAXMEMORY = 'allow-oom';
 
 const WAKE_ONE = `if call('EXISTS', wake) == 0 then call('RPUSH', wake, 1) end`;
 const CLEAN_UP = `if call('EXISTS', waiting, running) == 0 then call('DEL', wake, watchers) end`;
 const IS_NOT_HOLDER = `call('HGET', state, ARGV[1]) ~= ARGV[2]`;
 
-/** Arguments: id, payload, delay in ms. Returns 0 if a job with this id exists. */
+/** Adds a job. Arguments: id, payload, delay in ms. Returns 0 if a job with this id exists. */
 export const ADD = new Script(
   ['jobs', 'waiting', 'wake'],
   `if call('HSETNX', jobs, ARGV[1], ARGV[2]) == 0 then return 0 end
@@ -36,7 +36,8 @@ const BATCH_BYTES = 256 * 1024;
 
 export const LEASE_EXPIRED = 'its lease expired: the worker has died, or has lost the cluster';
 
-/** Takes the jobs from workers whose leases have expired. Those without attempts left go into `dead`. */
+/** Lua that takes back the jobs whose leases have expired. Those without attempts left go into the
+ *  variable `dead`. */
 const RECOVER = `
   local dead = {}
   local expired = call('ZRANGEBYSCORE', running, '-inf', now, 'LIMIT', 0, ${BATCH_MAX})
@@ -55,7 +56,7 @@ const RECOVER = `
     end
   end`;
 
-/** Moves due jobs to `running`, and puts them into `taken`. */
+/** Lua that moves due jobs to the set `running`, and lists them in the variable `taken`. */
 const CLAIM = `
   local taken = {}
   local ids = wanted > 0 and call('ZRANGEBYSCORE', waiting, '-inf', now, 'LIMIT', 0, wanted) or {}
@@ -124,7 +125,7 @@ export const TAKE = new Script(
   AT_MAXMEMORY,
 );
 
-/** Arguments: id, state, lease in ms. Returns 0 if the worker has lost the job. */
+/** Extends a job's lease. Arguments: id, state, lease in ms. Returns 0 if the worker has lost the job. */
 export const RENEW = new Script(
   ['state', 'running'],
   `if ${IS_NOT_HOLDER} then return 0 end
@@ -134,7 +135,8 @@ export const RENEW = new Script(
   AT_MAXMEMORY,
 );
 
-/** Arguments: id, state. If the worker has lost the job, the error undoes the whole transaction. */
+/** Removes a finished job. Arguments: id, state. If the worker has lost the job, the error undoes the
+ *  whole transaction. */
 export const FINISH = new Script(
   ['jobs', 'state', 'waiting', 'running', 'wake', 'watchers'],
   `if ${IS_NOT_HOLDER} then ${REFUSE} end
@@ -166,7 +168,7 @@ export const PUT_BACK = new Script(
   AT_MAXMEMORY,
 );
 
-/** Argument: id. Returns 0 unless the job has failed for good. */
+/** Queues a failed job again. Argument: id. Returns 0 unless the job has failed for good. */
 export const RETRY = new Script(
   ['state', 'waiting', 'failed', 'wake'],
   `if call('ZREM', failed, ARGV[1]) == 0 then return 0 end
@@ -178,7 +180,7 @@ export const RETRY = new Script(
   AT_MAXMEMORY,
 );
 
-/** Argument: id. Returns 0 if there is no such job. */
+/** Removes a job in any state. Argument: id. Returns 0 if there is no such job. */
 export const REMOVE = new Script(
   ['jobs', 'state', 'waiting', 'running', 'failed', 'wake', 'watchers'],
   `local count = call('HDEL', jobs, ARGV[1])
@@ -196,7 +198,7 @@ export const COUNT = new Script(
   return {due, call('ZCARD', waiting) - due, call('ZCARD', running), call('ZCARD', failed)}`,
 );
 
-/** Arguments: ids. Returns the payloads and states of as many of the first ones as fit into a reply. */
+/** Returns the payloads and states of jobs, for as many of them as fit into a reply. Arguments: ids. */
 export const DESCRIBE = new Script(
   ['jobs', 'state'],
   `local found, bytes = {}, 0

@@ -6,7 +6,8 @@ import type { OptionNames } from '../database/unknown-options.ts';
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { type QueuePart, queueKey } from './queue-layout.ts';
 
-/** Only `schema` matters for adding jobs. The others are settings of this process's workers. */
+/** The options of a queue. Only `schema` matters for adding jobs; the others apply to this process's
+ *  workers. */
 export interface QueueOptions<T> {
   /** Checks each payload when it is added, and before it is handled. */
   readonly schema?: Schema<T>;
@@ -41,7 +42,7 @@ export class QueueSettings<T> {
   readonly key = (part: QueuePart): string => queueKey(this.name, part);
   private readonly backoffMs: number;
 
-  /** @throws UsageError */
+  /** @throws UsageError if the name or an option is invalid */
   constructor(caller: Caller, name: string, options: QueueOptions<T>) {
     caller.options.check('queue', options, OPTIONS);
     const { attempts = 5, backoff = '1s', lease = DEFAULT_LEASE, schema, timeout } = options;

@@ -20,9 +20,9 @@ export interface AddOptions {
 const ADD_OPTIONS: OptionNames<AddOptions> = { delay: true, id: true };
 
 export interface JobCounts {
-  /** Due, but not taken by a worker yet. */
+  /** The number of jobs that are due, but haven't been taken by a worker yet. */
   readonly waiting: number;
-  /** Waiting for the end of a delay or a backoff. */
+  /** The number of jobs that wait for the end of a delay or a backoff. */
   readonly delayed: number;
   readonly running: number;
   readonly failed: number;
@@ -31,12 +31,13 @@ export interface JobCounts {
 /** A job that has used all its attempts. */
 export interface FailedJob<T> {
   readonly id: string;
-  /** As it was added. The schema isn't applied, because it may be what has rejected the job. */
+  /** The payload as it was added. The schema isn't applied, because it may be what has rejected the
+   *  job. */
   readonly payload: T;
   readonly attempts: number;
   /** The message of the last error. */
   readonly error: string;
-  /** In ms since 1970. */
+  /** When the last attempt failed, in ms since 1970. */
   readonly failedAt: number;
 }
 
@@ -76,7 +77,8 @@ export class Queue<T> {
 
   async counts(): Promise<JobCounts> {
     const command = COUNT.command(this.settings.key, [], 'EVAL_RO');
-    // Only a log entry has the present time.
+    // The read goes through the log, because only a log entry carries the current time, which decides
+    // which jobs are due.
     const [waiting, delayed, running, failed] = await this.caller.call<
       [number, number, number, number]
     >(command, { reads: 'log' });
@@ -87,7 +89,8 @@ export class Queue<T> {
   async *failed(): AsyncGenerator<FailedJob<T>, void, undefined> {
     const { caller } = this;
     const { key } = this.settings;
-    // Without an end, a loop that retries jobs would meet them again when they fail again.
+    // The iteration ends at the newest job that has failed so far. Otherwise a loop that retries jobs
+    // would meet them again when they fail again.
     const [, newest] = await caller.call<string[]>([
       'ZRANGE',
       key('failed'),

@@ -27,10 +27,8 @@ export interface EveryOptions {
   readonly timeout?: Duration;
   /** Leaves the schedule, as `close` does. */
   readonly signal?: CancelSignal;
-  /**
-   * A run has failed, its lease is lost, or the cluster can't be reached. The schedule goes on by itself.
-   * Default: a warning of the process.
-   */
+  /** Called if a run has failed, its lease is lost, or the cluster can't be reached. The schedule goes on
+   *  by itself. Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
 }
 
@@ -53,13 +51,15 @@ const OPTIONS: OptionNames<EveryOptions> = {
 
 /** A run that keeps killing its process gives way to a later period after this many attempts. */
 const ATTEMPTS_MAX = 3;
-/** An instance asks for the time this often, because its own clock may run at another speed. */
+/** A process asks for the cluster's time at least this often, because its own clock may run at another
+ *  speed. */
 const SLEEP_MS_MAX = 60_000;
 
 const IS_NOT_HOLDER = `call('HGET', key, 'holder') ~= ARGV[1]`;
 const script = (body: string) => new Script(['key'], body, 'allow-oom');
 
-/** Arguments: holder, period, lease. Returns the time to sleep, or 0 and the run that it has started. */
+/** Starts a run if one is due. Arguments: holder, period, lease. Returns the time to sleep, or 0 and the
+ *  run that it has started. */
 const START = script(`${NOW_MS}
   local period = tonumber(ARGV[2])
   local found = call('HMGET', key, 'done', 'due', 'attempt', 'expires')
@@ -74,13 +74,13 @@ const START = script(`${NOW_MS}
   call('HSET', key, 'due', due, 'attempt', attempt + 1, 'holder', ARGV[1], 'expires', now + ARGV[3])
   return {0, due, attempt + 1, math.ceil((due - done) / period) - 1}`);
 
-/** Arguments: holder, lease. */
+/** Extends the lease of a run. Arguments: holder, lease. Returns 0 if the holder has lost the run. */
 const RENEW = script(`if ${IS_NOT_HOLDER} then return 0 end
   ${NOW_MS}
   call('HSET', key, 'expires', now + ARGV[2])
   return 1`);
 
-/** Argument: holder. */
+/** Records that a run has ended. Argument: holder. */
 const FINISH = script(`if ${IS_NOT_HOLDER} then ${REFUSE} end
   call('HSET', key, 'done', call('HGET', key, 'due'))
   call('HDEL', key, 'due', 'attempt', 'holder', 'expires')`);
@@ -154,7 +154,7 @@ export class Schedule {
     }
   }
 
-  /** @returns how long to sleep, in ms */
+  /** Runs the function if a run is due and this process gets it. @returns how long to sleep, in ms */
   private async runIfDue(): Promise<number> {
     const { caller, handler, key, leaseMs, periodMs, timeoutMs, trouble } = this;
     const holder = caller.host.newOwner();

@@ -13,7 +13,7 @@ export class Trouble {
   /** Identifies the problem that was reported last; null: the cluster has answered since. */
   private reported: string | null = null;
 
-  /** @param leaving ends the pauses and retries */
+  /** @param leaving a signal that ends the pauses and retries */
   constructor(caller: Caller, leaving: CancelSignal, report: (problem: unknown) => void) {
     this.caller = caller;
     this.leaving = leaving;
@@ -25,7 +25,7 @@ export class Trouble {
     this.reported = null;
   }
 
-  /** Reports a problem unless it is the last one again, and pauses before the next try. */
+  /** Reports a problem unless it repeats the previous one, and pauses before the next try. */
   async endure(problem: unknown): Promise<void> {
     const { client } = this.caller;
     const name = isOutage(problem) ? 'outage' : String(problem);

@@ -14,7 +14,8 @@ import type { QueueSettings } from './queue-settings.ts';
 import { Trouble } from './trouble.ts';
 
 export interface JobContext extends RunContext {
-  /** The same in each attempt, so it can be the idempotency key for effects outside DKVS. */
+  /** The job's id. It is the same in each attempt, so it can be the idempotency key for effects outside
+   *  DKVS. */
   readonly id: string;
 }
 
@@ -25,10 +26,8 @@ export interface WorkOptions {
   readonly concurrency?: number;
   /** Stops the worker, as `close` does. */
   readonly signal?: CancelSignal;
-  /**
-   * An attempt has failed, a lease is lost, or the cluster can't be reached. The worker goes on by
-   * itself. Default: a warning of the process.
-   */
+  /** Called if an attempt has failed, a lease is lost, or the cluster can't be reached. The worker goes
+   *  on by itself. Default: a process warning. */
   readonly onProblem?: (error: Error, job: Pick<JobContext, 'id' | 'attempt'> | null) => void;
 }
 
@@ -55,7 +54,8 @@ export class Worker<T = unknown> {
   private readonly owner: string;
   private readonly leaving: Cancellation;
   private readonly trouble: Trouble;
-  /** Waiting can fail although all other commands succeed, so its problems are tracked separately. */
+  /** Tracks failures of the blocking wait for jobs, which can fail although all other commands
+   *  succeed. */
   private readonly waitTrouble: Trouble;
   private hasWaitFailed = false;
   private takes = 0;
@@ -114,7 +114,8 @@ export class Worker<T = unknown> {
         await this.trouble.endure(error);
       }
     }
-    // This worker may have been a watcher, or the one that was woken. Another one takes over.
+    // A leaving worker may be the one that watches for delayed jobs, or that was woken for a job. So it
+    // tells the queue, and another worker takes over.
     const handedOver = this.takes > 0 && briefly(this.caller, this.take(0));
     await Promise.all([handedOver, ...running]);
   }
@@ -132,7 +133,8 @@ export class Worker<T = unknown> {
       this.report(new Error(`job ${id} has failed for good: ${LEASE_EXPIRED}`), { id, attempt });
     }
     for (const job of taken) this.start(job, holder, atMs);
-    // A worker that got all it wanted is no watcher, so it has to ask again before it waits.
+    // A worker that got all the jobs it wanted isn't registered to watch for delayed ones, so it has to
+    // ask again before it waits.
     return taken.length < wanted ? waitMs : 0;
   }
 
@@ -143,7 +145,8 @@ export class Worker<T = unknown> {
       this.hasWaitFailed = false;
       this.waitTrouble.clear();
     } catch (error) {
-      // Each failover may end a wait. The next command shows whether there is an outage.
+      // A failover can break a blocking wait, so the first failure isn't reported. The next command shows
+      // whether there is an outage.
       const isHarmless = leaving.aborted || (isOutage(error) && !this.hasWaitFailed);
       this.hasWaitFailed = true;
       if (!isHarmless) await this.waitTrouble.endure(error);
@@ -166,7 +169,7 @@ export class Worker<T = unknown> {
   }
 
   /**
-   * Never rejects.
+   * Runs one attempt of a job, and records how it ended. Never rejects.
    * @param onLastCommit lets the request for the next job follow the commit, in the same round trip
    */
   private async runJob(
@@ -201,7 +204,7 @@ export class Worker<T = unknown> {
     if (ending === 'over') return;
     const [next, place] = this.nextStep(attempt, ending);
     const command = PUT_BACK.command(key, [id, state, JSON.stringify(next), place]);
-    // If this fails, the job's lease expires instead.
+    // If the job can't be put back, it runs again when its lease expires.
     await trouble.persist(() => caller.command(command)).catch((error) => trouble.endure(error));
   }
 

@@ -12,7 +12,7 @@ import { LockKey } from './lock-key.ts';
 /** The pause between two attempts is random, so that all waiting clients have the same chance. */
 const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 250;
-/** However little of the waiting time is left, a command may take this long. */
+/** The shortest timeout of a command, however little of the time to wait for the lock is left. */
 const COMMAND_MS_MIN = 1000;
 
 export interface Wanted {
@@ -27,7 +27,8 @@ export interface Wanted {
   readonly onAttempt?: (outage: Error | null) => void;
 }
 
-/** `locked`: another client has the lock. `late`: this client got it, but too late to rely on it. */
+/** Why an attempt didn't get the lock. `locked`: another client has it. `late`: this client got it, but
+ *  too late to rely on it. */
 type Failure = 'locked' | 'late' | Error;
 
 /**
@@ -43,7 +44,8 @@ class Acquisition {
   private readonly wanted: Wanted;
   private readonly key: LockKey;
   private readonly untilMs: number;
-  /** Whether the signal and the waiting time limit the commands of `key`. */
+  /** Whether the caller still waits for the lock. Until then, its signal and time limit apply to the
+   *  commands. */
   private isWaiting = true;
 
   constructor(caller: Caller, wanted: Wanted) {
@@ -116,7 +118,8 @@ class Acquisition {
     const { signal, waitMs } = this.wanted;
     const { timeoutMs } = this.caller;
     const leftMs = waitMs === 0 ? timeoutMs : Math.max(COMMAND_MS_MIN, this.untilMs - this.nowMs);
-    // A stale read of the token might not show this attempt yet.
+    // Reads go through the log, because a stale read of the fencing token might not show this attempt
+    // yet.
     return { signal, deadlineMs: Math.min(timeoutMs, leftMs), reads: 'log' };
   }
 

@@ -16,22 +16,19 @@ export interface ElectOptions {
   readonly ttl?: Duration;
   /** Leaves the election, as `close` does. */
   readonly signal?: CancelSignal;
-  /**
-   * The candidate has lost its lead, or can't reach the cluster. It goes on by itself. Default: a
-   * warning of the process.
-   */
+  /** Called if the candidate has lost its lead, or can't reach the cluster. It goes on by itself.
+   *  Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
 }
 
 const OPTIONS: OptionNames<ElectOptions> = { ttl: true, signal: true, onProblem: true };
 
-/**
- * A cluster that is short of memory or disk space refuses new keys, but only until there is room again.
- */
+/** The error codes of a cluster that is short of memory or disk space. They are temporary, so the
+ *  candidate retries. */
 const PASSING_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
 const REFUSED_PAUSE_MS = 1000;
 
-/** One of several processes, of which one leads at a time. */
+/** This process's candidacy in a leader election. One of the candidates leads at a time. */
 export class Election {
   /** Resolves once the candidate has left. Rejects if `lead` throws before its signal is aborted. */
   readonly ended: Promise<void>;
@@ -63,7 +60,7 @@ export class Election {
       this.holding?.stop(new LockLostError(`${name}: the candidate has left the election`));
     });
     this.ended = this.run(key, lead);
-    // A program that doesn't look at `ended` gets a warning of its host instead of a crash.
+    // A program that doesn't await `ended` gets a warning instead of an unhandled rejection.
     this.ended.catch((error: unknown) => caller.report(name, error));
   }
 
@@ -110,7 +107,7 @@ export class Election {
     return null;
   }
 
-  /** One term as the leader. */
+  /** Leads for one term: runs the program's function while the lock is held. */
   private async hold(holding: Holding, lead: (held: Held) => void | Promise<void>): Promise<void> {
     const { caller } = this;
     this.holding = holding;
@@ -130,7 +127,7 @@ export class Election {
     }
   }
 
-  /** Reports each outage once. @param problem null: the cluster answers */
+  /** Reports each outage once. @param problem null if the cluster answers again */
   private noteTrouble(problem: Error | null): void {
     if (problem !== null && !this.isInTrouble) {
       this.caller.report(`the election ${this.name}`, problem, this.options.onProblem);

@@ -14,7 +14,7 @@ const BRIEF_MS = 500;
 /** The attempt that has taken a lock. */
 export interface Taken {
   readonly token: number;
-  /** When it was sent, by the lease clock. */
+  /** When the command that took the lock was sent, by the lease clock. */
   readonly atMs: number;
 }
 
@@ -30,7 +30,8 @@ export class Holding<Key extends Renewable = LockKey> {
   readonly key: Key;
   readonly token: number;
   readonly signal: HostSignal;
-  /** Aborted together with `signal`. Unlike reading `signal`, reading it doesn't check the lease. */
+  /** A signal that is aborted together with the holder's `signal`, but doesn't check the lease when it is
+   *  read. */
   readonly stopped: Cancellation = new Cancellation();
   /** Why the lock was lost while it was held; null: it wasn't. */
   loss: LockLostError | null = null;
@@ -38,7 +39,7 @@ export class Holding<Key extends Renewable = LockKey> {
   private readonly lease: Lease;
   private readonly abort: AbortHandle;
   private readonly checkMs: number;
-  /** Null once the lock is no longer renewed. */
+  /** The timer for the next check of the lease; null once the lock is no longer renewed. */
   private timer: Timer | null = null;
   /** When renewals end, so that a holder that ignores its signal can't keep the lock forever. */
   private renewsUntilMs = Number.POSITIVE_INFINITY;

@@ -1,6 +1,6 @@
 /** A lock or a job, as the cluster stores it. */
 export interface Renewable {
-  /** Extends its lease. @returns false if it is lost */
+  /** Extends the lease of the lock or job. @returns false if it is lost */
   renew(): Promise<boolean>;
 }
 

@@ -31,7 +31,7 @@ export class LockKey {
     this.ttl = String(Math.ceil(ttlMs));
   }
 
-  /** @returns null if this client holds the lock, otherwise the value of the key. */
+  /** Tries once to take the lock. @returns null on success, otherwise the value of the key */
   async take(): Promise<Uint8Array | null> {
     const value = `${this.owner}${++this.attempts}`;
     const earlier = this.value;
@@ -71,7 +71,7 @@ export class LockKey {
     return left.kind === 'integer' && Number(left.value) === -1;
   }
 
-  /** @returns false if the lock is lost. */
+  /** Extends the lock's TTL. @returns false if the lock is lost */
   async renew(): Promise<boolean> {
     const { value } = this;
     return (await this.command('SET', value, 'IFEQ', value, 'PX', this.ttl)).kind !== 'null';
@@ -82,7 +82,7 @@ export class LockKey {
     return { key: this.key, value: this.value };
   }
 
-  /** @returns false if this client didn't hold the lock. */
+  /** Releases the lock. @returns false if this client didn't hold it */
   async release(): Promise<boolean> {
     if (this.value === '') return false;
     const deleted = await this.command('DELEX', 'IFEQ', this.value);

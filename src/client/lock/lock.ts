@@ -37,7 +37,8 @@ export interface Held {
 /** The locks by their signals, so that a copy such as `{ token, signal }` names its lock, too. */
 const holdings = new WeakMap<object, Holding>();
 
-/** Each renewal raises the revision of a lock, so a guard won't do: this compares the holder. */
+/** The script that checks within a transaction that a lock is still held. It compares the holder, because
+ *  a guard on the revision would fail after each renewal. */
 const REQUIRE = new Script(['lock'], `if call('GET', lock) ~= ARGV[1] then ${REFUSE} end`);
 
 /** The command that fails unless the lock is still held. @throws UsageError if it is no lock */

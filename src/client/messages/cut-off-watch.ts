@@ -6,22 +6,22 @@ import { MEMBERS, membersIn } from '../nodes/cluster-slots.ts';
 import { type AttemptOutcome, Connection } from '../nodes/connection.ts';
 import type { Transport } from '../transport.ts';
 
-/** The interval between questions while no messages arrive. */
+/** How often the node is asked whether it has a leader while no messages arrive. */
 const ASK_MS = 1000;
 /** After this many "no leader" answers in a row, a normal election would have ended. */
 const LEADERLESS_MAX = 2;
-/** A connection that has owed a reply for this long is replaced. */
+/** A connection on which a reply has been pending for this long is replaced. */
 const SILENT_MS = 4000;
 
 export interface WatchHandlers {
   addresses(): readonly Address[];
-  /** The node has named the members of its cluster. */
+  /** Called when the node has named the members of its cluster. */
   members(addresses: readonly Address[]): void;
-  /** The node has had no leader for some time. Called again and again while that lasts. */
+  /** Called repeatedly while the node has had no leader for some time. */
   leaderless(): void;
-  /** The node has a leader, or has delivered a message. */
+  /** Called when the node has a leader, or has delivered a message. */
   healthy(): void;
-  /** The node has no leader, but this other one has. */
+  /** Called when the node has no leader, but the given other node has one. */
   cutOff(better: Address): void;
 }
 
@@ -55,7 +55,7 @@ export class CutOffWatch {
     });
   }
 
-  /** A message has arrived, so the node follows a leader. */
+  /** Notes that a message has arrived, which shows that the node follows a leader. */
   heard(): void {
     this.hasNews = true;
   }
@@ -93,7 +93,7 @@ export class CutOffWatch {
     }
   }
 
-  /** @param done called only if the node says whether it has a leader */
+  /** Asks a node whether it has a leader. @param done called only if the node answers that */
   private ask(address: Address, done: (hasLeader: boolean) => void): void {
     void this.question
       .ask((words) => this.send(address, encodeRequest(words)))

@@ -5,15 +5,13 @@ import type { Listener } from './message-hub.ts';
 import type { Message } from './message-stream.ts';
 
 export interface SubscribeOptions {
-  /** The name is a pattern, such as `news.*`. */
+  /** Whether the channel's name is a pattern, such as `news.*`. */
   readonly pattern?: boolean;
-  /** Messages may be missing, because the connection was lost or too many were unread: read again what
-   *  matters. Default: a warning of the process. */
+  /** Called when messages may be missing, because the connection was lost or too many were unread. Read
+   *  the data that matters again. Default: a process warning. */
   readonly onGap?: () => void;
-  /**
-   * No node has delivered messages for some seconds. The subscription goes on by itself. Default: a
-   * warning of the process.
-   */
+  /** Called when no node has been able to deliver messages for some seconds. The subscription goes on by
+   *  itself. Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
 }
 
@@ -22,7 +20,8 @@ const OPTIONS: OptionNames<SubscribeOptions> = { pattern: true, onGap: true, onP
 const MIB = 1024 * 1024;
 /** How much may arrive while no loop reads the subscription. */
 const UNREAD_BYTES_MAX = 4 * MIB;
-/** How far a loop may fall behind: more than a node keeps for a slow client. */
+/** How many bytes of messages a reading loop may fall behind. It is more than a node keeps for a slow
+ *  client. */
 const BEHIND_BYTES_MAX = 40 * MIB;
 /** The limit on the number of messages, because short ones need much more memory than their bytes. */
 const MESSAGES_MAX = 500_000;

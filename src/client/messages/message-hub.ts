@@ -14,17 +14,19 @@ export interface Listener {
   readonly name: Argument;
   readonly isPattern: boolean;
   message(message: Message): void;
-  /** The connection to this node was lost. */
+  /** Called when the connection to a node is lost. */
   lost?(node: string, reason: string): void;
-  /** The subscription continues on a new connection to this node, so messages may be missing. */
+  /** Called when the subscription continues on a new connection, so that messages may be missing. */
   gap(node: string): void;
-  /** No node has been able to deliver messages for some seconds. Called once for each outage. */
+  /** Called once per outage, when no node has been able to deliver messages for some seconds. */
   outage?(reason: string): void;
-  /** The subscription is over: a node has refused it, or, with null, the client was closed. */
+  /** Called when the subscription is over: with an error if a node has refused it, or null if the client
+   *  was closed. */
   ended(error: ReplyError | null): void;
 }
 
-/** Makes the error where it is thrown, so that it has the stack of the program. */
+/** A function that creates an error. It is called where the error is thrown, so that the error has the
+ *  program's stack. */
 type Failure = () => Error;
 
 interface Subscribed {
@@ -56,7 +58,8 @@ export class MessageHub {
   private members: readonly Address[] = [];
   /** The node to try first, because it has a leader; null: any. */
   private preferred: Address | null = null;
-  /** Since when no node delivers messages; null: one does. Infinite once that was reported. */
+  /** When the current outage began; null if a node delivers messages, and infinite once the outage was
+   *  reported. */
   private outageSinceMs: number | null = null;
   private readonly subscribed = new Set<Subscribed>();
   /** The listeners that have paused the connection. */
@@ -83,7 +86,7 @@ export class MessageHub {
   }
 
   /**
-   * Resolves when no later message can be missed.
+   * Subscribes a listener. It resolves once no later message can be missed.
    * @throws ReplyError if the nodes refuse; UnavailableError after the deadline
    */
   async add(listener: Listener, deadlineMs: number): Promise<void> {
@@ -116,7 +119,8 @@ export class MessageHub {
     }
   }
 
-  /** The reader is slow. Messages for all readers wait in the network until it has caught up. */
+  /** Pauses the connection for a slow reader. Messages for all readers wait in the network until it has
+   *  caught up. */
   pause(listener: Listener): void {
     this.slow.add(listener);
     this.stream?.pause();

@@ -24,7 +24,7 @@ export type StreamEnd =
   | { readonly kind: 'lost'; readonly reason: string };
 
 export interface MessageHandlers {
-  /** The node has caught up with the leader, so `add` may be called. */
+  /** Called when the node has caught up with the leader, so that subscriptions may be added. */
   ready(): void;
   message(message: Message): void;
   /** Called exactly once, last, unless this side has closed the stream. */
@@ -43,7 +43,8 @@ export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
  * that lags behind would repeat messages to a reader that comes from another node.
  */
 const CATCH_UP = encodeRequest(['READS', 'index', ...ANY_READ]);
-/** Nodes of an old build don't know the read, and some users have no permission for it. */
+/** Matches the errors of a node that can't run the catch-up read: an old build doesn't know it, and some
+ *  users have no permission for it. */
 const CANT_CATCH_UP = /^(NOPERM |ERR unknown command )/;
 
 /** The messages of one node, over a connection of their own. */
@@ -71,7 +72,7 @@ export class MessageStream implements StreamHandlers {
     this.stream = transport.network.connect(address, this, transport.connectMs);
   }
 
-  /** Listens to one more name. @param done gets the node's refusal, or null */
+  /** Subscribes to one more channel or pattern. @param done gets the node's refusal, or null */
   add(name: Argument, isPattern: boolean, done: (refusal: string | null) => void): void {
     this.asked.push(done);
     this.stream.write(encodeRequest([isPattern ? 'PSUBSCRIBE' : 'SUBSCRIBE', name]));

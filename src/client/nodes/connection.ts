@@ -27,14 +27,16 @@ import { isPassingRefusal, loginRequest } from './login.ts';
  */
 const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
 
-/** Sent before the login. Any reply, even an error, shows that the node is alive. */
+/** The request that is sent before the login. Any reply to it, even an error, shows that the node is
+ *  alive. */
 const PING = encodeRequest(['PING']);
 /** Beyond this many buffered bytes, commands wait in the client. If the connection is lost, they are
  *  known to be unsent. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 /**
- * The session keeps the replies to all writes in flight, and refuses writes when it is full. So no more
- * commands are in flight than would fill half of it, if each got a reply as long as the recent ones.
+ * The limit on the expected size of the replies to commands in flight. A session stores those replies,
+ * and refuses writes when it is full. So the client fills at most half of it, assuming that each reply is
+ * as long as the recent ones.
  */
 const INFLIGHT_REPLY_BYTES = defaultLimits.sessions.sessionBytesMax / 2;
 /** The most bytes that a short reply uses in the session. */
@@ -71,9 +73,11 @@ const always = (): boolean => true;
 export class Attempt implements PipelinedCommand {
   isSent = false;
   readonly request: ClientRequest;
-  /** Null once it was called, or the attempt was withdrawn: a late reply is ignored. */
+  /** The callback for the outcome. It is null once it was called or the attempt was withdrawn, so that a
+   *  late reply is ignored. */
   done: ((this: Attempt, outcome: AttemptOutcome) => void) | null;
-  /** Called when the command is about to be sent. False: it no longer may be. */
+  /** Called when the command is about to be sent. It returns false if the command may no longer be
+   *  sent. */
   readonly claim: (this: Attempt) => boolean;
 
   constructor(request: ClientRequest, done: Attempt['done'], claim: Attempt['claim'] = always) {
@@ -145,8 +149,8 @@ export class Connection extends CommandConnection<Attempt> {
   }
 
   /**
-   * Never calls `done` before it returns.
-   * @param claim asked when the command is about to be sent; false withdraws it
+   * Sends a request. It never calls `done` before it returns.
+   * @param claim is called when the command is about to be sent, and withdraws it by returning false
    */
   send(
     request: ClientRequest,
@@ -156,7 +160,7 @@ export class Connection extends CommandConnection<Attempt> {
     return this.submit(new Attempt(request, done, claim));
   }
 
-  /** Like `send`, for an attempt that the caller has made. */
+  /** Sends an attempt that the caller has created. */
   submit(attempt: Attempt): Attempt {
     this.wanted++;
     if (this.isClosed) this.endLater([attempt]);
@@ -164,7 +168,7 @@ export class Connection extends CommandConnection<Attempt> {
     return attempt;
   }
 
-  /** The outcome of this attempt no longer matters. If it hasn't been sent, it never will be. */
+  /** Cancels an attempt whose outcome no longer matters. If it hasn't been sent, it never will be. */
   withdraw(attempt: Attempt): void {
     if (attempt.done === null) return;
     attempt.done = null;
@@ -178,7 +182,7 @@ export class Connection extends CommandConnection<Attempt> {
     this.closeIfRetired();
   }
 
-  /** Whether the node is alive, and checks the password. */
+  /** Whether the node has shown that it is alive, and is now checking the password. */
   get isCheckingLogin(): boolean {
     return !this.isClosed && this.loginStep === 'password' && super.silentMs() < LOGIN_MS;
   }
@@ -220,10 +224,8 @@ export class Connection extends CommandConnection<Attempt> {
     return true;
   }
 
-  /**
-   * Tries the other login. The settings are sent again, because they may have been refused with the
-   * first.
-   */
+  /** Tries the alternative login. The connection's settings are sent again, because the node may have
+   *  refused them after the first login failed. */
   private logInAgain(login: Login): void {
     const settings = settingsOf(this.sessions !== null);
     this.login = login;

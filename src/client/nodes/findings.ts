@@ -31,7 +31,7 @@ const TROUBLES: Record<Trouble, string> = {
 export const troubleText = (finding: Finding | undefined): string | null =>
   finding === undefined || finding.state === 'answers' ? null : TROUBLES[finding.state];
 
-/** Like `troubleText`, with the node's address. */
+/** Why a node has not replied, together with its address; null if it has, or nothing is known. */
 export function whySilent(finding: Finding): string | null {
   const trouble = troubleText(finding);
   return trouble === null ? null : `${formatAddress(finding.address)}: ${trouble}`;
@@ -60,7 +60,10 @@ export function whyUnavailable(findings: readonly Finding[], reply: NodeError | 
   }
 }
 
-/** @param why the details of the node's error; null if it has sent only a text */
+/**
+ * Explains why the cluster has no leader.
+ * @param why the details of the node's error; null if it has sent only a text
+ */
 function whyNoLeader(
   findings: readonly Finding[],
   answering: number,
@@ -101,7 +104,7 @@ function inBrackets(findings: readonly Finding[]): string {
   return troubles === '' ? '' : ` (${troubles})`;
 }
 
-/** `a:1, b:1: connection refused; c:1: host name not found` */
+/** Lists the nodes by their problems, as in `a:1, b:1: connection refused; c:1: host name not found`. */
 function troublesOf(findings: readonly Finding[]): string {
   const byTrouble = new Map<string, string[]>();
   for (const { address, state } of findings) {

@@ -26,7 +26,7 @@ export class SecretLogin<Password extends Login['password']> implements Login {
     return this.#password;
   }
 
-  /** Even with the options `getters` and `showHidden`. */
+  /** Hides the password from `util.inspect`, even with the options `getters` and `showHidden`. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
     return { user: this.user };
   }

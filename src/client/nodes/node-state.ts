@@ -6,7 +6,7 @@ import type { Transport } from '../transport.ts';
 import { NodeStatus } from './node-status.ts';
 
 const STATUS = encodeRequest(['STATUS']);
-/** Every user may send CLUSTER NODES, as in Redis. STATUS is only for administrators. */
+/** The request for a node's state that every user may send. STATUS is only for administrators. */
 const CLUSTER_NODES = encodeRequest(['CLUSTER', 'NODES']);
 
 /** What a node knows about the cluster. */

@@ -8,12 +8,12 @@ export class NodeStatus {
     this.fields = new Map(Object.entries(fields));
   }
 
-  /** @throws SyntaxError or TypeError if it isn't the reply of a node */
+  /** Parses a reply to STATUS. @throws SyntaxError or TypeError if it isn't the reply of a node */
   static read(reply: Uint8Array): NodeStatus {
     return new NodeStatus(JSON.parse(utf8Decode(reply)));
   }
 
-  /** Null if it is missing or empty. */
+  /** The text in a field; null if the field is missing or empty. */
   text(name: string): string | null {
     const value = this.fields.get(name);
     return typeof value === 'string' && value !== '' ? value : null;
@@ -29,13 +29,13 @@ export class NodeStatus {
     return typeof value === 'boolean' ? value : null;
   }
 
-  /** The objects in a list. */
+  /** The objects in a field that holds a list. */
   list(name: string): readonly NodeStatus[] {
     const value = this.fields.get(name);
     return Array.isArray(value) ? value.map((item) => new NodeStatus(item)) : [];
   }
 
-  /** The texts in a list. */
+  /** The texts in a field that holds a list. */
   texts(name: string): readonly string[] | null {
     const value = this.fields.get(name);
     return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : null;

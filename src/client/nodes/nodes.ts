@@ -7,17 +7,18 @@ import { Connection } from './connection.ts';
 import type { Finding } from './findings.ts';
 import { SuccessorSearch } from './successor.ts';
 
-/** Limits the nodes that redirects can add. No cluster has as many. */
+/** The most nodes that the client remembers, which limits what redirects can add. No cluster has this
+ *  many. */
 const NODES_MAX = 32;
-/** A connection that has owed a reply for this time is replaced: after a network partition, TCP may
- *  wait much longer before it sends again. */
+/** A connection on which a reply has been pending for this long is replaced: after a network partition,
+ *  TCP may wait much longer before it sends again. */
 const REPLACE_AFTER_MS = 1000;
-/** A node that has owed a reply for this time is reported as silent. One that waits for a leader
+/** A node whose reply has been pending for this long is reported as silent. One that waits for a leader
  *  may take a second. */
 const SILENT_MS = 1200;
-/** A node that has owed a reply for this long gets no reads that other nodes can answer. */
+/** A node whose reply has been pending for this long gets no reads that other nodes can answer. */
 const SLOW_MS = 100;
-/** After a failure, a node gets no such reads for this long. */
+/** For this long after a failure, a node gets no reads that other nodes can answer. */
 const AVOID_MS = 1000;
 
 /** How long the list of nodes that can answer reads is reused. */
@@ -32,9 +33,9 @@ interface Node {
   connection: Connection | null;
   /** How the last connection ended; null: there was none, or this side ended it. */
   trouble: ConnectionTrouble | null;
-  /** Until then, reads go to other nodes if they can. */
+  /** Until this time, reads avoid this node if others can answer them. */
   avoidedUntilMs: number;
-  /** Runs while commands wait for this node and it is silent. `searchers` is their number. */
+  /** The search for a new leader, which runs while commands wait for this node and it is silent. */
   search: SuccessorSearch | null;
   searchers: number;
 }
@@ -58,7 +59,7 @@ export class Nodes {
   private members: ReadonlySet<string> = new Set();
   private membersAskedMs = Number.NEGATIVE_INFINITY;
 
-  /** @param silentAfterMs a node that has owed a reply for longer gets no new commands */
+  /** @param silentAfterMs a node whose reply has been pending for longer gets no new commands */
   constructor(
     transport: Transport,
     silentAfterMs: number,
@@ -167,7 +168,7 @@ export class Nodes {
     this.avoidForReads(address);
   }
 
-  /** A connection that takes commands; null while the node is silent and owes a reply. */
+  /** A usable connection to a node; null while the node leaves a request unanswered for too long. */
   connectionTo(address: Address): Connection | null {
     const node = this.named(formatAddress(address), address);
     if (node === null) return null;

@@ -11,22 +11,22 @@ const ALIVE_MS = 250;
 
 export interface SuccessorOptions {
   readonly transport: Transport;
-  /** The node that owes a reply and is silent. */
+  /** The node that has stopped answering while a request is pending. */
   readonly silent: Address;
-  /** Connections to the other nodes, as far as they take commands. */
+  /** Returns the usable connections to the other nodes. */
   readonly others: () => readonly Connection[];
-  /** Called at most once: another node leads, and the silent one is frozen or unreachable. */
+  /** Called at most once, when another node leads and the silent one is frozen or unreachable. */
   readonly found: (leader: Address) => void;
 }
 
 /**
- * Looks for a new leader while the old one owes a reply and is silent. A leader that is only slow
- * replies to STATUS on a new connection; then the search ends, because the owed reply will come,
+ * Looks for a new leader while the old one doesn't answer a pending request. A leader that is only slow
+ * still replies to STATUS on a new connection. Then the search ends, because the pending reply will come
  * too.
  */
 export class SuccessorSearch {
   private readonly options: SuccessorOptions;
-  /** A second connection to the silent node, where STATUS doesn't wait for the owed reply. */
+  /** A second connection to the silent node, on which STATUS doesn't queue behind the pending request. */
   private readonly probe: Connection;
   private readonly sinceMs: number;
   private timer: Timer | null = null;

@@ -14,13 +14,17 @@ const FOREVER_MS = 100 * 365 * 86_400_000;
 
 /** The timeout of a command that waits at its node. */
 interface Timeout {
-  /** Its place among the arguments. */
+  /** The position of the timeout among the arguments. */
   readonly at: number;
-  /** How many ms a unit has. */
+  /** The unit of the timeout, in ms. */
   readonly unitMs: number;
 }
 
-/** @param name in lower case. @returns null if the command doesn't wait */
+/**
+ * Finds the timeout of a blocking command.
+ * @param name in lower case
+ * @returns null if the command doesn't wait
+ */
 function timeoutOf(name: string, args: readonly Argument[]): Timeout | null {
   if (!blocking.has(name) || args.length < 3) return null;
   if (!name.startsWith('x')) {
@@ -48,13 +52,16 @@ function blockAt(args: readonly Argument[]): number | null {
  *  only for the rest of its time. */
 export class BlockingRequest {
   readonly args: readonly Argument[];
-  /** How long it may wait, at most FOREVER_MS. */
+  /** How long the command may wait, at most FOREVER_MS. */
   readonly waitMs: number;
   private readonly timeout: Timeout;
   private readonly clock: Clock;
   private readonly sinceMs: number;
 
-  /** @returns null if the command doesn't wait, or has no valid timeout: then its node replies at once */
+  /**
+   * Creates the request for a blocking command.
+   * @returns null if the command doesn't wait or has no valid timeout, so that its node replies at once
+   */
   static of(name: string, args: readonly Argument[], clock: Clock): BlockingRequest | null {
     const timeout = timeoutOf(name, args);
     if (timeout === null) return null;

@@ -21,7 +21,7 @@ const CLIENT_LOOKS: ReadonlySet<string> = new Set([
   'list',
 ]);
 
-/** @throws UsageError */
+/** Checks the option `reads`. @throws UsageError if it isn't a read level */
 export function checkedLevel(level: ReadLevel | undefined): ReadLevel | undefined {
   if (level === undefined || READ_LEVELS.includes(level)) return level;
   throw new UsageError(`reads must be one of ${READ_LEVELS.join(', ')}, not ${level}`);
@@ -53,7 +53,7 @@ export function refusalOf(name: string, args: readonly Argument[]): string | nul
   return connectionBoundRefusal(name, args.length - 1);
 }
 
-/** @throws UsageError */
+/** Parses the address of a node. @throws UsageError if it isn't `host:port` */
 export function addressOf(node: string | Address): Address {
   const address = parseAddress(typeof node === 'string' ? node : formatAddress(node));
   if (address === null) throw new UsageError(`not a node's host:port: ${JSON.stringify(node)}`);

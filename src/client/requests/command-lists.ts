@@ -1,6 +1,6 @@
 // Generated from the definitions of the commands: `npm run docs`.
 
-/** They only read keys, so they can be repeated. */
+/** The commands that only read keys, and so can be retried. */
 export const READS = `
 get mget digest lcs strlen getrange substr getbit bitcount bitpos bitfield_ro pfcount hget
 hmget hgetall hkeys hvals hlen hexists hstrlen hrandfield hscan httl hpttl hexpiretime
@@ -11,7 +11,7 @@ geopos geohash geodist geosearch georadius_ro georadiusbymember_ro llen lrange l
 xrange xrevrange xread xpending exists touch type sort_ro keys scan randomkey ttl pttl
 expiretime pexpiretime dbsize getrev keyrev eval_ro evalsha_ro`;
 
-/** They change keys or send messages, and can have a session. */
+/** The commands that change keys or send messages. They can run in a session. */
 export const WRITES = `
 set setnx getset getdel getex setex psetex mset msetnx msetex delex delifeq incr decr incrby
 decrby incrbyfloat append setrange setbit bitop bitfield pfadd pfmerge hset hmset hsetnx hincrby
@@ -24,11 +24,11 @@ ltrim xadd xdel xdelex xtrim xsetid xgroup xreadgroup xack xackdel xclaim xautoc
 rename renamenx copy sort expire pexpire expireat pexpireat persist flushall flushdb transaction
 eval evalsha publish spublish`;
 
-/** They can wait at their node. */
+/** The commands that can block at their node. */
 export const BLOCKING = `
 bzpopmin bzpopmax bzmpop blpop brpop blmpop blmove brpoplpush xread xreadgroup`;
 
-/** They change nothing, and every node answers them. */
+/** The commands that change nothing, and that any node answers. */
 export const ANYWHERE = `
 xinfo object memory config acl script ping echo quit hello auth reset select client reads
 subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe pubsub cluster readonly
@@ -39,18 +39,18 @@ function backup changes`;
 export const KEYLESS = `
 keys scan randomkey dbsize flushall flushdb publish spublish`;
 
-/** Their second argument says how many keys follow. */
+/** The commands whose second argument says how many keys follow. */
 export const COUNTED = `
 bzmpop blmpop eval evalsha eval_ro evalsha_ro`;
 
-/** The same of their first argument. */
+/** The commands whose first argument says how many keys follow. */
 export const COUNTED_FIRST = `
 msetex sintercard zmpop zunion zinter zdiff zintercard lmpop`;
 
-/** Their first key is after a subcommand. */
+/** The commands whose first key comes after a subcommand. */
 export const SUBCOMMANDS = `
 bitop xgroup`;
 
-/** Their first key is after the word STREAMS. */
+/** The commands whose first key comes after the word STREAMS. */
 export const STREAMS = `
 xread xreadgroup`;

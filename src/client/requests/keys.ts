@@ -24,7 +24,8 @@ function streams(args: readonly Argument[], from: number): readonly Argument[] {
   return at === -1 ? [] : args.slice(at + 1, at + 1 + (args.length - at - 1) / 2);
 }
 
-/** Guards come first, and then the commands, each after its length. */
+/** The keys of a TRANSACTION. Its guards come first, and then the commands, each after its number of
+ *  arguments. */
 function inTransaction(args: readonly Argument[]): readonly Argument[] {
   const keys: Argument[] = [];
   for (let at = 1; at < args.length; ) {

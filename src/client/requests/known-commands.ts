@@ -27,7 +27,7 @@ const WITH_ANY = words('unsubscribe punsubscribe sunsubscribe');
 /** How a command is routed and retried. `other` commands go to the leader, once. */
 export type CommandKind = 'read' | 'write' | 'anywhere' | 'other';
 
-/** @param name in lower case */
+/** How a command is routed and retried. @param name in lower case */
 export function kindOf(name: string): CommandKind {
   if (READS.has(name)) return 'read';
   if (WRITES.has(name)) return 'write';
@@ -37,7 +37,7 @@ export function kindOf(name: string): CommandKind {
 /** The first key of a command on keys; null: it has none. @param name in lower case */
 export function firstKey(name: string, args: readonly Argument[]): Argument | null {
   if (name === 'transaction') {
-    // Guards come first, and then the commands, each after its length.
+    // In a TRANSACTION, the guards come first, and then the commands, each after its number of arguments.
     if (args[1] === 'IFREV') return args[2] ?? null;
     return firstKey(String(args[2]).toLowerCase(), args.slice(2));
   }

@@ -7,7 +7,7 @@ import type { Argument } from './argument.ts';
 /** How long reads are sent without a level after a node has refused one. An upgrade takes minutes. */
 const ASK_AGAIN_MS = 10_000;
 
-/** Whether the nodes know READS. The older ones answer every read through the log. */
+/** Tracks whether the nodes support the command READS. Older ones answer every read through the log. */
 export class ReadLevels {
   private readonly clock: Clock;
   private unknownUntilMs = Number.NEGATIVE_INFINITY;
@@ -25,7 +25,7 @@ export class ReadLevels {
   }
 }
 
-/** A read of some level. If a node doesn't know levels, it becomes a normal read. */
+/** A read with a consistency level. If a node doesn't support levels, it is sent as a normal read. */
 export class Read {
   readonly args: readonly Argument[];
   private readonly level: ReadLevel;
@@ -39,12 +39,12 @@ export class Read {
     this.isNormal = !levels.areKnown;
   }
 
-  /** Whether every node can answer it. */
+  /** Whether any node can answer the read, and not only the leader. */
   get isForAnyNode(): boolean {
     return !this.isNormal && this.level !== 'log';
   }
 
-  /** What to send. */
+  /** The arguments to send, wrapped in READS if the nodes support that. */
   words(): readonly Argument[] {
     return this.isNormal ? this.args : ['READS', this.level, ...this.args];
   }

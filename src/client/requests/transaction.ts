@@ -3,14 +3,15 @@ import { ReplyError } from '../errors.ts';
 import type { CommandOptions } from '../options.ts';
 import type { Argument } from './argument.ts';
 
-/** A key must still have the revision that `getWithRevision` has returned. */
+/** A condition of a transaction: a key must still have the revision that `getWithRevision` has
+ *  returned. */
 export interface Guard {
   readonly key: Argument;
   readonly revision: number;
 }
 
 export interface TransactionOptions extends CommandOptions {
-  /** Unless all of them hold, the transaction does nothing. */
+  /** The transaction does nothing unless all of these guards hold. */
   readonly guards?: readonly Guard[];
 }
 
@@ -32,7 +33,7 @@ export function transactionRequest(
   ];
 }
 
-/** @returns null if a guard didn't hold */
+/** The replies to the commands of a transaction; null if a guard didn't hold. */
 export function repliesOf(reply: RespValue): readonly RespValue[] | null {
   if (reply.kind === 'null') return null;
   if (reply.kind === 'array') return reply.items;

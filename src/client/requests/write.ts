@@ -11,9 +11,9 @@ import type { Argument } from './argument.ts';
 export const OPEN_SESSION = encodeRequest(['ONCE', 'OPEN']);
 
 /**
- * How long a client waits before it asks again whether the cluster supports sessions. Each wait is twice
- * the last: a cluster that waits for a member soon supports them, one with an old build may not for
- * weeks.
+ * How long a client waits before it asks again whether the cluster supports sessions. The wait doubles
+ * each time: a cluster that only waits for a member supports them soon, but one with an old build may not
+ * for weeks.
  */
 const ASK_AGAIN_MIN_MS = 50;
 const ASK_AGAIN_MAX_MS = 10_000;
@@ -29,8 +29,11 @@ const RESTARTS_MAX = 3;
  */
 export type SessionRefusal = 'lost' | 'unsupported' | 'cancelled' | 'forgotten';
 
-/** @param isRetry an earlier copy may have been applied, which a node that lags or is older can't tell
- *  @returns null if the error is that of the command. */
+/**
+ * Classifies an error reply that is about the session.
+ * @param isRetry whether an earlier copy may have been applied, which a lagging or older node can't tell
+ * @returns null if the error is that of the command.
+ */
 export function sessionRefusal(reply: RespValue, isRetry: boolean): SessionRefusal | null {
   const code = verdictCode(reply);
   if (reply.kind !== 'error' || code === '') return null;
@@ -103,7 +106,10 @@ export class Sessions {
     if (this.current === session) this.current = null;
   }
 
-  /** @param refusal the error reply */
+  /**
+   * Notes that the cluster has refused sessions, so that writes go without one for a while.
+   * @param refusal the error reply
+   */
   refused(refusal: string): void {
     this.refusal = refusal;
     this.current = null;
@@ -138,7 +144,7 @@ export class Write {
     this.args = args;
   }
 
-  /** Whether it may be sent again after a copy of it may have been applied. */
+  /** Whether the write may be sent again although a copy of it may have been applied. */
   get isRepeatable(): boolean {
     return this.session !== null;
   }
@@ -165,11 +171,12 @@ export class Write {
     this.acknowledged = this.session.acknowledged;
   }
 
-  /** The cluster has refused the session, and no copy of this write can have been applied: the next
-   *  `words` begins anew. */
+  /** Prepares the write to start anew after the cluster has refused its session. No copy of the write may
+   *  have been applied. */
   restart(isSupported: boolean, refusal: string): void {
     const { session } = this;
-    // The next copy acknowledges more replies, which makes room.
+    // A full session needn't be replaced if the next copy acknowledges more replies, because that makes
+    // room.
     const findsRoom =
       errorCode(refusal) === 'ONCEFULL' && session!.acknowledged > this.acknowledged;
     this.end();
@@ -191,7 +198,7 @@ export class Write {
     this.isQuestion = false;
   }
 
-  /** The write has its outcome, so the cluster may forget the reply. */
+  /** Marks the write as finished, so that the cluster may forget its reply. */
   end(): void {
     this.session?.end(this.sequence);
   }

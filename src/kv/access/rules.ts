@@ -100,7 +100,7 @@ function withWord(user: User, word: string): User | WrongRule {
       return NEW_USER;
     case 'sanitize-payload':
     case 'skip-sanitize-payload':
-      return user; // about RESTORE, which DKVS doesn't have
+      return user; // This rule is about RESTORE, which DKVS doesn't have.
     default:
       return SYNTAX;
   }

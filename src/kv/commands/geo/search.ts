@@ -137,7 +137,7 @@ function applySearch(
   const search = name === undefined ? syntaxError : parseSearch(name, args);
   if ('kind' in search) return search;
   const destination = args[search.storeAt];
-  if (destination !== undefined && !mayStore) return syntaxError; // only a faulty leader writes that
+  if (destination !== undefined && !mayStore) return syntaxError; // Only a faulty leader logs this.
   if (state.hasOtherType(search.source, ValueType.SortedSet)) return wrongType;
   const places = resultOf(state, search);
   if (places === null) return noSuchMember;

@@ -178,7 +178,7 @@ function setWithTime(state: CommandContext, { key, value }: Pair, time: ExpiryFi
   const before = state.keyspace.typeOf(key);
   const deadlineMs = deadlineAfter(state, key, time);
   state.setExpiring(key, value, deadlineMs);
-  if (deadlineMs !== null && deadlineMs <= state.clockMs) return; // it was deleted
+  if (deadlineMs !== null && deadlineMs <= state.clockMs) return; // The past deadline deleted the key.
   state.notifyOverwritten(key, before, ValueType.String);
   if (deadlineMs !== null && time.expiry !== 'keep') state.notifyKeyEvent('g', 'expire', key);
   state.notifyKeyEvent('$', 'set', key);

@@ -262,7 +262,7 @@ export const xclaim = defineCommand({
     const claimed = ReplyList.limitedFromLevel8(state, 'array');
     let bytes = 0;
     for (const id of ids) {
-      if (repeatsTooMuch(state, key, bytes)) break; // the reply says what was claimed
+      if (repeatsTooMuch(state, key, bytes)) break; // The reply lists what was claimed so far.
       state.spend(PASSED_UNITS);
       const before = group.pending(id);
       if (before === undefined && !force) continue;

@@ -103,7 +103,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
   let bytes = 0;
   let claimsAfterMs = minIdleMs;
   for (const { key, value } of streams) {
-    if (bytes > REPLY_BYTES_MAX) break; // the next call returns the others
+    if (bytes > REPLY_BYTES_MAX) break; // The next call returns the remaining streams.
     const stream = openStream(state, key);
     const group = stream.group(name)!;
     const consumer = findConsumer(state, key, group, command.consumer);

@@ -52,7 +52,7 @@ export const xread = defineCommand({
     const found = ReplyList.limitedFromLevel8(state, 'by-key');
     let bytes = 0;
     for (const { key, value } of streams) {
-      if (bytes > REPLY_BYTES_MAX) break; // the next call returns the others
+      if (bytes > REPLY_BYTES_MAX) break; // The next call returns the remaining streams.
       const stream = streamOf(state, key);
       const id = placeOf(stream, value);
       if (id === null) return invalidId;

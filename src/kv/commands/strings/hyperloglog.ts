@@ -119,7 +119,7 @@ export const pfmerge = defineCommand({
   events,
   apply(state, { keys }) {
     const [destination] = keys;
-    if (destination === undefined) return syntaxError; // only a faulty leader writes that
+    if (destination === undefined) return syntaxError; // Only a faulty leader logs this.
     const union = unionOf(state, keys);
     if ('kind' in union) return union;
     const value = load(state, destination);

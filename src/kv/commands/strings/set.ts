@@ -65,7 +65,7 @@ const encoding: Encoding<SetFields> = {
     const valueAt = keyAt + readU32(bytes, at + 2);
     const comparandAt = valueAt + readU32(bytes, at + 6);
     if (condition === undefined || flags > FLAG_GET || comparandAt > bytes.length) return null;
-    if (condition === 'ifrev') return null; // only SETEX has it
+    if (condition === 'ifrev') return null; // A SET with IFREV is always stored as SETEX.
     const hasComparand = code >= FIRST_COMPARISON;
     if (!hasComparand && comparandAt !== bytes.length) return null;
     return {
@@ -178,7 +178,7 @@ function applySet(state: CommandContext, command: SetFields, time: ExpiryFields)
   const hasRevision =
     condition !== 'ifrev' || state.revisionOf(key) === Number(byteString(comparand));
   const before = state.keyspace.value(key);
-  state.spendOnBytes(before?.length ?? 0); // it may be compared or hashed
+  state.spendOnBytes(before?.length ?? 0); // The old value may be compared or hashed.
   const exists = before !== undefined || state.keyspace.has(key);
   const previous = command.get && before !== undefined ? bulk(before) : NULL;
   if (!hasRevision || !holds(command, before, exists)) return previous;
