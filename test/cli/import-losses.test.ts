@@ -100,6 +100,59 @@ describe('a collection that is left out with --skip', () => {
   });
 });
 
+describe('the temporary key of a large collection', () => {
+  const pieces = (key: string) => [
+    { key, list: ['a'], more: true },
+    { key, list: ['b'] },
+  ];
+
+  /** Imports a list in two pieces, and returns the key under which it was built. */
+  async function temporaryKeyOf(key: string, answer: Answer): Promise<string> {
+    let temporary = '';
+    const watching: Answer = (args) => {
+      if (args[0] === 'EVAL') temporary ||= args[3]!;
+      return answer(args);
+    };
+    const { code, err } = await importThrough(watching, lines(...pieces(key)));
+    assert.equal(code, 0, err);
+    return temporary;
+  }
+
+  it('replaces no key of the target or the source, even one that an earlier import has left', async () => {
+    const earlier = await temporaryKeyOf('k', answerOf(newKv()));
+    for (const key of ['k:unfinished-import', earlier]) {
+      for (const isInSource of [false, true]) {
+        const kv = newKv();
+        if (!isInSource) kv.run(`RPUSH ${key} mine`);
+        const input = lines(...(isInSource ? [{ key, list: ['mine'] }] : []), ...pieces('k'));
+        assert.equal((await importInto(kv, input)).code, 0);
+        assert.deepEqual(kv.plain(`LRANGE ${key} 0 -1`), ['mine']);
+        assert.deepEqual([kv.plain('LRANGE k 0 -1'), kv.plain('DBSIZE')], [['a', 'b'], 2]);
+      }
+    }
+  });
+
+  it('starts like the key, has a fixed end, and fits even if the user may not read the limit', async () => {
+    for (const length of [5, defaultLimits.keyBytesMax - 20, defaultLimits.keyBytesMax]) {
+      for (const tellsLimits of [true, false]) {
+        const answer = withValueBytesMax(newKv(), 10_000);
+        const temporary = await temporaryKeyOf('app:'.padEnd(length, 'k'), (args) =>
+          args[0] === 'CONFIG' && !tellsLimits ? '-NOPERM no\r\n' : answer(args),
+        );
+        assert.match(temporary, /^app:k+:[0-9a-f]{12}:unfinished-import$/);
+        assert.ok(temporary.length <= defaultLimits.keyBytesMax);
+      }
+    }
+  });
+});
+
+it('an import stores a score of -0 as 0, as ZADD does', async () => {
+  const kv = newKv();
+  kv.run('ZADD added -0 m');
+  assert.equal((await importInto(kv, lines({ key: 'imported', zset: { m: '-0' } }))).code, 0);
+  for (const key of ['added', 'imported']) assert.equal(kv.plain(`ZSCORE ${key} m`), 0);
+});
+
 describe('the count that a source states', () => {
   it('is compared with the elements of a packed collection', async () => {
     const { code, err } = await dryRun(listFile(listpack(['a', 'b'].map(short), 3)));
@@ -125,7 +178,8 @@ describe('the count that a source states', () => {
         kv.run('SET k old');
         let scripts = 0;
         const deleting: Answer = (args) => {
-          if (args[0] === 'EVAL' && ++scripts === before) kv.run('DEL k:unfinished-import');
+          if (args[0] === 'EVAL' && ++scripts === before)
+            kv.run(`DEL ${kv.plain('KEYS k:*:unfinished-import')}`);
           return answerOf(kv)(args);
         };
         const input = lines(piece('a', true), piece('b', true), piece('c', false));
@@ -284,5 +338,13 @@ it('an import names a file of another kind, even with --skip', async () => {
     assert.equal(code, 2);
     assert.match(err, what);
   }
-  assert.equal((await importInto(newKv(), '')).err, 'warning: the input is empty\n0 keys set\n');
+});
+
+it('an import of an empty input warns that the program before it may have failed', async () => {
+  const { code, err } = await importInto(newKv(), '');
+  assert.equal(code, 0);
+  assert.match(
+    err,
+    /^warning: the input is empty; the program that wrote it has failed, or .*\n0 keys/,
+  );
 });

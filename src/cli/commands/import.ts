@@ -39,6 +39,7 @@ export const command: CliCommand = {
     'takes the size limits from the one that --connect names.',
     'If a reply is lost, the key is set again, which is safe unless another client writes the same key in',
     'between.',
+    'An empty input is only a warning. So in a script, put set -o pipefail before a pipe into the import.',
   ],
   examples: [
     'dkvs import all.jsonl',

@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
-import { sha1Hex } from '../../base/sha1.ts';
+import { defaultLimits } from '../../base/limits.ts';
 import type { Argument } from '../../client/client.ts';
 import type { Collection } from '../backup/json-lines.ts';
 
@@ -148,12 +149,16 @@ export function partsOf({ type, elements, deadlines }: Collection): readonly Col
   return parts;
 }
 
-/** The temporary key under which a large collection is built. A long name is shortened at its end,
- *  because permissions depend on the start of a key. */
+/**
+ * Creates the temporary key under which a large collection is built. It has a random part, because any
+ * predictable name could be a key of the source or the target, or be in use by another import. A long key
+ * is shortened at its end, because permissions depend on the start of a key.
+ * @param keyBytesMax infinite if the limit is unknown
+ */
 export function unfinishedKey(key: Uint8Array, keyBytesMax: number): Uint8Array {
-  const fits = key.length + UNFINISHED.length <= keyBytesMax;
-  const end = fits ? UNFINISHED : `:${sha1Hex(key)}${UNFINISHED}`;
-  return concatBytes([key.subarray(0, Math.max(0, keyBytesMax - end.length)), bytesOf(end)]);
+  const end = bytesOf(`:${randomBytes(6).toString('hex')}${UNFINISHED}`);
+  const bytesMax = Math.min(keyBytesMax, Math.max(key.length, defaultLimits.keyBytesMax));
+  return concatBytes([key.subarray(0, Math.max(0, bytesMax - end.length)), end]);
 }
 
 export interface ScriptOptions {

@@ -9,6 +9,7 @@ import { foundInRdb, isRdbFile, MAGIC_BYTES, type RdbOptions } from './redis/rdb
 /** The name that messages use for the input `-`. */
 export const STANDARD_INPUT = 'the input';
 
+const WHY_EMPTY = 'the program that wrote it has failed, or it is an export without keys';
 const SAVE = 'run SAVE in Redis, and import its RDB file; or use --from';
 const UNPACK = 'unpack it, and import the RDB file or the export in it';
 
@@ -39,8 +40,8 @@ export async function* foundInFile(
 ): AsyncGenerator<Found, void> {
   const first = await peek(decompressed(chunks, name, 'dkvs import -'), MAGIC_BYTES);
   if (isRdbFile(first.start)) return yield* foundInRdb(first.all, name, options);
-  // A program that has failed at the start of a pipe leaves an empty input.
-  if (first.start.length === 0) return yield { warning: `${name} is empty` };
+  // An empty input isn't an error, because the export of an empty cluster is empty.
+  if (first.start.length === 0) return yield { warning: `${name} is empty; ${WHY_EMPTY}` };
   // If the start looks like JSON, the import begins at once, without waiting for more input.
   const isJson = byteString(first.start).includes('{');
   const { start, all } = isJson ? first : await peek(first.all, START_BYTES);

@@ -159,7 +159,7 @@ export class Importer {
 
   private async discard(open: OpenCollection | undefined): Promise<void> {
     if (open === undefined) return;
-    // If the deletion fails, the temporary key stays until the next import of this key overwrites it.
+    // If the deletion fails, the temporary key stays. The user can find it by the end of its name.
     if (open.state === 'growing') await this.send(['DEL', open.unfinished]).catch(() => {});
     open.state = 'ignored';
   }
