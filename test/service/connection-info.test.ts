@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
+import { totalmem } from 'node:os';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { REDIS_VERSION } from '../../src/base/version.ts';
+import { NodeHost } from '../../src/host/process-figures.ts';
 import { keySlot } from '../../src/kv/hash-slot.ts';
 import { type Node, smallLimits, World } from '../replica/world.ts';
 
@@ -71,6 +73,41 @@ describe('INFO', () => {
     client.ask('SET', 'k', 'value');
     client.ask('SET', 'k', 'v');
     assert.deepEqual(memory(), ['66', '70B', '1000']);
+  });
+
+  test('has the memory of the process and of the machine', () => {
+    const MIB = 2 ** 20;
+    const world = new World(1, 1);
+    const node = world.nodes[0]!;
+    const memory = () => ({
+      usedBytes: 30 * MIB,
+      residentBytes: 80 * MIB,
+      residentPeakBytes: 90 * MIB,
+      systemBytes: 8192 * MIB,
+    });
+    node.host = Object.assign(new NodeHost(), { memory });
+    world.startAll();
+    world.elect();
+    const info = fieldsOf(world.client(node).ask('INFO', 'memory'));
+    for (const [name, value] of Object.entries({
+      used_memory: 0,
+      used_memory_process: 30 * MIB,
+      used_memory_process_human: '30.00M',
+      used_memory_rss: 80 * MIB,
+      used_memory_rss_peak: 90 * MIB,
+      mem_fragmentation_ratio: '2.67',
+      total_system_memory: 8192 * MIB,
+      total_system_memory_human: '8.00G',
+    })) {
+      assert.equal(info.get(name), String(value), name);
+    }
+  });
+
+  test('gets figures from the host that include buffers outside the heap', () => {
+    const buffer = new ArrayBuffer(256 * 2 ** 20);
+    const { usedBytes, systemBytes } = new NodeHost().memory();
+    assert.ok(usedBytes > buffer.byteLength, `${usedBytes} bytes`);
+    assert.equal(systemBytes, totalmem());
   });
 
   test('of a leader has the figures that the node itself uses', () => {
