@@ -50,6 +50,7 @@ export {
   type ErrorCode,
   LockedError,
   LockLostError,
+  RemovedValueError,
   ReplyError,
   UnavailableError,
   UnknownOutcomeError,

@@ -73,6 +73,17 @@ export class UsageError extends DkvsError {
   readonly code = 'USAGE';
 }
 
+/** A value was **removed**, but it isn't JSON or the schema rejects it. This error has the only copy. */
+export class RemovedValueError extends DkvsError {
+  static override readonly kind = 'RemovedValueError';
+  override readonly name = 'RemovedValueError';
+  readonly code = 'USAGE';
+  /** The value as it was stored, as text. */
+  declare readonly raw: string;
+  /** The same as bytes, in case it isn't UTF-8. */
+  declare readonly bytes: Uint8Array;
+}
+
 /** Other clients changed the same keys again and again; nothing was written. */
 export class ConflictError extends UnavailableError {
   static override readonly kind = 'ConflictError';

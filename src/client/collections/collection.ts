@@ -1,9 +1,9 @@
-import { textKeyOf } from '../database/arguments.ts';
+import { checkRecord, shown, textKeyOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import { JsonValues } from '../database/json-values.ts';
 import type { Schema } from '../database/schema.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
+import type { OptionNames, UnknownOptions } from '../database/unknown-options.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 
@@ -28,11 +28,13 @@ export class Collection {
   /** The collection's key, for `db.delete` and `db.expire`. */
   readonly key: string;
   protected readonly read: Read;
+  protected readonly options: UnknownOptions;
 
   /** @param source a transaction, or the client itself */
   constructor(source: Caller | TransactionRun, key: string) {
     const own = textKeyOf(key, 'the key');
     this.key = own;
+    this.options = ('query' in source ? source.caller : source).options;
     this.read = (command) =>
       'query' in source ? source.query(own, command) : source.call(command);
   }
@@ -44,6 +46,7 @@ export function jsonValuesOf<T>(
   key: string,
   options: CollectionOptions<T>,
 ): JsonValues<T> {
+  checkRecord(options, 'the options');
   caller.options.check(method, options, OPTIONS);
   return new JsonValues(caller, key, options.schema);
 }
@@ -81,7 +84,7 @@ export async function* scanned(read: Read, name: string, key: string): AsyncGene
 /** Formats a whole number for a command. @throws UsageError if it is anything else */
 export function integerOf(value: number, name: string): string {
   if (Number.isSafeInteger(value)) return String(value);
-  throw new UsageError(`${name} must be a whole number, not ${String(value)}`);
+  throw new UsageError(`${name} must be a whole number, not ${shown(value)}`);
 }
 
 /** A number as commands take it; it may be infinite. @throws UsageError */
@@ -89,5 +92,5 @@ export function numberOf(value: number, name: string): string {
   if (typeof value === 'number' && !Number.isNaN(value)) {
     return String(value).replace('Infinity', 'inf');
   }
-  throw new UsageError(`${name} must be a number, not ${String(value)}`);
+  throw new UsageError(`${name} must be a number, not ${shown(value)}`);
 }

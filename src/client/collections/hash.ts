@@ -1,9 +1,10 @@
-import { listOf, textOf } from '../database/arguments.ts';
+import { listOf, type Pairs, pairsOf, shown, textOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import type { JsonValues, Write } from '../database/json-values.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
 import { KEYS_MAX } from '../database/values.ts';
-import { Collection, numberOf, scanned } from './collection.ts';
+import { UsageError } from '../errors.ts';
+import { Collection, scanned } from './collection.ts';
 
 const fieldOf = (field: string): string => textOf(field, 'the field');
 
@@ -40,7 +41,8 @@ class HashReads<T> extends Collection {
   }
 
   /** Iterates over all fields and values, in no particular order. It reads pages, not a snapshot. */
-  async *entries(): AsyncGenerator<[string, T], void, undefined> {
+  async *entries(...extra: []): AsyncGenerator<[string, T], void, undefined> {
+    this.options.checkNone('entries', extra);
     for await (const page of scanned(this.read, 'HSCAN', this.key)) {
       for (let at = 0; at < page.length; at += 2) {
         yield [page[at]!, await this.json.decode(page[at + 1]!)];
@@ -60,8 +62,9 @@ class HashReads<T> extends Collection {
   }
 
   protected adding(field: string, by: number): Write {
-    const name = Number.isSafeInteger(by) ? 'HINCRBY' : 'HINCRBYFLOAT';
-    return { command: [name, this.key, fieldOf(field), numberOf(by, 'the amount')] };
+    if (!Number.isFinite(by)) throw new UsageError(`can't add ${shown(by)}`);
+    // DKVS adds decimals exactly, so this command serves whole numbers, too.
+    return { command: ['HINCRBYFLOAT', this.key, fieldOf(field), String(by)] };
   }
 
   protected deleting(fields: readonly string[]): Write {
@@ -79,18 +82,21 @@ export class Hash<T> extends HashReads<T> {
   }
 
   /** Sets a field. @returns whether it is new */
-  async set(field: string, value: T): Promise<boolean> {
+  async set(field: string, value: T, ...extra: []): Promise<boolean> {
+    this.options.checkNone('set', extra);
     return (await this.caller.write(this.setting([[field, value]]))) === 1;
   }
 
   /** Sets several fields in one step. @returns how many are new */
-  async setMany(values: Readonly<Record<string, T>>): Promise<number> {
-    const entries = Object.entries(values);
+  async setMany(values: Pairs<T>, ...extra: []): Promise<number> {
+    this.options.checkNone('setMany', extra);
+    const entries = pairsOf(values, 'the fields');
     return entries.length === 0 ? 0 : await this.caller.write(this.setting(entries));
   }
 
   /** Adds to a number; a missing field counts as 0. The schema isn't applied. @returns the sum */
-  async increment(field: string, by = 1): Promise<number> {
+  async increment(field: string, by = 1, ...extra: []): Promise<number> {
+    this.options.checkNone('increment', extra);
     return Number(await this.caller.write(this.adding(field, by)));
   }
 
@@ -114,16 +120,19 @@ export class HashInTransaction<T> extends HashReads<T> {
     this.run = run;
   }
 
-  set(field: string, value: T): void {
+  set(field: string, value: T, ...extra: []): void {
+    this.options.checkNone('set', extra);
     this.run.writeChecked(this.setting([[field, value]]));
   }
 
-  setMany(values: Readonly<Record<string, T>>): void {
-    const entries = Object.entries(values);
+  setMany(values: Pairs<T>, ...extra: []): void {
+    this.options.checkNone('setMany', extra);
+    const entries = pairsOf(values, 'the fields');
     if (entries.length > 0) this.run.writeChecked(this.setting(entries));
   }
 
-  increment(field: string, by = 1): void {
+  increment(field: string, by = 1, ...extra: []): void {
+    this.options.checkNone('increment', extra);
     this.run.writeChecked(this.adding(field, by));
   }
 

@@ -1,4 +1,4 @@
-import type { Caller } from '../database/caller.ts';
+import { bytesIn, type Caller } from '../database/caller.ts';
 import type { JsonValues, Write } from '../database/json-values.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
 import { Collection, integerOf, Pager } from './collection.ts';
@@ -32,7 +32,8 @@ class ListReads<T> extends Collection {
   }
 
   /** Iterates from first to last. It reads pages by index, so a change at the front shifts the rest. */
-  async *values(): AsyncGenerator<T, void, undefined> {
+  async *values(...extra: []): AsyncGenerator<T, void, undefined> {
+    this.options.checkNone('values', extra);
     const pager = new Pager();
     for (let at = 0; ; at += pager.size) {
       const texts = await pager.read((size) =>
@@ -84,14 +85,16 @@ export class List<T> extends ListReads<T> {
       : this.caller.write<number>(this.adding('LPUSH', values)));
   }
 
-  /** Removes the last value, even if the schema then rejects it. @returns null if there is none */
-  async pop(): Promise<T | null> {
-    return await this.json.decodeOrNull(await this.caller.call(['RPOP', this.key]));
+  /** Removes the last value. @returns null if there is none @throws RemovedValueError */
+  async pop(...extra: []): Promise<T | null> {
+    this.options.checkNone('pop', extra);
+    return await this.json.decodeRemoved(bytesIn(await this.caller.ask(['RPOP', this.key])));
   }
 
-  /** Removes the first value, even if the schema then rejects it. @returns null if there is none */
-  async shift(): Promise<T | null> {
-    return await this.json.decodeOrNull(await this.caller.call(['LPOP', this.key]));
+  /** Removes the first value. @returns null if there is none @throws RemovedValueError */
+  async shift(...extra: []): Promise<T | null> {
+    this.options.checkNone('shift', extra);
+    return await this.json.decodeRemoved(bytesIn(await this.caller.ask(['LPOP', this.key])));
   }
 
   /** Keeps only what `slice` would return: `trim(-100)` keeps the last hundred values. */

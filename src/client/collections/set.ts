@@ -16,7 +16,8 @@ class SetReads<M extends string> extends Collection {
   }
 
   /** Iterates over all members, in no particular order. It reads pages, not a snapshot. */
-  async *values(): AsyncGenerator<M, void, undefined> {
+  async *values(...extra: []): AsyncGenerator<M, void, undefined> {
+    this.options.checkNone('values', extra);
     for await (const page of scanned(this.read, 'SSCAN', this.key)) yield* page as M[];
   }
 

@@ -1,6 +1,8 @@
+import { checkRecord } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import type { Write } from '../database/json-values.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
+import type { OptionNames } from '../database/unknown-options.ts';
 import { UsageError } from '../errors.ts';
 import { Collection, integerOf, numberOf } from './collection.ts';
 import { byScore, type Scored, scoredIn, scoreIn } from './score-pages.ts';
@@ -12,10 +14,7 @@ export interface ScoreRange {
   readonly max?: number;
 }
 
-const endsOf = ({ min = -Infinity, max = Infinity }: ScoreRange): readonly [string, string] => [
-  numberOf(min, 'min'),
-  numberOf(max, 'max'),
-];
+const RANGE: OptionNames<ScoreRange> = { min: true, max: true };
 
 class SortedSetReads<M extends string> extends Collection {
   /** Reads a member's score. @returns null if it isn't a member */
@@ -30,26 +29,35 @@ class SortedSetReads<M extends string> extends Collection {
   }
 
   /** The members with the highest scores, the highest first. */
-  top(count: number): Promise<Scored<M>[]> {
+  top(count: number, ...extra: []): Promise<Scored<M>[]> {
+    this.options.checkNone('top', extra);
     return this.first('ZREVRANGE', count);
   }
 
   /** The members with the lowest scores, the lowest first. */
-  bottom(count: number): Promise<Scored<M>[]> {
+  bottom(count: number, ...extra: []): Promise<Scored<M>[]> {
+    this.options.checkNone('bottom', extra);
     return this.first('ZRANGE', count);
   }
 
   /** How many members there are, or how many have a score in the range. */
   async size(range: ScoreRange = {}): Promise<number> {
-    return await this.read(['ZCOUNT', this.key, ...endsOf(range)]);
+    return await this.read(['ZCOUNT', this.key, ...this.endsOf('size', range)]);
   }
 
   /** Iterates from the lowest score to the highest. It reads pages, not a snapshot. */
   entries(range: ScoreRange = {}): AsyncGenerator<Scored<M>, void, undefined> {
-    const pages = byScore<M>(this.read, this.key, ...endsOf(range));
+    const pages = byScore<M>(this.read, this.key, ...this.endsOf('entries', range));
     return (async function* () {
       for await (const page of pages) yield* page;
     })();
+  }
+
+  private endsOf(method: string, range: ScoreRange): readonly [string, string] {
+    checkRecord(range, 'the range');
+    this.options.check(method, range, RANGE);
+    const { min = -Infinity, max = Infinity } = range;
+    return [numberOf(min, 'min'), numberOf(max, 'max')];
   }
 
   private async first(name: string, count: number): Promise<Scored<M>[]> {
@@ -77,12 +85,14 @@ export class SortedSet<M extends string = string> extends SortedSetReads<M> {
   }
 
   /** Adds a member, or changes its score. @returns whether it is new */
-  async set(member: M, score: number): Promise<boolean> {
+  async set(member: M, score: number, ...extra: []): Promise<boolean> {
+    this.options.checkNone('set', extra);
     return (await this.caller.write(this.scoring('ZADD', member, score))) === 1;
   }
 
   /** Adds to a score; a missing member counts as 0. @returns the new score */
-  async increment(member: M, by = 1): Promise<number> {
+  async increment(member: M, by = 1, ...extra: []): Promise<number> {
+    this.options.checkNone('increment', extra);
     return scoreIn(await this.caller.write(this.scoring('ZINCRBY', member, by)));
   }
 
@@ -106,11 +116,13 @@ export class SortedSetInTransaction<M extends string = string> extends SortedSet
     this.run = run;
   }
 
-  set(member: M, score: number): void {
+  set(member: M, score: number, ...extra: []): void {
+    this.options.checkNone('set', extra);
     this.run.writeChecked(this.scoring('ZADD', member, score));
   }
 
-  increment(member: M, by = 1): void {
+  increment(member: M, by = 1, ...extra: []): void {
+    this.options.checkNone('increment', extra);
     this.run.writeChecked(this.scoring('ZINCRBY', member, by));
   }
 

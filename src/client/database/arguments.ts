@@ -56,6 +56,31 @@ export function listOf<T>(value: readonly T[], name: string): readonly T[] {
   throw new UsageError(`${name} must be a list, not ${shown(value)}`);
 }
 
+/** Unlike a list, a Map or a promise, such an object has its contents in its properties. */
+const isRecord = (value: unknown): value is object =>
+  Object.prototype.toString.call(value) === '[object Object]';
+
+/** Checks that an argument is a plain object. @throws UsageError */
+export function checkRecord(value: unknown, name: string): void {
+  if (!isRecord(value)) throw new UsageError(`${name} must be a plain object, not ${shown(value)}`);
+}
+
+/** Names with values: an object, a Map, or any other iterable of pairs. */
+export type Pairs<T> = Readonly<Record<string, T>> | Iterable<readonly [string, T]>;
+
+/** Copies the names and values into a list. @throws UsageError */
+export function pairsOf<T>(value: Pairs<T>, name: string): (readonly [string, T])[] {
+  const rule = `${name} must be a plain object, a Map or a list of pairs`;
+  if (typeof value === 'object' && value !== null && Symbol.iterator in value) {
+    return Array.from(value as Iterable<readonly [string, T]>, (pair) => {
+      if (Array.isArray(pair) && pair.length === 2) return [pair[0], pair[1]] as const;
+      throw new UsageError(`${rule}, but one element is no pair`);
+    });
+  }
+  if (isRecord(value) && !(Symbol.asyncIterator in value)) return Object.entries(value);
+  throw new UsageError(`${rule}, not ${shown(value)}`);
+}
+
 /** Checks that an argument is a function. @throws UsageError */
 export function checkFunction(value: unknown, name: string): void {
   if (typeof value !== 'function') {
@@ -92,7 +117,8 @@ export function checkOptions(options: object): void {
   }
 }
 
-function shown(value: unknown): string {
+/** Describes a wrong argument in an error. */
+export function shown(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (typeof value === 'function') return 'a function';
   return value === null || typeof value !== 'object' ? String(value) : 'an object';

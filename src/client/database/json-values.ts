@@ -1,6 +1,8 @@
-import { UsageError } from '../errors.ts';
+import { RemovedValueError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import type { Caller } from './caller.ts';
+import { shown } from './arguments.ts';
+import { type Caller, errorFrom } from './caller.ts';
+import { asText } from './codec.ts';
 import { isPromise, parsed, type Schema, withWarning } from './schema.ts';
 
 /** A command that may be sent only once an asynchronous schema has accepted its values. */
@@ -17,6 +19,11 @@ export class JsonValues<T> {
 
   /** @param subject names the owner of the values in errors */
   constructor(caller: Caller, subject: string, schema: Schema<T> | undefined) {
+    if (schema !== undefined && typeof schema !== 'function' && !schema?.['~standard']) {
+      throw new UsageError(
+        `the schema must be a function or a Standard Schema, not ${shown(schema)}`,
+      );
+    }
     this.subject = subject;
     const warn = (message: string) => caller.warnOnce(String(schema), `${subject}: ${message}`);
     this.schema = withWarning(schema, warn);
@@ -32,6 +39,19 @@ export class JsonValues<T> {
 
   async decodeOrNull(text: string | null): Promise<T | null> {
     return text === null ? null : await this.decode(text);
+  }
+
+  /** Decodes the reply of a command that has removed the value. @throws RemovedValueError */
+  async decodeRemoved(bytes: Uint8Array | null): Promise<T | null> {
+    if (bytes === null) return null;
+    const raw = asText.decode(bytes);
+    try {
+      return await this.decode(raw);
+    } catch (cause) {
+      const message = `${errorFrom(cause).message} (the value was removed; see the field raw of this error)`;
+      const fields = { key: this.subject, raw, bytes: new Uint8Array(bytes) };
+      throw Object.assign(new RemovedValueError(message, { cause }), fields);
+    }
   }
 
   /** A command that stores values. @throws UsageError if a read would reject one of them */

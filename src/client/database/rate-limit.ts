@@ -21,25 +21,38 @@ export interface LimitResult {
 const OPTIONS: OptionNames<LimitOptions> = { count: true, per: true };
 
 /*
- * A sliding window log. The key is a sorted set with one member for each allowed call, scored by its time
- * in ms. This is a stored format. A fixed window or a token bucket would need less memory, but both let
- * up to twice the count through in one time span.
+ * A sliding window log. A fixed window or a token bucket would need less memory, but both let up to twice
+ * the count through in one time span.
+ *
+ * The key is a sorted set with one member for each allowed call: `limit:PER:TIME:NUMBER`, with both times
+ * in ms. All scores are 0 and TIME has 15 digits, so the calls with one `per` are a range of their own,
+ * oldest first. This is a stored format.
  */
 const LIMIT = new Script(
   ['log'],
   `${NOW_MS}
-  local count, per = tonumber(ARGV[1]), tonumber(ARGV[2])
-  local used = call('ZCARD', log)
+  local count, per, prefix = tonumber(ARGV[1]), tonumber(ARGV[2]), 'limit:' .. ARGV[2] .. ':'
+  local function at(ms) return prefix .. string.format('%015.0f', math.max(ms, 0)) end
+  local first, last, used = '[' .. prefix, '(' .. prefix .. ':', 0
   -- After a removal, maxmemory would no longer stop the script. It has to stop new keys.
-  if used > 0 then used = used - call('ZREMRANGEBYSCORE', log, '-inf', now - per) end
-  if used >= count then
-    local oldest = call('ZRANGE', log, used - count, used - count, 'WITHSCORES')[2]
-    return {0, 0, oldest - now + per}
+  if call('ZCARD', log) > 0 then
+    -- If both ends belong to a limit, so does everything between them.
+    for index = -1, 0 do
+      local found = call('ZRANGE', log, index, index, 'WITHSCORES')
+      if found[2] ~= '0' or not found[1]:find('^limit:%d+:%d+:') then
+        return redis.error_reply('WRONGTYPE the key holds a sorted set that is no rate limit')
+      end
+    end
+    call('ZREMRANGEBYLEX', log, first, '(' .. at(now - per + 1))
+    used = call('ZLEXCOUNT', log, first, last)
   end
-  -- Two calls can only get the same member if they differ in their options.
-  local member = now .. ':' .. used
-  while call('ZADD', log, 'NX', now, member) == 0 do member = member .. '+' end
-  call('PEXPIRE', log, ARGV[2])
+  if used >= count then
+    local oldest = call('ZRANGEBYLEX', log, first, last, 'LIMIT', used - count, 1)[1]
+    return {0, 0, oldest:sub(#prefix + 1, #prefix + 15) - now + per}
+  end
+  call('ZADD', log, 0, at(now) .. ':' .. used)
+  -- The key has to outlast its longest limit. If the removal has emptied it, it has no TTL now.
+  if call('PTTL', log) < per then call('PEXPIRE', log, ARGV[2]) end
   return {1, count - used - 1, 0}`,
 );
 

@@ -28,7 +28,7 @@ const TOO_LATE =
 
 /** One run of the function of a transaction or update: what it has read, and what it wants to write. */
 export class TransactionRun {
-  private readonly caller: Caller;
+  readonly caller: Caller;
   private readonly prefetched: KeysAtOnce;
   /** The reads by key name. Two concurrent reads of one key have to return the same value. */
   private readonly reads = new Map<string, Promise<Found>>();

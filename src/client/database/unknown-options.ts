@@ -15,9 +15,20 @@ export class UnknownOptions {
     if (typeof options !== 'object' || options === null) return;
     for (const [name, value] of Object.entries(options)) {
       if (value === undefined || Object.hasOwn(known, name)) continue;
-      const message = `${method} ignores the unknown option ${name}. Its options are ${Object.keys(known).join(', ')}.`;
-      if (!this.warned.has(message)) this.warn(message);
-      this.warned.add(message);
+      this.warnOnce(
+        `${method} ignores the unknown option ${name}. Its options are ${Object.keys(known).join(', ')}.`,
+      );
     }
+  }
+
+  /** For a method without options. @param extra what the program has passed after its parameters */
+  checkNone(method: string, extra: readonly unknown[]): void {
+    if (extra.every((value) => value === undefined)) return;
+    this.warnOnce(`${method} ignores an extra argument. It has no options.`);
+  }
+
+  private warnOnce(message: string): void {
+    if (!this.warned.has(message)) this.warn(message);
+    this.warned.add(message);
   }
 }

@@ -1,5 +1,5 @@
 import { byScore } from '../collections/score-pages.ts';
-import { checkFunction, textKeyOf } from '../database/arguments.ts';
+import { checkFunction, checkRecord, textKeyOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import type { Write } from '../database/json-values.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
@@ -43,8 +43,8 @@ export interface FailedJob<T> {
 
 /** A queue within a transaction. */
 export interface QueueInTransaction<T> {
-  /** Adds a job when the transaction commits, unless one with its id exists. @returns its id */
-  add(payload: T, options?: AddOptions): string;
+  /** Adds a job when the transaction commits, unless one with its id exists then. */
+  add(payload: T, options?: AddOptions): void;
 }
 
 /** Jobs with JSON payloads, which workers start in the order in which they became due. */
@@ -55,6 +55,7 @@ export class Queue<T> {
 
   constructor(caller: Caller, name: string, options: QueueOptions<T>) {
     this.name = textKeyOf(name, 'the name of the queue');
+    checkRecord(options, 'the options');
     this.caller = caller;
     this.settings = new QueueSettings(caller, this.name, options);
   }
@@ -72,6 +73,7 @@ export class Queue<T> {
   /** Starts a worker. A job is finished when `handler` returns, and its attempt fails if it throws. */
   work(handler: JobHandler<T>, options: WorkOptions = {}): Worker<T> {
     checkFunction(handler, 'the handler');
+    checkRecord(options, 'the options');
     return new Worker(this.caller, this.settings, handler, options);
   }
 
@@ -131,11 +133,7 @@ export class Queue<T> {
   /** @deprecated Internal: use `tx.in`. */
   viewIn(run: TransactionRun): QueueInTransaction<T> {
     return {
-      add: (payload, options = {}) => {
-        const { id, write } = this.addition(payload, options);
-        run.writeChecked(write);
-        return id;
-      },
+      add: (payload, options = {}) => run.writeChecked(this.addition(payload, options).write),
     };
   }
 
@@ -144,6 +142,7 @@ export class Queue<T> {
     options: AddOptions,
   ): { readonly id: string; readonly write: Write } {
     const { caller, settings } = this;
+    checkRecord(options, 'the options');
     caller.options.check('add', options, ADD_OPTIONS);
     const id = options.id === undefined ? caller.newId() : idOf(options.id);
     const delayMs = msOrZeroOf(options.delay ?? 0, 'delay');

@@ -19,6 +19,8 @@ const DOUBT = 0.7;
  * has ended before the lock can expire.
  */
 export const GRACE = 0.2;
+/** If this share of the TTL passes between two checks, the process has stalled. */
+const STALL = 0.2;
 
 /**
  * Tracks how long a client may rely on its lock, and renews it. It has no timer: its owner calls
@@ -31,6 +33,9 @@ export class Lease {
   private readonly onProblem: (reason: string) => void;
   /** When the last successful command that set the TTL was sent. */
   private renewedAtMs: number;
+  private checkedAtMs: number;
+  /** When the last stall of this process ended. */
+  private stalledUntilMs = Number.NEGATIVE_INFINITY;
   private isRenewing = false;
   private problem = '';
   /** Why the lock is lost; null while it is held. */
@@ -48,14 +53,23 @@ export class Lease {
     this.clock = clock;
     this.ttlMs = ttlMs;
     this.renewedAtMs = takenAtMs;
+    this.checkedAtMs = clock.now();
     this.onProblem = onProblem;
   }
 
   /** Renews the lock if it is time. @returns why the lock is lost; null while it is held. */
   check(): string | null {
-    const ageMs = this.clock.now() - this.renewedAtMs;
+    const nowMs = this.clock.now();
+    if (nowMs - this.checkedAtMs >= STALL * this.ttlMs) this.stalledUntilMs = nowMs;
+    this.checkedAtMs = nowMs;
+    const ageMs = nowMs - this.renewedAtMs;
     if (ageMs >= DOUBT * this.ttlMs) {
-      const problem = this.problem || 'this process or machine was suspended, or too slow';
+      const hasStalled = this.stalledUntilMs > this.renewedAtMs;
+      const problem =
+        this.problem ||
+        (hasStalled
+          ? 'this process or machine was suspended, or too slow'
+          : "the cluster hasn't answered in time");
       this.loss ??= `not renewed for ${(ageMs / 1000).toFixed(1)} s: ${problem}`;
     } else if (ageMs >= RENEW * this.ttlMs && !this.isRenewing && this.loss === null) {
       void this.renew();

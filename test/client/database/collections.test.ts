@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
   LockLostError,
+  RemovedValueError,
   ReplyError,
   type StandardSchema,
   UsageError,
@@ -42,6 +43,85 @@ describe('collections', () => {
     assert.equal(await hash.setMany(many), 1500);
     assert.deepEqual(Object.fromEntries(await all(hash.entries())), many);
     assert.deepEqual(await hash.getMany(Object.keys(many)), range(1500));
+  });
+
+  it('setMany takes an object, a Map or pairs, also in a transaction, and nothing else', async () => {
+    const db = (await start()).cluster.connect();
+    const hash = db.hash<number>('h');
+    await hash.setMany(new Map([['a', 1]]));
+    await hash.setMany([['b', 2]]);
+    await db.transaction((tx) => tx.in(hash).setMany(new Map([['c', 3]]).entries()));
+    for (const wrong of [
+      'ab',
+      null,
+      undefined,
+      5,
+      ['ab'],
+      [['a']],
+      Promise.resolve({}),
+      hash.entries(),
+    ]) {
+      await assert.rejects(hash.setMany(wrong as never), UsageError);
+      await assert.rejects(
+        db.transaction((tx) => tx.in(hash).setMany(wrong as never)),
+        UsageError,
+      );
+    }
+    assert.deepEqual(Object.fromEntries(await all(hash.entries())), { a: 1, b: 2, c: 3 });
+  });
+
+  it('options and ranges of a wrong type are refused', async () => {
+    const db = (await start()).cluster.connect();
+    for (const wrong of [null, 5, 'a', [1, 2]] as never[]) {
+      assert.throws(() => db.hash('h', wrong), UsageError);
+      assert.throws(() => db.list('l', { schema: wrong }), UsageError);
+      assert.throws(() => db.queue('q', wrong), UsageError);
+      assert.throws(() => db.queue('q').work(() => {}, wrong), UsageError);
+      assert.throws(() => db.sortedSet('z').entries(wrong), UsageError);
+      await assert.rejects(db.sortedSet('z').size(wrong), UsageError);
+      await assert.rejects(db.queue('q').add(1, wrong), UsageError);
+    }
+  });
+
+  it('an argument that is ignored causes one warning', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect();
+    const [list, hash] = [db.list('l'), db.hash('h')];
+    await list.pop();
+    for (const count of [2, 3]) await Reflect.apply(list.pop, list, [count]);
+    await Reflect.apply(list.shift, list, [{ wait: '5s' }]);
+    await Reflect.apply(hash.set, hash, ['a', 1, { ttl: '5s' }]);
+    await db.sortedSet('z').size({ from: 1 } as never);
+    assert.deepEqual(
+      warnings.map((text) => /(\w+) ignores/.exec(text)?.[1]),
+      ['pop', 'shift', 'set', 'size'],
+    );
+  });
+
+  it('a hash adds whole numbers to fractions, is exact, and applies no schema to the sum', async () => {
+    const db = (await start()).cluster.connect();
+    const hash = db.hash<number>('h');
+    assert.deepEqual([await hash.increment('n', 0.5), await hash.increment('n')], [0.5, 1.5]);
+    await db.transaction((tx) => tx.in(hash).increment('n'));
+    assert.equal(await hash.get('n'), 2.5);
+    await hash.set('big', Number.MAX_SAFE_INTEGER);
+    await hash.increment('big', 2);
+    assert.equal(await db.call('HGET', 'h', 'big'), '9007199254740993');
+    await assert.rejects(hash.increment('n', Infinity), UsageError);
+    assert.equal(await db.hash('h', { schema: () => assert.fail() }).increment('n'), 3.5);
+  });
+
+  it('an invalid value that pop or shift has removed is in the error', async () => {
+    const db = (await start()).cluster.connect();
+    const cause = new Error('no b');
+    const schema = () => {
+      throw cause;
+    };
+    await db.command(['RPUSH', 'l', '{"a":1}', '"a"', 'text', Uint8Array.of(255)]);
+    await assert.rejects(db.list('l', { schema }).shift(), { raw: '{"a":1}', cause });
+    await assert.rejects(db.list('l', { schema: slowNumber }).shift(), { raw: '"a"' });
+    await assert.rejects(db.list('l').pop(), { bytes: Uint8Array.of(255) });
+    await assert.rejects(db.list('l').pop(), RemovedValueError);
   });
 
   it('a list behaves like an array', async () => {
@@ -149,7 +229,7 @@ describe('tx.in', () => {
         tx.in(list).push(1);
         tx.in(set).add('a');
         tx.in(board).increment('a');
-        tx.in(db.queue('q')).add(1);
+        assert.equal(tx.in(db.queue('q')).add(1), undefined);
         tx.in(map).set('a', value);
         tx.increment('n');
         return typeof value === 'number' && (await tx.in(map).get('a'));

@@ -44,6 +44,38 @@ describe('a rate limit', () => {
     assert.equal(await db.call('DBSIZE'), 0);
   });
 
+  it('counts each time span on one key by itself', async () => {
+    const { cluster } = await start();
+    const db = cluster.connect();
+    const allowed: boolean[][] = [];
+    for (let i = 0; i < 5; i++) {
+      const long = await db.limit('login', { count: 3, per: '10s' });
+      const short = await db.limit('login', { count: 1, per: '1s' });
+      allowed.push([long.allowed, short.allowed]);
+      await cluster.advance('1500ms');
+    }
+    assert.deepEqual(
+      allowed,
+      [0, 1, 2, 3, 4].map((i) => [i < 3, true]),
+    );
+    assert.match((await db.call<string[]>('ZRANGE', 'login', 0, 0))[0]!, /^limit:10000:\d{15}:0$/);
+    await cluster.advance('6s');
+    assert.equal(await db.call('DBSIZE'), 0);
+  });
+
+  it('leaves any other sorted set alone', async () => {
+    const db = (await start()).cluster.connect();
+    for (const score of [0, 5]) {
+      const board = db.sortedSet('board');
+      await board.set('ann', score);
+      await assert.rejects(db.limit('board', { count: 5, per: '1s' }), { replyCode: 'WRONGTYPE' });
+      assert.deepEqual(
+        [await board.top(5), await db.call('PTTL', 'board')],
+        [[{ member: 'ann', score }], -1],
+      );
+    }
+  });
+
   it('refuses arguments that make no sense, and new keys at maxmemory', async () => {
     const db = (await start()).cluster.connect();
     for (const options of [undefined, { count: 0, per: 1 }, { count: 1 }]) {

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type PeriodContext, UsageError } from '../../../src/api/index.ts';
+import {
+  type Database,
+  type Duration,
+  type EveryOptions,
+  type PeriodContext,
+  UsageError,
+} from '../../../src/api/index.ts';
 import { aborted, watch, worlds } from '../test-world.ts';
 import { forever, nowOf, sleep } from './helpers.ts';
 
@@ -11,12 +17,31 @@ type Run = Pick<PeriodContext, 'attempt' | 'due' | 'missed'>;
 const runOf = ({ attempt, due, missed }: Run): Run => ({ attempt, due, missed });
 const gapsOf = (runs: readonly Run[]) => runs.slice(1).map(({ due }, i) => due - runs[i]!.due);
 
+/**
+ * Calls `db.every`, and closes the client after a period has run twice in it. Such a schedule would run
+ * without a pause, and the test would take very long to fail.
+ */
+function every(
+  db: Database,
+  name: string,
+  period: Duration,
+  handler: (run: PeriodContext) => unknown,
+  options: EveryOptions = {},
+) {
+  let lastDue = 0;
+  return db.every(name, period, options, (run) => {
+    if (run.due === lastDue && run.attempt === 1) db.close();
+    lastDue = run.due;
+    return handler(run);
+  });
+}
+
 describe('a schedule', () => {
   it('runs on one instance in each period, also through a failover', async () => {
     const { cluster, warnings } = await start();
     const runs: Run[] = [];
     for (let i = 0; i < 3; i++) {
-      cluster.connect().every('report', '1m', (run) => {
+      every(cluster.connect(), 'report', '1m', (run) => {
         runs.push(runOf(run));
         run.tx.increment('reports');
       });
@@ -34,7 +59,7 @@ describe('a schedule', () => {
   it("isn't repeated by a restart, and makes up for missed periods with one run", async () => {
     const { cluster } = await start();
     const runs: Run[] = [];
-    const open = () => cluster.connect().every('report', '10s', (run) => runs.push(runOf(run)));
+    const open = () => every(cluster.connect(), 'report', '10s', (run) => runs.push(runOf(run)));
     const first = open();
     while (runs.length === 0) await cluster.advance('1s');
     await first.close();
@@ -57,7 +82,7 @@ describe('a schedule', () => {
       if (count === 2) throw new Error('no luck');
       if (count === 3) await forever();
     };
-    for (let i = 0; i < 2; i++) db.every('report', '1s', { lease: '1s', timeout: 5500 }, handler);
+    for (let i = 0; i < 2; i++) every(db, 'report', '1s', handler, { lease: '1s', timeout: 5500 });
     await cluster.advance('13s');
     assert.deepEqual(gapsOf(runs).slice(0, 4), [3000, 1000, 5000, 1000]);
     assert.match(warnings.join('\n'), /^the schedule report: no luck\n.*timed out after 5500 ms$/);
@@ -93,11 +118,11 @@ describe('a schedule', () => {
     const { cluster, warnings } = await start();
     const [ending, db] = [cluster.connect(), cluster.connect()];
     const runs: Run[] = [];
-    ending.every('report', '10s', (run) => runs.push(runOf(run)) && aborted(run.signal));
+    every(ending, 'report', '10s', (run) => runs.push(runOf(run)) && aborted(run.signal));
     while (runs.length === 0) await cluster.advance('1s');
     const ended = watch(ending.end());
     await cluster.advance('1s');
-    db.every('report', '10s', (run) => runs.push(runOf(run)));
+    every(db, 'report', '10s', (run) => runs.push(runOf(run)));
     await cluster.advance('1s');
     assert.deepEqual([ended.state, gapsOf(runs), warnings], ['fulfilled', [0], []]);
   });
@@ -106,8 +131,8 @@ describe('a schedule', () => {
     const { cluster } = await start();
     const db = cluster.connect();
     assert.throws(() => db.every('report', 0, () => {}), UsageError);
-    db.every('fast', '20ms', () => {});
-    db.every('report', '1s', forever);
+    every(db, 'fast', '20ms', () => {});
+    every(db, 'report', '1s', forever);
     await cluster.advance('2s');
     const fields = await db.call<string[]>('HKEYS', 'report:schedule');
     assert.deepEqual(fields.sort(), ['attempt', 'done', 'due', 'expires', 'holder']);

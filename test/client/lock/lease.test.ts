@@ -42,6 +42,13 @@ describe('the lease of a lock', () => {
     assert.equal(await at(7000), 'not renewed for 7.0 s: No leader.');
   });
 
+  it('blames the cluster if a renewal gets no answer while the process runs', () => {
+    const clock = { ms: 0, now: () => clock.ms };
+    const made = new Lease({ renew: () => new Promise(() => {}) }, clock, TTL_MS, 0, () => {});
+    for (; clock.ms < 7000; clock.ms += 100) assert.equal(made.check(), null);
+    assert.equal(made.check(), "not renewed for 7.0 s: the cluster hasn't answered in time");
+  });
+
   it('is over at once if the key has another value', async () => {
     const { at } = lease(false);
     assert.equal(await at(3400), 'its key expired, or was changed or deleted');
