@@ -49,7 +49,7 @@ const OPTIONS: OptionNames<EveryOptions> = {
  * Each instance sleeps until the next due time or the end of the lease, and then tries to start the run.
  */
 
-/** A run that keeps killing its process gives way to a later period after this many attempts. */
+/** A run whose process has died this many times is dropped as soon as a later period is due. */
 const ATTEMPTS_MAX = 3;
 /** A process asks for the cluster's time at least this often, because its own clock may run at another
  *  speed. */
