@@ -1,8 +1,8 @@
 import { Prng } from '../base/prng.ts';
-import { idOf } from '../sim/members/fleet.ts';
 import type { SimServer } from '../sim/server.ts';
 import type { World } from '../sim/world.ts';
 import type { Callers } from './callers.ts';
+import { addressOf, isNewName, serverNamed } from './machines.ts';
 import type { Recording } from './recording.ts';
 
 /** The parts of a simulation that an action can change. */
@@ -108,17 +108,8 @@ const ACTIONS = {
   ask: ({ callers }: ActionTarget, client: string, line: string) =>
     callers.call(client, line) !== null,
   add: ({ callers, world }: ActionTarget, name: string) => {
-    if (!/^n\d+$/.test(name) || serverNamed(world, name) !== null) return false;
-    callers.call(OPERATOR, `MEMBER ADD ${name} ${name}:7001@17001`, (outcome) => {
-      if (outcome.kind !== 'reply' || outcome.value.kind !== 'array') return;
-      const [id, configuration] = outcome.value.items;
-      if (id?.kind !== 'integer' || configuration?.kind !== 'bulk') return;
-      // The member may exist already, if the visitor has asked twice before the first reply.
-      if (serverNamed(world, name) !== null) return;
-      world.fleet.join(idOf(id.value), configuration.bytes);
-      world.servers[Number(id.value) - 1]!.startLater(1);
-    });
-    return true;
+    if (!isNewName(world, name)) return false;
+    return callers.call(OPERATOR, `MEMBER ADD ${name} ${addressOf(name)}`) !== null;
   },
   remove: ({ callers, world }: ActionTarget, name: string) => {
     if (serverNamed(world, name) === null) return false;
@@ -178,12 +169,6 @@ export function perform(target: ActionTarget, [name, ...words]: Action): boolean
   if (target.isSimRun && COMMANDS.has(name)) return false;
   return words.length >= act.length - 1 && act(target, ...words);
 }
-
-/** Whether a machine was set up for this member. Until then, it is only a name in some log. */
-export const exists = (server: SimServer): boolean => server.run > 0 || !server.abandoned;
-
-export const serverNamed = ({ servers }: World, name: string): SimServer | null =>
-  servers.findLast((server) => server.name === name && exists(server)) ?? null;
 
 function on(act: (target: ActionTarget, server: SimServer) => boolean) {
   return (target: ActionTarget, node: string): boolean => {

@@ -1,6 +1,7 @@
 import { utf8Decode } from '../base/utf8.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
+import type { SimMemberChange } from '../sim/observer.ts';
 
 /**
  * Formats the outcome of a command in the style of redis-cli.
@@ -19,6 +20,18 @@ export function answerText(outcome: Outcome, isPage: boolean): string {
     case 'unknown':
       return `perhaps applied: ${outcome.reason}`;
   }
+}
+
+/** Formats the outcome of MEMBER ADD or REMOVE, whose reply is an id and an encoded configuration. */
+export function memberAnswerText(outcome: Outcome, { args }: SimMemberChange): string {
+  const [action, name, , , replaced] = args;
+  if (outcome.kind !== 'reply') {
+    const mayBeAdded = action === 'ADD' && outcome.kind === 'unknown';
+    return `${answerText(outcome, false)}${mayBeAdded ? `. Add ${name} again to start it.` : ''}`;
+  }
+  if (action === 'REMOVE') return `${name} leaves the cluster.`;
+  const place = replaced === undefined ? '' : ` in place of ${replaced}`;
+  return `${name} joins. It starts with an empty log, and votes${place} once it has caught up.`;
 }
 
 function valueText(value: RespValue): string {

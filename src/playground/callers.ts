@@ -3,6 +3,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import { Client } from '../client/client.ts';
 import { UsageError } from '../client/errors.ts';
 import type { Outcome } from '../client/outcome.ts';
+import { resolveCommand } from '../protocol/commands/command-table.ts';
 import { splitInline } from '../protocol/resp/typed-line.ts';
 import { SimClientTransport } from '../sim/clients/client-transport.ts';
 import { judgedOutcome } from '../sim/clients/judged-outcome.ts';
@@ -11,8 +12,11 @@ import type { SimMemberChange } from '../sim/observer.ts';
 import { SimClock } from '../sim/platform/clock.ts';
 import { SimProcess } from '../sim/platform/process.ts';
 import type { World } from '../sim/world.ts';
-import { answerText } from './answer-text.ts';
+import { answerText, memberAnswerText } from './answer-text.ts';
+import { startMachine } from './machines.ts';
 import type { RecordedCall, Recording } from './recording.ts';
+import { connectionRefusal, refusalOf } from './refusals.ts';
+import { hasMajorityWithSpace } from './status.ts';
 
 const DEADLINE_MS = 5000;
 const PEER_PORT_OFFSET = 10_000;
@@ -33,34 +37,38 @@ export class Callers {
 
   /**
    * Sends a command line that was typed.
-   * @param heard receives the text of the answer
    * @returns null if the line is empty
    */
-  call(
-    name: string,
-    line: string,
-    heard: (outcome: Outcome) => void = () => {},
-  ): RecordedCall | null {
+  call(name: string, line: string): RecordedCall | null {
     const args = splitInline(utf8Encode(line))?.map((arg) => byteString(arg)) ?? [];
     if (line.trim() === '') return null;
     const recorded = this.recording.call(name, line);
-    if (args.length === 0) {
-      this.recording.answer(recorded, UNBALANCED, answerText(UNBALANCED, false));
+    const refusal = args.length === 0 ? 'a quote is not closed' : refusalOf(this.world, args);
+    if (refusal !== null) {
+      const outcome: Outcome = { kind: 'refused', text: `ERR ${refusal}` };
+      this.recording.answer(recorded, outcome, answerText(outcome, false));
       return recorded;
     }
     const client = this.clientOf(name);
     const isExplained = args.length > 1 && args[0]!.toUpperCase() === 'EXPLAIN';
-    const report = this.report(name, args);
+    const change = memberChangeOf(args);
+    const report = this.report(name, args, change);
     const ended = (outcome: Outcome) => {
-      this.recording.answer(recorded, outcome, answerText(outcome, isExplained));
+      const text =
+        change === null ? answerText(outcome, isExplained) : memberAnswerText(outcome, change);
+      this.recording.answer(recorded, outcome, text);
       report(outcome);
-      heard(outcome);
+      if (outcome.kind !== 'reply') return;
+      if (change?.args[0] === 'ADD') startMachine(this.world, change.args[1]!, outcome.value);
+      if (isWrite(args.slice(isExplained ? 1 : 0)) && !hasMajorityWithSpace(this.world)) {
+        recorded.note = RESERVED;
+      }
     };
     try {
       client.submit(args.map(argumentOf), DEADLINE_MS, ended);
     } catch (thrown) {
       if (!(thrown instanceof UsageError)) throw thrown;
-      ended({ kind: 'refused', text: `ERR ${thrown.message}` });
+      ended({ kind: 'refused', text: `ERR ${connectionRefusal(line)}` });
     }
     return recorded;
   }
@@ -69,9 +77,12 @@ export class Callers {
    * Reports a command to the invariant checkers, if they can follow it.
    * @returns the function that reports its outcome
    */
-  private report(name: string, args: readonly string[]): (outcome: Outcome) => void {
+  private report(
+    name: string,
+    args: readonly string[],
+    change: SimMemberChange | null,
+  ): (outcome: Outcome) => void {
     const { observer, scheduler } = this.world;
-    const change = memberChangeOf(args);
     if (change !== null) {
       observer.membersAsked(change);
       return (outcome) => {
@@ -110,7 +121,15 @@ export class Callers {
 const argumentOf = (word: string, at: number): string | Uint8Array =>
   at > 0 && /[\x80-\xff]/.test(word) ? bytesOf(word) : word;
 
-const UNBALANCED: Outcome = { kind: 'refused', text: 'ERR a quote is not closed' };
+function isWrite(args: readonly string[]): boolean {
+  const spec = resolveCommand(args.map(bytesOf));
+  return !('kind' in spec) && spec.where === 'replicated' && !spec.isRead;
+}
+
+const RESERVED =
+  'Disks are full, but this entry still fitted: log files are allocated in advance. Once the leader ' +
+  'finds that too little space is left, it refuses writes that add data.';
+
 const UNFOLLOWED: Outcome = { kind: 'unknown', reason: "the checkers can't follow this command" };
 
 /** Converts an outcome for the invariant checkers. A command's own error never counts as "not applied",
@@ -121,7 +140,7 @@ const judged = (outcome: Outcome): Outcome =>
 /** The change of the members that a command asks for, as the checker of S24 expects it; null if none. */
 function memberChangeOf(args: readonly string[]): SimMemberChange | null {
   const [command = '', action = '', name = '', address = '', ...rest] = args;
-  if (!/^member$/i.test(command) || !/^(add|move|remove)$/i.test(action)) return null;
+  if (!/^member$/i.test(command) || !/^(add|remove)$/i.test(action)) return null;
   if (/^remove$/i.test(action)) return { args: ['REMOVE', name] };
   const port = Number(/:(\d+)$/.exec(address)?.[1]);
   const place = Number.isNaN(port) ? address : `${address}@${port + PEER_PORT_OFFSET}`;

@@ -44,6 +44,8 @@ export interface RecordedCall {
   answeredAtMs: number | null;
   answer: string | null;
   outcome: Outcome['kind'] | null;
+  /** An explanation of an answer that would otherwise surprise the visitor. */
+  note: string | null;
 }
 
 /** A change of a node's state, with the time at which it happened. */
@@ -88,6 +90,8 @@ export class Recording extends Observer implements MessageFilter {
   readonly winners = new Map<number, readonly string[]>();
   /** For each host, the extra delay of its messages to and from all others, in ms. */
   readonly distances = new Map<string, number>();
+  /** For each node, the disk space in its last reply that a leader has received. */
+  readonly reportedDiskBytes = new Map<number, number>();
   /** The messages that the visitor has delayed, and that are not delivered yet. */
   private late: RecordedMessage[] = [];
   private readonly inFlight = new Map<string, RecordedMessage[]>();
@@ -132,6 +136,11 @@ export class Recording extends Observer implements MessageFilter {
     }
   }
 
+  override heard(_node: SimNode, message: Message): void {
+    if (message.kind !== 'AppendEntriesResponse') return;
+    this.reportedDiskBytes.set(message.from, message.diskBytes);
+  }
+
   /** A disk counts as busy while part of the log, the term or the vote is only in memory. */
   override stepped(node: SimNode): void {
     const state = node.raftState;
@@ -173,6 +182,7 @@ export class Recording extends Observer implements MessageFilter {
       answeredAtMs: null,
       answer: null,
       outcome: null,
+      note: null,
     };
     this.calls = kept(this.calls, call);
     return call;

@@ -1,6 +1,8 @@
 import type { Membership } from '../raft/membership.ts';
 import type { SimServer } from '../sim/server.ts';
 import type { World } from '../sim/world.ts';
+import { isDiskFull, isFreedUnnoticed } from './disk-space.ts';
+import type { Recording } from './recording.ts';
 
 /** The state of the cluster in a few words, as an observer who sees all nodes can tell it. */
 export interface Status {
@@ -8,23 +10,20 @@ export interface Status {
   readonly headline: string;
   /** What the state of the cluster means for writes. */
   readonly text: string;
-  /** How healthy the cluster is. `down` means that no write can be committed now, and `broken` that a
+  /** How healthy the cluster is. `down` means that writes can't be relied on now, and `broken` that a
    *  guarantee of Raft is violated. */
   readonly tone: 'good' | 'down' | 'broken';
 }
 
 const termOf = ({ raftState }: SimServer): number => raftState!.currentTerm;
 
-/**
- * Describes the state of the cluster.
- * @param winners for each term, the nodes that have become its leader
- */
-export function statusOf(world: World, winners: ReadonlyMap<number, readonly string[]>): Status {
+/** Describes the state of the cluster. */
+export function statusOf(world: World, recording: Recording): Status {
   const { leader, servers } = world;
   const started = servers.filter(({ raftState }) => raftState !== null);
   const leaders = started.filter(({ raftState }) => raftState!.role === 'leader');
   for (const one of leaders) {
-    const names = winners.get(termOf(one)) ?? [];
+    const names = recording.winners.get(termOf(one)) ?? [];
     if (names.length < 2) continue;
     const headline = `${names.join(' and ')} have both won term ${termOf(one)}`;
     return { headline, text: 'Raft must never allow that.', tone: 'broken' };
@@ -36,7 +35,7 @@ export function statusOf(world: World, winners: ReadonlyMap<number, readonly str
   const also = former.map(
     (one) => ` ${one.name} still believes that it leads term ${termOf(one)}.`,
   );
-  const obstacle = obstacleOf(world, leader);
+  const obstacle = obstacleOf(world, leader) ?? spaceObstacleOf(world, leader, recording);
   if (obstacle !== null) return { headline, text: `${obstacle}${also.join('')}`, tone: 'down' };
   const { outgoing, voters } = leader.raftState!.membership;
   const helpers = helpersOf(world, leader);
@@ -44,7 +43,9 @@ export function statusOf(world: World, winners: ReadonlyMap<number, readonly str
     `${helpers.filter(({ id }) => set.includes(id)).length} of ${set.length}`;
   const shares =
     outgoing.length > 0 ? `${share(outgoing)} old and ${share(voters)} new` : share(voters);
-  const text = `Writes can commit, on ${shares} voters.${also.join('')}`;
+  const full = helpers.filter((one) => isDiskFull(world, one)).map(({ name }) => name);
+  const reserve = full.length === 0 ? '' : ` Only reserved space is left on ${full.join(' and ')}.`;
+  const text = `Writes can commit, on ${shares} voters.${reserve}${also.join('')}`;
   return { headline, text, tone: 'good' };
 }
 
@@ -59,6 +60,31 @@ function obstacleOf(world: World, leader: SimServer): string | null {
   if (helpers.includes(leader) && isMajority(membership, helpers)) return null;
   const isOvertaken = reachedBy(world, leader).some((other) => termOf(other) > termOf(leader));
   return isOvertaken ? 'A later term has begun.' : 'Disks are full or damaged, so writes may fail.';
+}
+
+/** Why this leader may refuse writes although the logs still have room; null if it won't. */
+function spaceObstacleOf(world: World, leader: SimServer, recording: Recording): string | null {
+  if (!hasMajorityWithSpace(world)) {
+    return 'Disks are full: writes fit into reserved space for a while, or are refused.';
+  }
+  const reportOf = (one: SimServer) =>
+    one === leader ? undefined : recording.reportedDiskBytes.get(one.id);
+  const known = helpersOf(world, leader).filter(
+    (one) => !isDiskFull(world, one) && !isFreedUnnoticed(one, reportOf(one)),
+  );
+  return isMajority(leader.raftState!.membership, known)
+    ? null
+    : "It hasn't noticed the free disk space yet, so writes may be refused.";
+}
+
+/** False if the leader can only reach a majority with the help of nodes whose disks are full. */
+export function hasMajorityWithSpace(world: World): boolean {
+  const { leader } = world;
+  if (leader === null) return true;
+  const { membership } = leader.raftState!;
+  const helpers = helpersOf(world, leader);
+  const withSpace = helpers.filter((one) => !isDiskFull(world, one));
+  return isMajority(membership, withSpace) || !isMajority(membership, helpers);
 }
 
 function whyNone(world: World, started: readonly SimServer[]): string {

@@ -2,7 +2,8 @@ import type { Index } from '../base/ids.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Role } from '../raft/trace.ts';
 import type { SimServer } from '../sim/server.ts';
-import { exists } from './actions.ts';
+import { isDiskFull } from './disk-space.ts';
+import { exists } from './machines.ts';
 import type { Player } from './player.ts';
 import {
   placeInLogs,
@@ -49,7 +50,7 @@ export interface NodeView {
   readonly leader: string | null;
   readonly isVoter: boolean;
   readonly isSuspect: boolean;
-  /** Whether the node refuses writes, because its disk has no space. */
+  /** Whether the node's disk is full. Its log may still have room. */
   readonly isDiskFull: boolean;
   /** Whether the visitor has filled the node's disk. */
   readonly isFilled: boolean;
@@ -116,7 +117,7 @@ export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): Vie
     latestMs,
     hash,
     events: world.scheduler.events,
-    status: statusOf(world, recording.winners),
+    status: statusOf(world, recording),
     nodes: nodes.map((server) => nodeView(stage, server)),
     cuts: cutsBetween(stage, nodes),
     messages: recording.messages
@@ -135,7 +136,7 @@ export function viewOf({ atMs, latestMs, stage }: Player, windowMs: number): Vie
 }
 
 function nodeView(stage: Stage, server: SimServer): NodeView {
-  const { disk, failure, isUp, machine, name, raftState, replica } = server;
+  const { disk, failure, isUp, machine, name, raftState } = server;
   const { servers } = stage.world;
   const core = raftState ?? stage.cores.get(server.id) ?? null;
   const nameOf = (id: number | undefined) => servers[(id ?? 0) - 1]?.name ?? null;
@@ -147,7 +148,7 @@ function nodeView(stage: Stage, server: SimServer): NodeView {
     isCutOff: isCutOff(stage, server),
     trouble: failure?.message ?? null,
     role: raftState?.role ?? null,
-    isDiskFull: replica?.view.storageSpace === 'full',
+    isDiskFull: isDiskFull(stage.world, server),
     isFilled: disk.capacityBytes < Number.POSITIVE_INFINITY,
     tornBytes: stage.recording.tornBytes.get(server.id) ?? 0,
     isSlow: server.diskDelay.minMs > server.usualDiskDelay.minMs,

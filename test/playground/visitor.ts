@@ -19,6 +19,7 @@ const OTHER_LINES = [
   ...['CONFIG SET maxmemory 1', 'CONFIG SET maxmemory 0', 'ACL SETUSER default -incr'],
   ...['ACL SETUSER ann on >secret ~* +@all', 'AUTH ann secret', 'SCRIPT FLUSH', 'PTTL x'],
   ...['MEMBER LIST', 'MEMBER ADD n9 n9:7001', 'MEMBER REMOVE n9', 'MEMBER MOVE n1 elsewhere:7001'],
+  ...['MEMBER ADD n8 n8:7001 REPLACE n1', 'MEMBER ADD n7 n2:7002', 'MULTI'],
   ...['TRANSFER', 'TRANSFER n1', 'READS stale', 'HELLO 3', 'CLIENT KILL TYPE normal', 'WAIT 1 10'],
   ...['""', 'nonsense', 'SET ü "\\xff\\x00"', 'DECRBY x y', 'EXPIRE x soon'],
 ];

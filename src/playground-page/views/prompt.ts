@@ -45,17 +45,20 @@ export class Prompt {
   }
 
   update({ calls }: View): void {
-    // The transcript has the visitor's commands, and also the EXPLAIN commands that a scene sends.
+    // The transcript has the visitor's commands, and also those of scenes and buttons whose replies are
+    // too long for the board.
     const shown = calls.filter(
-      ({ client, line }) => client === VISITOR || line.startsWith('EXPLAIN'),
+      ({ client, line }) => client === VISITOR || /^(EXPLAIN|MEMBER) /.test(line),
     );
     const state = shown.map(({ answeredAtMs, askedAtMs, line }) => [askedAtMs, answeredAtMs, line]);
     redraw(byId('transcript'), state, () => shown.toReversed().map(exchangeOf));
   }
 }
 
-function exchangeOf({ answer, line }: RecordedCall): HTMLElement {
+function exchangeOf({ answer, line, note }: RecordedCall): HTMLElement {
   const explanation = answer === null ? null : explanationIn(answer);
   const reply = explanation === null ? (answer ?? '…') : waterfall(explanation);
-  return element('div', 'exchange', element('div', 'typed', line), element('div', 'reply', reply));
+  const parts = [element('div', 'typed', line), element('div', 'reply', reply)];
+  if (note !== null) parts.push(element('div', 'hint', note));
+  return element('div', 'exchange', ...parts);
 }

@@ -3,7 +3,8 @@ import type { Message } from '../../raft/messages.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { Role } from '../../raft/trace.ts';
 import type { SimServer } from '../../sim/server.ts';
-import { type Action, DELAY_MS, exists, perform, serverNamed } from '../actions.ts';
+import { type Action, DELAY_MS, perform } from '../actions.ts';
+import { exists, serverNamed } from '../machines.ts';
 import type { RecordedCall, RecordedMessage } from '../recording.ts';
 import type { Stage, WaitCondition } from '../stage.ts';
 

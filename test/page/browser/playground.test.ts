@@ -194,6 +194,15 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     });
   });
 
+  it('shows full disks and new members, and explains their replies', async () => {
+    const fills = ['n1', 'n2', 'n3'].map((name) => `do=2500~fill~${name}`).join('&');
+    await open(`scene=free&do=1500~add~n9&${fills}&do=2500~ask~you~SET%20a%201&at=2700`);
+    await page.locator('.reply', { hasText: 'n9 joins.' }).waitFor();
+    await page.getByRole('button', { name: 'Open n9' }).waitFor();
+    await page.locator('.exchange .hint', { hasText: 'allocated in advance' }).waitFor();
+    assert.equal(await page.locator('.node .trouble', { hasText: 'disk full' }).count(), 3);
+  });
+
   it('shows no reply from the future', async () => {
     await open('scene=free');
     await page.fill('#line', 'KEYS *');
