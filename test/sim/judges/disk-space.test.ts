@@ -6,14 +6,16 @@ import { encodeSegmentHeader, segmentName } from '../../../src/storage/log/segme
 import { snapshotName } from '../../../src/storage/snapshot/snapshot-file.ts';
 import { catches, infoOf, Stage } from './stage.ts';
 
-const { segmentBytes, snapshotLogBytesMin } = defaultLimits;
+/** Entries are short, so that a full segment is known to hold at least three quarters of its size. */
+const limits = { ...defaultLimits, entryBytesMax: 3 * 1024 * 1024 };
+const { segmentBytes, snapshotLogBytesMin } = limits;
 const SNAPSHOT_BYTES = 1000;
 /** Segments of log after which a snapshot is certainly due. The last one may be empty. */
 const DUE_SEGMENTS = Math.ceil((1.4 * snapshotLogBytesMin) / (segmentBytes - 4 * 1024 * 1024)) + 1;
 
 /** A single node whose files the tests create and remove. */
 class Keeper {
-  readonly stage = new Stage(1, (chronicle) => new DiskSpaceJudge(chronicle));
+  readonly stage = new Stage(1, (chronicle) => new DiskSpaceJudge(chronicle), limits);
   readonly files = new Map([
     ['state.0', { size: 4096 }],
     ['state.1', { size: 4096 }],

@@ -126,7 +126,7 @@ export class Stage {
     [segmentName(1), 3],
   ]);
 
-  constructor(size: number, judge: (chronicle: Chronicle) => Observer) {
+  constructor(size: number, judge: (chronicle: Chronicle) => Observer, limits = defaultLimits) {
     this.judges = observers([this.chronicle, judge(this.chronicle)]);
     this.actors = Array.from({ length: size }, (_, i) => new Actor(i + 1));
     this.files = this.actors.map(({ id }) => new Files(id));
@@ -138,7 +138,7 @@ export class Stage {
         return now();
       },
       nodes: actors,
-      limits: defaultLimits,
+      limits,
     });
     for (const { id } of this.actors) this.createDirectory(id);
     for (const { id } of this.actors) this.start(id);
