@@ -117,7 +117,8 @@ export interface LevelRise {
 /** The cluster's feature level at the end of a log: that of its last FeatureLevel entry, committed or
  *  not, or of the snapshot before it. */
 export class LevelHistory {
-  /** Invariant: `from` and `level` strictly ascend. */
+  /** The entries that raised the level, in the order of the log. Each has a higher level than the
+   *  last. */
   private rises: LevelRise[];
 
   constructor(rises: readonly LevelRise[] = []) {

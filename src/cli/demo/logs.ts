@@ -20,7 +20,7 @@ interface Log {
   readonly cuts: readonly Index[];
   readonly directoryId: Uint8Array;
   readonly lastBatch: BatchHeader;
-  /** The end of the log. */
+  /** The file and the offset at which the next batch of the log would be written. */
   readonly end: { readonly file: string; readonly offset: number };
 }
 

@@ -320,7 +320,8 @@ export class KeyOrder {
   }
 
   /**
-   * Records in a command's queues that the cluster has answered it.
+   * Notes that the cluster has answered a command. Each of its keys has a queue of pending commands, and
+   * the answer decides which of them may be sent or retried next.
    * @param hasRun false if the command was refused before it ran
    */
   private noteAnswer(call: OrderedCall, hasRun: boolean): void {

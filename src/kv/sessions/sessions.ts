@@ -158,7 +158,8 @@ export class Sessions {
     this.digest = (this.digest + share) | 0;
   }
 
-  /** Finds the session, or creates it if its id is fresh. */
+  /** Finds the session with this id. An unknown id starts a new session if it was issued recently, and
+   *  gets an error otherwise. */
   private use(id: Uint8Array, clockMs: number, index: Index, owner: number): Session | ErrorReply {
     const { recent } = this;
     const isRecent = recent !== null && bytesEqual(recent.id, id);

@@ -81,8 +81,8 @@ export class Backups {
           const state = `${view.self.name} has applied ${view.lastApplied}, and ${index} is asked for`;
           return tryAgain(`${state}: try another node, or try later`);
         }
-        // The snapshot is requested only once the entry is applied. An earlier request would keep the
-        // node from taking other snapshots.
+        // The backup has to contain the entry at `index`, so its snapshot is requested only once that
+        // entry is applied. A request that can't be met yet would hold back those of other callers.
         if (!isRequested && view.lastApplied >= index) {
           isRequested = true;
           snapshots.want(index);

@@ -90,7 +90,8 @@ export interface Requester {
  */
 export class Request implements PipelinedCommand {
   readonly connection: Requester;
-  /** An unsealed record (base/entry.ts). It belongs to the log once it has been appended. */
+  /** The encoded command, with room for an entry's header (base/entry.ts). Appending it fills in the
+   *  header, and the bytes must not change afterwards. */
   record: Uint8Array;
   /** The command changes nothing, so it may be sent again. */
   readonly isRead: boolean;
@@ -101,8 +102,8 @@ export class Request implements PipelinedCommand {
   readonly forwardedBytes: Uint8Array | null;
   /** The memory that the request uses. */
   readonly bytes: number;
-  /** The hash slot of the first key, for MOVED; 0 if there is no key, or the request was appended
-   *  at once. */
+  /** The hash slot of the first key, for a MOVED reply. It is computed only for a request that may be
+   *  redirected, and is 0 without a key. */
   hashSlot = 0;
   /** The entry that this node appended for the request; 0: none. */
   index: Index = INDEX_ZERO;

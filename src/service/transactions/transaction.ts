@@ -113,8 +113,8 @@ export class Transaction {
     return this.guards.size + this.openWatches > this.redirectedWatches;
   }
 
-  /** Counts a WATCH as open when it arrives. Must be called once for each request. A WATCH can be refused
-   *  in many places, so it counts as refused until it has succeeded. */
+  /** Must be called once for each request. EXEC has to fail after a refused WATCH, and a WATCH can be
+   *  refused in many places. So each one is counted here, and subtracted again when it succeeds. */
   arrived(name: Uint8Array): void {
     if (isWord(name, 'watch')) this.openWatches++;
   }

@@ -150,8 +150,11 @@ export class LogWriter {
     return this.segments.dropBefore(segmentId);
   }
 
-  /** Removes all entries, and continues after `base` in the next segment, the only one that the hard
-   *  state still lists. @returns the removed segments */
+  /**
+   * Removes all entries, and continues the log after the entry `base` in a new segment. The caller must
+   * already have saved a list of segments that contains only the new one.
+   * @returns the removed segments
+   */
   restart(segment: DiskFile, segmentBytes: number, base: LogPoint): readonly number[] {
     this.log.reset(base);
     this.enter(segment, segmentBytes);
