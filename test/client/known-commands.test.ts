@@ -51,11 +51,16 @@ describe('what the client knows of commands', () => {
   });
 
   it("includes all keys of each command that doesn't block", () => {
+    const operands: Record<string, readonly string[]> = {
+      xreadgroup: ['GROUP', 'STREAMS', 'c'],
+      georadius: ['0', '0', '1', 'km'],
+      georadiusbymember: ['member', '1', 'km'],
+    };
     for (const [name, spec] of specs) {
       const { keys, where } = spec;
       const blocks = where === 'replicated' && spec.waiting !== null && keys.after === undefined;
       if (where !== 'replicated' || blocks || name === 'transaction') continue;
-      const before = name === 'xreadgroup' ? ['GROUP', 'STREAMS', 'c'] : [];
+      const before = operands[name] ?? [];
       const args = [name, 'a', 'b', 'c', 'd', 'e', 'f'];
       if (keys.countAt !== undefined) args[keys.countAt] = '2';
       if (keys.after !== undefined) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { unpack } from '../../src/base/packed-reply.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { array, asResult, bulk, error, integer, NULL, type Reply } from '../../src/base/reply.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
@@ -162,7 +163,7 @@ describe('a field with a time to live', () => {
       }
       largest = Math.max(largest, kv.machine.dataBytes);
       if (step % 40 > 0) continue;
-      const all = kv.run('HGETALL h');
+      const all = unpack(kv.run('HGETALL h'));
       assert.ok(all.kind === 'map');
       const found = all.entries.map((entry) => entry.map((item) => 'bytes' in item && item.bytes));
       const expected = [...model].filter(([name]) => isThere(name));
@@ -200,6 +201,6 @@ describe('a field with a time to live', () => {
       return reply.kind === 'integer' ? Number(reply.value) : 0;
     });
     assert.ok(sizes[0]! >= 1750 && sizes[2]! < sizes[1]! && sizes[1]! < sizes[0]!, `${sizes}`);
-    assert.deepEqual(kv.run('HGETALL h'), { kind: 'map', entries: [] });
+    assert.deepEqual(unpack(kv.run('HGETALL h')), { kind: 'map', entries: [] });
   });
 });

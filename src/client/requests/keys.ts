@@ -9,11 +9,18 @@ const textOf = (arg: Argument = ''): string => (typeof arg === 'string' ? arg : 
 const isWord = (arg: Argument | undefined, word: string): boolean =>
   arg?.length === word.length && textOf(arg).toLowerCase() === word;
 
-/** The keys after the argument that has their number. */
-function counted(args: readonly Argument[], countAt: number): readonly Argument[] {
+/** The keys after the argument that has their number. @param step 2 if a value follows each key */
+function counted(args: readonly Argument[], countAt: number, step = 1): readonly Argument[] {
   const count = Number(textOf(args[countAt]));
-  return count > 0 ? args.slice(countAt + 1, countAt + 1 + count) : [];
+  const words = count > 0 ? args.slice(countAt + 1, countAt + 1 + count * step) : [];
+  return words.filter((_, at) => at % step === 0);
 }
+
+/** The first argument, and the destination that STORE or STOREDIST names. */
+const withDestination: KeyFinder = (args) =>
+  args.filter(
+    (_, at) => at === 1 || isWord(args[at - 1], 'store') || isWord(args[at - 1], 'storedist'),
+  );
 
 /**
  * The keys of XREAD or XREADGROUP: the first half of the arguments after STREAMS.
@@ -49,9 +56,11 @@ const each = (names: string, find: KeyFinder) =>
 /** The commands that have other keys than `firstKey` finds. A test compares them with the server's
  *  table. */
 const FINDERS: ReadonlyMap<string, KeyFinder> = new Map([
-  ...each('mget del unlink exists touch keyrev', (args) => args.slice(1)),
+  ...each('mget del unlink exists touch keyrev pfcount pfmerge', (args) => args.slice(1)),
   ...each('sinter sunion sdiff sinterstore sunionstore sdiffstore', (args) => args.slice(1)),
   ...each('mset msetnx', (args) => args.filter((_, at) => at % 2 === 1)),
+  ...each('msetex', (args) => counted(args, 1, 2)),
+  ...each('geosearchstore', (args) => args.slice(1, 3)),
   ...each('lcs smove zrangestore lmove rpoplpush rename renamenx copy', (args) => args.slice(1, 3)),
   ...each('bitop', (args) => args.slice(2)),
   ...each('xinfo object memory', (args) => args.slice(2, 3)),
@@ -61,7 +70,7 @@ const FINDERS: ReadonlyMap<string, KeyFinder> = new Map([
     ...args.slice(1, 2),
     ...counted(args, 2),
   ]),
-  ...each('sort', (args) => args.filter((_, at) => at === 1 || isWord(args[at - 1], 'store'))),
+  ...each('sort georadius georadiusbymember', withDestination),
   ...each('xread', (args) => streams(args, 1)),
   ...each('xreadgroup', (args) => streams(args, 4)),
   ...each('transaction', inTransaction),
