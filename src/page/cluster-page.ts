@@ -62,6 +62,14 @@ function setConnected(value: boolean): void {
   byId('lost').hidden = value;
 }
 
+function showRefusal(): void {
+  setConnected(false);
+  byId('lost').hidden = true;
+  byId('refused').hidden = false;
+  if (latest !== null) return;
+  for (const part of document.querySelectorAll('main > :not(p)')) part.remove();
+}
+
 async function run(line: string): Promise<string> {
   try {
     const text = await server.command(line);
@@ -105,7 +113,7 @@ setInterval(() => {
   if (document.visibilityState === 'visible') showFigures(latest);
 }, FIGURES_MS);
 
-byId<HTMLAnchorElement>('to-data').hash = location.hash;
+for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
 openPrompt(run);
-server.follow(show, () => setConnected(false));
+server.follow(show, () => setConnected(false)).then(showRefusal);
 showSlowest();

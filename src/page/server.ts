@@ -26,17 +26,17 @@ export class Server {
    *   watch
    */
   constructor(token: string) {
-    this.headers = token === '' ? {} : { [tokenHeader]: token };
+    this.headers = { [tokenHeader]: token };
   }
 
   /**
-   * Follows the cluster for as long as the page is open.
+   * Follows the cluster until the server refuses the visitor's login.
    * @param onLost called when the connection has ended or failed; the next attempt follows by itself
    */
-  async follow(onCluster: (cluster: LiveCluster) => void, onLost: () => void): Promise<never> {
+  async follow(onCluster: (cluster: LiveCluster) => void, onLost: () => void): Promise<void> {
     for (;;) {
       try {
-        await this.readLive(onCluster);
+        if ((await this.readLive(onCluster)) === 'refused') return;
       } catch (error) {
         // The error is logged, because a failed fetch throws a TypeError, which could also be a bug.
         console.info('The live connection ended:', error);
@@ -46,7 +46,7 @@ export class Server {
     }
   }
 
-  private async readLive(onCluster: (cluster: LiveCluster) => void): Promise<void> {
+  private async readLive(onCluster: (cluster: LiveCluster) => void): Promise<'ended' | 'refused'> {
     // The events are read with `fetch`, because an EventSource can't send the token in a header.
     const silence = new AbortController();
     let timer = setTimeout(() => silence.abort(), SILENT_MS);
@@ -56,13 +56,14 @@ export class Server {
       cache: 'no-store',
       signal: silence.signal,
     });
+    if (response.status === 401) return 'refused';
     if (!response.ok || response.body === null) throw new Error(await errorOf(response));
     const parser = new EventStreamParser();
     const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
     for (;;) {
       const { done, value } = await reader.read();
       clearTimeout(timer);
-      if (done) return;
+      if (done) return 'ended';
       timer = setTimeout(() => silence.abort(), SILENT_MS);
       // If several states arrive at once, as after a pause, only the newest is shown.
       const newest = parser.push(value).at(-1);

@@ -26,6 +26,19 @@ describe('bytes on the data page', () => {
     }
   });
 
+  it('show a space at their start or end', () => {
+    const shown = (bytes: string) =>
+      piecesOf(bytes)
+        .map(({ text }) => text)
+        .join('');
+    assert.deepEqual([' ', 'a b ', '\xc2\xa0'].map(shown), ['\\x20', 'a b\\x20', '\\xc2\\xa0']);
+  });
+
+  it('are searched with two backslashes for one', () => {
+    const patterns = ['\\xff', '\\\\xff', '\\\\xff*', '\\\\\\xff'].map(patternOf);
+    assert.deepEqual(patterns, ['*\xff*', '*\\\\xff*', '\\\\xff*', '*\\\\\xff*']);
+  });
+
   it('are searched as they are typed, unless the search has a star', () => {
     assert.deepEqual(['a?[', 'a?*', '\\x2a'].map(patternOf), ['*a\\?\\[*', 'a?*', '*\\**']);
   });

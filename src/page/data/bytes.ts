@@ -53,15 +53,18 @@ export interface Piece {
 const CHARACTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|./gs;
 /** Characters that are invisible, or that change the direction of the text around them. */
 const INVISIBLE = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
+/** Spaces are invisible at the start and at the end of a name. */
+const SPACE = /\p{Zs}/u;
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
 /** Splits bytes into text and escapes for display on one line. No byte is invisible, so a hidden
  *  character can't make two keys look the same. */
 export function piecesOf(bytes: Bytes): readonly Piece[] {
   const pieces: { text: string; isEscape: boolean }[] = [];
-  for (const [character] of bytes.matchAll(CHARACTER)) {
+  for (const { 0: character, index } of bytes.matchAll(CHARACTER)) {
     const plain = decoded(character);
-    const isEscape = plain === null || INVISIBLE.test(plain);
+    const isAtEdge = index === 0 || index + character.length === bytes.length;
+    const isEscape = plain === null || INVISIBLE.test(plain) || (isAtEdge && SPACE.test(plain));
     const text = isEscape
       ? (SHORT_ESCAPES[character] ?? character.replace(/./gs, (byte) => `\\x${hexOfByte(byte)}`))
       : plain;
@@ -72,9 +75,13 @@ export function piecesOf(bytes: Bytes): readonly Piece[] {
   return pieces;
 }
 
-/** The bytes of a search, in which `\x00` stands for one byte. */
+/** Matches an escape in a search: `\xff` stands for one byte, and `\\` for a backslash. */
+const SEARCH_ESCAPE = /\\\\|\\x[0-9a-fA-F]{2}/g;
+const byteOfEscape = (text: string): Bytes => (text === '\\\\' ? '\\' : bytesOfHex(text.slice(2))!);
+
+/** The bytes that a search names. */
 export const bytesOfSearch = (text: string): Bytes =>
-  bytesOfText(text).replace(/\\x([0-9a-f]{2})/gi, (_, pair) => bytesOfHex(pair)!);
+  bytesOfText(text).replace(SEARCH_ESCAPE, byteOfEscape);
 
 /** A pattern that matches only these bytes. */
 export const literal = (bytes: Bytes): Bytes => bytes.replace(/[*?[\]\\]/g, '\\$&');
@@ -83,5 +90,6 @@ export const literal = (bytes: Bytes): Bytes => bytes.replace(/[*?[\]\\]/g, '\\$
  *  that contain it. */
 export function patternOf(search: string): Bytes {
   if (search === '') return '';
-  return search.includes('*') ? bytesOfSearch(search) : `*${literal(bytesOfSearch(search))}*`;
+  if (!search.includes('*')) return `*${literal(bytesOfSearch(search))}*`;
+  return bytesOfText(search).replace(SEARCH_ESCAPE, (text) => literal(byteOfEscape(text)));
 }

@@ -26,7 +26,8 @@ async function request<Reply>(name: string, body: string | null): Promise<Reply>
     headers: { [tokenHeader]: location.hash.slice(1) },
     body,
     cache: 'no-store',
-    signal: AbortSignal.timeout(TIMEOUT_MS),
+    // A login waits for as long as the visitor types the password.
+    signal: name === 'login' ? null : AbortSignal.timeout(TIMEOUT_MS),
   }).catch(() => {
     throw new DataError(0, 'The server of this page doesn’t answer.');
   });

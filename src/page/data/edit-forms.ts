@@ -1,4 +1,4 @@
-import type { Bytes, Check, Command, Edit, JobEdit, KeyType, Row } from './messages.ts';
+import type { Bytes, Check, Command, Conflict, Edit, JobEdit, KeyType, Row } from './messages.ts';
 
 /**
  * What the visitor can change, as forms and the commands that they send. An edit checks that the element
@@ -14,19 +14,46 @@ export interface Field {
   readonly hint?: string;
 }
 
+type Verb =
+  | 'Save'
+  | 'Overwrite'
+  | 'Create again'
+  | 'Add'
+  | 'Rename'
+  | 'Delete'
+  | 'Acknowledge'
+  | 'Retry';
+
+/** Why an edit wasn't saved, and how the visitor can go on. */
+export interface Setback {
+  readonly text: string;
+  /** The newer value that another client has written. */
+  readonly found?: Bytes;
+  /** The form that takes over the input. It is `same` if other input helps, and null if nothing does. */
+  readonly next: Form | 'same' | null;
+}
+
+/** What the forms for an element of a list need, because an index doesn't identify an element. */
+export interface ListState {
+  /** The revision of the list when its rows were read. */
+  readonly revision: number | null;
+  /** Input that was refused because the list had changed, by the element that it was to replace. */
+  readonly drafts: Map<Bytes, Bytes>;
+}
+
 export interface Form {
   readonly title: string;
   /** The key or the element that the form is about. */
   readonly subject: Bytes;
   readonly fields: readonly Field[];
   /** The text of the button that submits the form. */
-  readonly verb: 'Save' | 'Add' | 'Rename' | 'Delete' | 'Acknowledge' | 'Retry';
-  /** The message to show for each check of the edit if it fails. The default says that the data has
-   *  changed. */
-  readonly conflicts?: readonly string[];
-  /** Whether the visitor may overwrite the newer value after a conflict. Such an edit has only one
-   *  check. */
-  readonly canOverwrite?: boolean;
+  readonly verb: Verb;
+  /**
+   * Explains a failed check of the edit. Without this method, the visitor reads that the data has
+   * changed.
+   * @param values the input that was refused
+   */
+  explain?(conflict: Conflict, values: readonly Bytes[]): Setback;
   /** A group of fields that the visitor can add to the form again and again. */
   readonly repeated?: readonly Field[];
   /**
@@ -44,8 +71,16 @@ const field = (label: string, kind: Field['kind'], value: Bytes = ''): Field => 
 });
 const check = (expected: Bytes | null, ...command: Command): Check => ({ command, expected });
 const hasType = (key: Bytes, type: KeyType | 'none'): Check => check(type, 'TYPE', key);
-const KEY_IS_GONE = 'The key was deleted meanwhile.';
-const NAME_IS_TAKEN = 'A key with this name exists already.';
+const refused = (what: string): string =>
+  `Another client has ${what} meanwhile, so nothing was saved.`;
+export const CHANGED: Setback = { text: refused('changed or deleted this'), next: null };
+const KEY_IS_GONE: Setback = { text: 'The key was deleted meanwhile.', next: null };
+const NAME_IS_TAKEN: Setback = { text: 'A key with this name exists already.', next: 'same' };
+const LIST_HAS_CHANGED = `${refused('changed the list')} Its elements may have moved: choose the element again.`;
+const existsAlready = (noun: string): Setback => ({
+  text: `This ${noun} exists already.`,
+  next: 'same',
+});
 
 interface Addition {
   readonly noun: string;
@@ -100,7 +135,7 @@ export function addElement(key: Bytes, type: KeyType): Form {
     subject: key,
     fields,
     verb: 'Add',
-    conflicts: [KEY_IS_GONE, `This ${noun} exists already.`],
+    explain: (conflict) => (conflict.check === 0 ? KEY_IS_GONE : existsAlready(noun)),
     repeated: type === 'stream' ? PAIR : [],
     edit: (values) => ({
       checks: [hasType(key, type), ...(isNew === undefined ? [] : [isNew(key, values[0]!)])],
@@ -116,7 +151,7 @@ export function addKey(type: KeyType): Form {
     subject: '',
     fields: [field('Key', 'name'), ...fields],
     verb: 'Add',
-    conflicts: [NAME_IS_TAKEN],
+    explain: () => NAME_IS_TAKEN,
     repeated: type === 'stream' ? PAIR : [],
     edit: ([key, ...values]) => ({
       checks: [hasType(key!, 'none')],
@@ -125,20 +160,34 @@ export function addKey(type: KeyType): Form {
   };
 }
 
-/** The check that an element is unchanged. The entries of a stream never change. */
-function isUnchanged(key: Bytes, type: KeyType, { cells: [name = '', value = ''] }: Row): Check {
+/**
+ * The checks that an element is unchanged. The entries of a stream never change. A list must be unchanged
+ * as a whole, because an equal element may have moved to the same index.
+ */
+function isUnchanged(key: Bytes, type: KeyType, row: Row, list?: ListState): readonly Check[] {
+  const [name = '', value = ''] = row.cells;
   return {
-    string: check(name, 'GET', key),
-    hash: check(value, 'HGET', key, name),
-    list: check(value, 'LINDEX', key, name),
-    set: check('1', 'SISMEMBER', key, name),
-    zset: check(value, 'ZSCORE', key, name),
-    stream: hasType(key, 'stream'),
+    string: [check(name, 'GET', key)],
+    hash: [check(value, 'HGET', key, name)],
+    list: [hasType(key, 'list'), check(String(list?.revision), 'KEYREV', key)],
+    set: [check('1', 'SISMEMBER', key, name)],
+    zset: [check(value, 'ZSCORE', key, name)],
+    stream: [hasType(key, 'stream')],
   }[type];
 }
 
-export function editElement(key: Bytes, type: Exclude<KeyType, 'stream'>, row: Row): Form {
+/**
+ * The form for a string or an element. After a conflict, the visitor can overwrite the newer value,
+ * whatever it is by then, or create a deleted one again.
+ */
+export function editElement(
+  key: Bytes,
+  type: Exclude<KeyType, 'stream'>,
+  row: Row,
+  list?: ListState,
+): Form {
   const [name = '', value = ''] = row.cells;
+  const draft = list?.drafts.get(value);
   const forms: Record<typeof type, readonly [Field, Bytes, (next: Bytes) => Command[]]> = {
     string: [field('Value', 'value', name), key, (next) => [['SET', key, next, 'KEEPTTL']]],
     hash: [
@@ -147,7 +196,9 @@ export function editElement(key: Bytes, type: Exclude<KeyType, 'stream'>, row: R
       (next) => [['HSETEX', key, 'KEEPTTL', 'FIELDS', '1', name, next]],
     ],
     list: [
-      field('Element', 'value', value),
+      draft === undefined
+        ? field('Element', 'value', value)
+        : { ...field('Element', 'value', draft), hint: 'This is your input that wasn’t saved.' },
       `${key} [${name}]`,
       (next) => [['LSET', key, name, next]],
     ],
@@ -160,14 +211,50 @@ export function editElement(key: Bytes, type: Exclude<KeyType, 'stream'>, row: R
     zset: [field('Score', 'number', value), name, (next) => [['ZADD', key, next, name]]],
   };
   const [shown, subject, commandsFor] = forms[type];
+  const { command, isNew, noun } = ADDITIONS[type];
+  const common = { title: `Edit ${shown.label.toLowerCase()}`, subject, fields: [shown] };
+  const changed = (): Setback => ({ text: refused('changed this'), next: overwrite });
+  const deleted = (): Setback => ({
+    text: `${refused('deleted this')} You can create it again, without its former TTL.`,
+    next: create,
+  });
+
+  const overwrite: Form = {
+    ...common,
+    verb: 'Overwrite',
+    explain: ({ found }) => (found === 'none' || found === '0' ? deleted() : CHANGED),
+    edit: ([next]) => ({
+      checks: [type === 'hash' ? check('1', 'HEXISTS', key, name) : hasType(key, type)],
+      commands: commandsFor(next!),
+    }),
+  };
+  const create: Form = {
+    ...common,
+    verb: 'Create again',
+    explain: () => (type === 'set' ? existsAlready(noun) : type === 'list' ? CHANGED : changed()),
+    edit([next]) {
+      const values = type === 'hash' || type === 'zset' ? [name, next!] : [next!];
+      const checks = [isNew?.(key, values[0]!) ?? hasType(key, 'none')];
+      return { checks, commands: [command(key, values)] };
+    },
+  };
   return {
-    title: `Edit ${shown.label.toLowerCase()}`,
-    subject,
-    fields: [shown],
+    ...common,
     verb: 'Save',
-    // A list can't be overwritten after a conflict, as the index may now belong to a different element.
-    canOverwrite: type !== 'list' && type !== 'set',
-    edit: ([next]) => ({ checks: [isUnchanged(key, type, row)], commands: commandsFor(next!) }),
+    explain({ check: failed, found }, [next]) {
+      if (type === 'set') return failed === 0 ? deleted() : existsAlready(noun);
+      if (type !== 'list') return found === null ? deleted() : { ...changed(), found };
+      if (failed === 0) return found === 'none' ? deleted() : CHANGED;
+      list?.drafts.set(value, next!);
+      return { text: `${LIST_HAS_CHANGED} Your input is kept.`, next: null };
+    },
+    edit([next]) {
+      list?.drafts.delete(value);
+      // Without this check, renaming a member to an existing one would merge the two.
+      const isFree = type === 'set' && next !== name ? [isNew!(key, next!)] : [];
+      const checks = [...isUnchanged(key, type, row, list), ...isFree];
+      return { checks, commands: commandsFor(next!) };
+    },
   };
 }
 
@@ -179,7 +266,12 @@ const confirmation = (title: string, subject: Bytes, edit: Edit | JobEdit): Form
   edit: () => edit,
 });
 
-export function deleteElement(key: Bytes, type: Exclude<KeyType, 'string'>, row: Row): Form {
+export function deleteElement(
+  key: Bytes,
+  type: Exclude<KeyType, 'string'>,
+  row: Row,
+  list?: ListState,
+): Form {
   const [name = '', value = ''] = row.cells;
   // No command removes a list element by its index, so it is first set to a unique value, then removed.
   const mark = `deleted ${crypto.getRandomValues(new Uint32Array(4)).join(' ')}`;
@@ -193,8 +285,12 @@ export function deleteElement(key: Bytes, type: Exclude<KeyType, 'string'>, row:
     zset: [['ZREM', key, name]],
     stream: [['XDEL', key, name]],
   }[type];
-  const edit = { checks: [isUnchanged(key, type, row)], commands };
-  return confirmation(`Delete this ${ADDITIONS[type].noun}?`, type === 'list' ? value : name, edit);
+  const edit = { checks: isUnchanged(key, type, row, list), commands };
+  const title = `Delete this ${ADDITIONS[type].noun}?`;
+  if (type !== 'list') return confirmation(title, name, edit);
+  const explain = (conflict: Conflict): Setback =>
+    conflict.check === 0 ? KEY_IS_GONE : { text: LIST_HAS_CHANGED, next: null };
+  return { ...confirmation(title, value, edit), explain };
 }
 
 export const deleteKey = (key: Bytes, type: KeyType): Form =>
@@ -205,7 +301,7 @@ export const renameKey = (key: Bytes, type: KeyType): Form => ({
   subject: key,
   fields: [field('New name', 'name', key)],
   verb: 'Rename',
-  conflicts: [KEY_IS_GONE, NAME_IS_TAKEN],
+  explain: (conflict) => (conflict.check === 0 ? KEY_IS_GONE : NAME_IS_TAKEN),
   edit: ([name]) => ({
     checks: [hasType(key, type), hasType(name!, 'none')],
     commands: [['RENAMENX', key, name!]],
@@ -222,7 +318,7 @@ export const editTtl = (key: Bytes, type: KeyType, ttlMs: number | null): Form =
     },
   ],
   verb: 'Save',
-  conflicts: [KEY_IS_GONE],
+  explain: () => KEY_IS_GONE,
   edit([seconds = '']) {
     // A TTL of 0 or less is refused, because EXPIRE would delete the key at once.
     if (!/^([1-9]\d*)?$/.test(seconds)) throw new Error('The TTL must be a whole number above 0.');
@@ -262,7 +358,10 @@ export const acknowledge = (key: Bytes, group: Bytes, id: string): Form => ({
 export const retryJob = (queue: Bytes, id: Bytes): Form => ({
   ...confirmation('Run this job again?', id, { queue, id, action: 'retry' }),
   verb: 'Retry',
-  conflicts: ['Another client has retried or deleted this job meanwhile.'],
+  explain: () => ({
+    text: 'Another client has retried or deleted this job meanwhile.',
+    next: null,
+  }),
 });
 
 export const deleteJob = (queue: Bytes, id: Bytes): Form =>

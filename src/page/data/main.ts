@@ -88,7 +88,7 @@ class DataPage {
     const poller = new Poller(task, (error) => {
       if (this.isLoggedOut) return;
       if (error instanceof DataError && error.status === 401) {
-        // Polling stops after a refused login, or each request would make the browser ask for a password
+        // Polling stops after a refused login, or the nodes would check the same password again and
         // again.
         this.isLoggedOut = true;
         for (const each of Object.values(this.pollers)) each.stop();

@@ -167,7 +167,8 @@ export interface Edit {
 }
 
 export interface Check {
-  /** The read that the check runs. Its first argument is the key, and its reply is a single value. */
+  /** The read that the check runs. Its first argument is the key. Its reply is a single value, or a list
+   *  of one. */
   readonly command: Command;
   readonly expected: Bytes | null;
 }

@@ -83,6 +83,12 @@ export class LiveFeed {
   private update(): void {
     clearTimeout(this.late ?? undefined);
     this.late = null;
+    const watches = [...this.watches.values()];
+    if (watches.some(({ isRefused }) => isRefused) && !watches.some(isAnswering)) {
+      // The visitor has lost access. Each page connects again, and is then told to log in.
+      for (const page of this.pages.keys()) page.close();
+      return;
+    }
     if (this.learnMembers()) {
       this.look();
       return;

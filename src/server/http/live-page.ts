@@ -27,6 +27,11 @@ export class LivePage {
     response.once('close', () => clearInterval(this.timer));
   }
 
+  /** Ends the connection. The page then connects again. */
+  close(): void {
+    this.response.destroy();
+  }
+
   /**
    * Sends a state to the page.
    * @param data must not contain line ends

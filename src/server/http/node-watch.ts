@@ -4,6 +4,7 @@ import { troubleText } from '../../client/nodes/findings.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus, liveFacts, membersIn, type NamedMember, unknownNode } from './node-status.ts';
 import { RecentTraffic } from './recent-traffic.ts';
+import { accessErrorOf } from './visitors.ts';
 
 type Facts = ReturnType<typeof liveFacts>;
 
@@ -14,6 +15,8 @@ export class NodeWatch {
   /** The members that the node named last. */
   members: readonly NamedMember[] = [];
   isAsking = false;
+  /** Whether the node's last reply has refused the visitor's login or permissions. */
+  isRefused = false;
   private readonly client: Client;
   private readonly address: string;
   private readonly onAnswer: () => void;
@@ -42,9 +45,11 @@ export class NodeWatch {
     try {
       const status = await askStatus(this.client, this.address, distantMs);
       this.usualMs = performance.now() - askedAtMs;
+      this.isRefused = false;
       this.members = membersIn(status);
       this.facts = liveFacts(status, this.traffic.add(status, performance.now()));
     } catch (error) {
+      this.isRefused = accessErrorOf(error) !== null;
       const known = error instanceof UnavailableError ? troubleText(error.nodes?.[0]) : null;
       const trouble = known === null ? (error as Error).message : `${known}.`;
       this.facts = { ...unknownNode, trouble };

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../client/client.ts';
-import { PLAYGROUND_POLICY } from '../../page/delivery.ts';
+import { PLAYGROUND_POLICY, TOKEN_HEADER } from '../../page/delivery.ts';
 import type { CommandReply, NodeAction } from '../../page/live-cluster.ts';
 import { DataRoutes } from './data/data-routes.ts';
 import { httpLimits } from './limits.ts';
@@ -120,7 +120,26 @@ export class Routes {
     const { headers, message, status } =
       known ?? (error instanceof HttpError ? error : new HttpError(503, (error as Error).message));
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
-    sendText(response, message, status);
+    if (status === 401) this.refuseLogin(request, response, message);
+    else sendText(response, message, status);
+  }
+
+  /**
+   * Answers a visitor who needs another login. The browser prompts for one only if the visitor has opened
+   * a page or pressed "Log in". A request that a page sends by itself would hang for as long as the
+   * prompt is open, so it fails at once, and the page explains why.
+   */
+  private refuseLogin(request: IncomingMessage, response: Reply, message: string): void {
+    const { headers } = request;
+    const path = pathOf(request);
+    if (headers[TOKEN_HEADER] !== undefined && path !== '/data/login') {
+      response.removeHeader('WWW-Authenticate');
+    }
+    // A visitor who cancels the prompt gets the page without any state, which links to the data.
+    const page =
+      path === '/' && headers.accept?.includes('text/html') ? this.files.get(path) : undefined;
+    if (page === undefined) sendText(response, message, 401);
+    else send(response, page.type, page.bytes, 401);
   }
 
   private routeOf(path: string): Route | null {

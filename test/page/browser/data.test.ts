@@ -11,6 +11,9 @@ const CELLS = '.elements > tbody > tr:not(.opened) .bytes';
 const LABELS = '#tree .bytes';
 const PROBLEM = 'dialog .problem';
 const CHANGED = 'Another client has changed this meanwhile, so nothing was saved.';
+const LIST_CHANGED =
+  'Another client has changed the list meanwhile, so nothing was saved. Its elements may have moved: choose the element again.';
+const BUTTONS = 'dialog .toolbar button:visible';
 
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => String(i));
 
@@ -127,7 +130,7 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.click('Edit', '50');
     await run('LPUSH list first');
     await site.send({ Element: 'y' });
-    await site.shows(PROBLEM, [CHANGED]);
+    await site.shows(PROBLEM, [`${LIST_CHANGED} Your input is kept.`]);
     await site.page.keyboard.press('Escape');
     await site.shows(CELLS, ['50', 'same', '51', 'x']);
     await site.click('Edit', '51');
@@ -137,6 +140,74 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.click('From the end');
     await site.shows('.elements tbody tr:nth-child(-n+2) .bytes', ['52', 'z', '51', 'y']);
     await hasTtl('list');
+  });
+
+  it('after a conflict, changes no equal element of a list, and keeps the input', async () => {
+    await opened('RPUSH dup a b a c');
+    await site.click('Edit', '2');
+    await run('LPUSH dup x y');
+    await site.send({ Element: 'EDIT' });
+    await site.shows(PROBLEM, [`${LIST_CHANGED} Your input is kept.`]);
+    await site.shows(BUTTONS, ['Close']);
+    await site.page.click(BUTTONS);
+    await site.click('Edit', '4');
+    await site.save();
+    await site.shows('.elements td:nth-child(2)', ['y', 'x', 'a', 'b', 'EDIT', 'c']);
+
+    await site.click('Delete', '2');
+    // The length and the element at the index stay the same.
+    await run('LPUSH dup a z z');
+    await run('RPOP dup 3');
+    await site.send();
+    await site.shows(PROBLEM, [LIST_CHANGED]);
+    await site.page.click(BUTTONS);
+    assert.deepEqual(await run('LRANGE dup 0 -1'), ['z', 'z', 'a', 'y', 'x', 'a']);
+  });
+
+  it('after a conflict, overwrites a value that has changed again', async () => {
+    await opened('SET counter 1');
+    await site.click('Edit');
+    await run('INCR counter');
+    await site.send({ Value: '-1000000' });
+    await site.shows(BUTTONS, ['Cancel', 'Overwrite']);
+    await run('INCR counter');
+    let isBusy = true;
+    const busy = (async () => {
+      while (isBusy) await run('INCR counter');
+    })();
+    await site.save().finally(() => {
+      isBusy = false;
+    });
+    await busy;
+    assert.ok(Number(await run('GET counter')) < 0);
+    await hasTtl('counter');
+  });
+
+  it('after a conflict, creates a deleted value again', async () => {
+    for (const [line, label, read, expected] of [
+      ['SET s old', 'Value', 'MGET s', ['7']],
+      ['HSET h f old', 'Value', 'HVALS h', ['7']],
+      ['RPUSH l old', 'Element', 'LRANGE l 0 -1', ['7']],
+      ['SADD m old', 'Member', 'SMEMBERS m', ['7']],
+      ['ZADD z 1 old', 'Score', 'ZRANGEBYSCORE z 7 7', ['old']],
+    ] as const) {
+      await opened(line);
+      await site.click('Edit');
+      await site.run('DEL', line.split(' ')[1]!);
+      await site.send({ [label]: '7' });
+      await site.shows(BUTTONS, ['Cancel', 'Create again']);
+      await site.save();
+      assert.deepEqual(await run(read), expected);
+    }
+  });
+
+  it('after a conflict, merges no members of a set', async () => {
+    await opened('SADD pair ann bob');
+    await site.click('Edit', 'ann');
+    await site.send({ Member: 'bob' });
+    await site.shows(PROBLEM, ['This member exists already.']);
+    await site.save({ Member: 'eve' });
+    assert.deepEqual(((await run('SMEMBERS pair')) as string[]).toSorted(), ['bob', 'eve']);
   });
 
   it('follows and edits a set', async () => {
@@ -304,5 +375,28 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     assert.ok(time!.endsWith(new Date(atMs).toTimeString().slice(0, 8)), time!);
     await page.click('#to-data');
     await page.locator('#new-key').waitFor();
+  });
+
+  // This test is the last one, because it locks out the client of the tests.
+  it('asks for a login once the nodes need one, and leads a user without STATUS to the data', async () => {
+    await run('SET app:a 1');
+    await run('ACL SETUSER admin on >pw allkeys allchannels allcommands');
+    await run('ACL SETUSER bob on >pw ~app:* +@read');
+    const httpCredentials = { username: 'bob', password: 'pw' };
+    const cluster = await site.open(`/#${site.token}`, { httpCredentials });
+    await cluster.locator('.node').waitFor();
+    await run('ACL SETUSER default off');
+    await cluster.locator('#refused').waitFor();
+
+    await cluster.click('#see-data');
+    await cluster.click('#log-in');
+    await site.row('app:a').waitFor();
+    await cluster.click('#to-cluster');
+    await cluster.locator('#refused').waitFor();
+    assert.ok(await cluster.locator('#headline').isHidden());
+    await cluster.click('#see-data');
+    // A browser forgets a login that was refused, so the visitor has to enter it again.
+    await cluster.click('#log-in');
+    await site.row('app:a').waitFor();
   });
 });

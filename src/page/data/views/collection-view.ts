@@ -50,6 +50,9 @@ export class CollectionView {
   /** The elements that are shown; null until the reply to the current query has arrived. */
   private content: Content | null = null;
   private receivedAtMs = 0;
+  /** The key's revision when the rows that are shown were read. */
+  private revision: number | null = null;
+  private readonly drafts = new Map<Bytes, Bytes>();
   private opened: { readonly id: Bytes; readonly view: ValueView } | null = null;
 
   /** @param open opens a form for editing; null if the visitor can't edit */
@@ -121,10 +124,11 @@ export class CollectionView {
   }
 
   /** Shows a page of the collection. @param content null if it hasn't changed */
-  show(content: Content | null): void {
+  show(content: Content | null, revision: number | null): void {
     const isUpdate = this.content !== null;
     if (content !== null) {
       this.content = content;
+      this.revision = revision;
       this.receivedAtMs = Date.now();
     }
     if (this.content === null) return;
@@ -182,8 +186,12 @@ export class CollectionView {
     if (row.ttlMs !== undefined) name.append(element('small', 'field-ttl'));
     const cells = type === 'stream' ? [fieldsOf(others)] : others.map((cell) => bytesLine(cell));
     if (open === null) return tableRow(name, ...cells);
-    const editing = type === 'stream' ? [] : [editElement(key, type, row)];
-    const forms = row.isTruncated === true ? [] : [...editing, deleteElement(key, type, row)];
+    // A row stays while other elements change, so its forms take the revision at the time of the click.
+    const list = () =>
+      type === 'list' ? { revision: this.revision, drafts: this.drafts } : undefined;
+    const editing = type === 'stream' ? [] : [() => editElement(key, type, row, list())];
+    const deleting = () => deleteElement(key, type, row, list());
+    const forms = row.isTruncated === true ? [] : [...editing, deleting];
     return tableRow(name, ...cells, rowActions(open, ...forms));
   }
 

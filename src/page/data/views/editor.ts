@@ -1,19 +1,27 @@
 import { button, element } from '../../views/dom.ts';
 import { bytesOfHex, bytesOfText, hexOf, textOf } from '../bytes.ts';
 import { ask, DataError } from '../data-server.ts';
-import type { Field, Form } from '../edit-forms.ts';
-import type { Bytes, Conflict, Edit, JobEdit } from '../messages.ts';
+import { CHANGED, type Field, type Form, type Setback } from '../edit-forms.ts';
+import type { Bytes } from '../messages.ts';
 import { bytesLine } from './parts.ts';
 
 /** Opens a form, and tells the page once its edit was applied. */
 export type OpenForm = (form: Form, onSaved?: (values: readonly Bytes[]) => void) => void;
 
-/** The buttons at the end of a row, each with its form. There are none if the visitor can't edit. */
-export function rowActions(open: OpenForm | null, ...forms: readonly Form[]): HTMLElement | '' {
+/**
+ * The buttons at the end of a row, each with its form. There are none if the visitor can't edit.
+ * @param forms a function makes its form at the time of the click
+ */
+export function rowActions(
+  open: OpenForm | null,
+  ...forms: readonly (Form | (() => Form))[]
+): HTMLElement | '' {
   if (open === null) return '';
   const buttons = forms.map((form) => {
-    const text = form.verb === 'Save' ? 'Edit' : form.verb;
-    return button(text === 'Delete' ? 'link danger' : 'link', text, () => open(form));
+    const make = typeof form === 'function' ? form : () => form;
+    const { verb } = make();
+    const text = verb === 'Save' ? 'Edit' : verb;
+    return button(text === 'Delete' ? 'link danger' : 'link', text, () => open(make()));
   });
   return element('div', 'row-actions', ...buttons);
 }
@@ -77,31 +85,29 @@ export class Editor {
   private readonly fields = element('div', 'fields');
   private readonly problem = element('div', 'problem');
   private readonly submit = element('button');
+  private readonly cancel = button('', 'Cancel', () => this.dialog.close());
   private readonly more = button('link', 'Another field', () => this.add(this.form.repeated!));
   private form: Form;
   private inputs: FieldInput[] = [];
-  /** The newer value that the visitor has seen after a conflict, and may overwrite. */
-  private newer: Bytes | null = null;
 
   /** @param choice a control shown above the fields, which may switch to another form by calling `use` */
   constructor(form: Form, onSaved: (values: readonly Bytes[]) => void, choice: Node | '' = '') {
     this.form = form;
     this.onSaved = onSaved;
     const subject = form.subject === '' ? '' : element('p', 'subject', bytesLine(form.subject));
-    const cancel = button('', 'Cancel', () => this.dialog.close());
     const buttons = element(
       'div',
       'toolbar',
       this.more,
       element('span', 'gap'),
-      cancel,
+      this.cancel,
       this.submit,
     );
     const title = element('h2', '', form.title);
     const body = element('form', '', title, subject, choice, this.fields, this.problem, buttons);
     body.addEventListener('submit', (event) => {
       event.preventDefault();
-      void this.save();
+      if (!this.submit.hidden) void this.save();
     });
     this.problem.setAttribute('role', 'alert');
     this.dialog.setAttribute('aria-label', form.title);
@@ -134,11 +140,12 @@ export class Editor {
     this.problem.replaceChildren();
     try {
       const values = this.inputs.map(({ bytes }) => bytes);
-      const conflict = await this.send(this.form.edit(values));
+      const edit = this.form.edit(values);
+      const conflict = await ('action' in edit ? ask('job', edit) : ask('edit', edit));
       if (conflict === null) {
         this.dialog.close();
         this.onSaved(values);
-      } else this.showConflict(conflict);
+      } else this.showSetback(this.form.explain?.(conflict, values) ?? CHANGED);
     } catch (error) {
       const isUnknown = error instanceof DataError && error.status === 0;
       this.problem.append(
@@ -149,20 +156,13 @@ export class Editor {
     this.submit.disabled = false;
   }
 
-  private send(edit: Edit | JobEdit): Promise<Conflict | null> {
-    if ('action' in edit) return ask('job', edit);
-    const checks = edit.checks.map((one) => ({ ...one, expected: this.newer ?? one.expected }));
-    return ask('edit', { ...edit, checks });
-  }
-
-  private showConflict({ check, found }: Conflict): void {
-    const { canOverwrite = false, conflicts } = this.form;
-    const what = found === null ? 'deleted' : 'changed';
-    const text = `Another client has ${what} this meanwhile, so nothing was saved.`;
-    this.problem.append(conflicts?.[check] ?? text);
-    if (!canOverwrite || found === null) return;
-    this.newer = found;
-    this.problem.append(element('p', '', 'It is now: ', bytesLine(found)));
-    this.submit.textContent = 'Overwrite';
+  private showSetback({ found, next, text }: Setback): void {
+    this.problem.append(text);
+    if (found !== undefined) this.problem.append(element('p', '', 'It is now: ', bytesLine(found)));
+    if (next === null) {
+      this.submit.hidden = true;
+      this.cancel.textContent = 'Close';
+      this.cancel.focus();
+    } else if (next !== 'same') this.use(next, this.inputs.length);
   }
 }

@@ -105,7 +105,7 @@ export class KeyView {
     }
     this.revision = revision;
     this.groups?.show(groups);
-    this.collection?.show(content);
+    this.collection?.show(content, revision);
     if (content === null || this.string === null) return;
     this.row = content.rows[0]!;
     this.string.show(this.row.cells[0]!);

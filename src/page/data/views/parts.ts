@@ -12,9 +12,13 @@ const LINE_BYTES = 200;
 export function bytesLine(bytes: Bytes, bytesMax: number = LINE_BYTES): HTMLElement {
   if (bytes === '') return element('span', 'bytes', element('span', 'escape', '(empty)'));
   const isLong = bytes.length > bytesMax;
-  // Truncating may have split the last character, so its remaining bytes are dropped.
+  // Truncating may have split the last character, so its remaining bytes are dropped. So are spaces
+  // at the cut, which would be shown as escapes.
   const shown = isLong
-    ? bytes.slice(0, bytesMax).replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '')
+    ? bytes
+        .slice(0, bytesMax)
+        .replace(/[\xc2-\xf4][\x80-\xbf]{0,2}$/, '')
+        .replace(/ +$/, '')
     : bytes;
   const pieces = piecesOf(shown).map(({ text, isEscape }) =>
     isEscape ? element('span', 'escape', text) : text,

@@ -36,8 +36,7 @@ export class DataRoutes {
     this.visitors = visitors;
     this.routes = [
       this.route('GET', 'access', (request) => this.access(request)),
-      // The reply 401 makes the browser ask for a user and a password.
-      this.route('GET', 'login', (request) => this.asReader(request, () => this.access(request))),
+      this.route('GET', 'login', (request) => this.login(request)),
       this.reading('keys', scanKeys),
       this.reading('facts', (reader, { keys }) =>
         Promise.all(keys.map((key) => factsOf(reader, key).catch(hiddenIfRefused))),
@@ -101,6 +100,12 @@ export class DataRoutes {
     return { user, canRead: canEdit || user !== null, canEdit };
   }
 
+  /** Makes the browser ask for a user and a password. The token is no substitute, because the nodes may
+   *  refuse clients without a login. */
+  private login(request: IncomingMessage): Promise<DataAccess> {
+    return this.asReader(request, () => this.access(request), false);
+  }
+
   /**
    * Runs `use` with the visitor's client.
    * @throws HttpError unless the visitor may read data
@@ -108,11 +113,12 @@ export class DataRoutes {
   private async asReader<T>(
     request: IncomingMessage,
     use: (visit: Visit) => Promise<T>,
+    acceptsToken = true,
   ): Promise<T> {
     const login = loginOf(request);
     const visit = await this.visitors.visit(login);
     try {
-      if (visit.user !== null || this.hasToken(request)) return await use(visit);
+      if (visit.user !== null || (acceptsToken && this.hasToken(request))) return await use(visit);
       // The login is dropped from the cache, so that the next request tries it again: its user may be
       // created in a moment.
       if (login !== '') this.visitors.forget(login);

@@ -13,7 +13,7 @@ import { argumentsOf, hasCode, NodeReader, plainOf } from './node-reader.ts';
  * case, a script runs the checks and the commands together.
  */
 
-const TRANSACTION_TRIES = 2;
+const TRANSACTION_TRIES = 4;
 
 /**
  * The script that runs an edit's checks and commands together. ARGV has the number of checks, and then
@@ -29,7 +29,7 @@ local function words()
 end
 for check = 1, tonumber(ARGV[1]) do
   local found = redis.call(words())
-  if type(found) == 'table' then found = found.ok end
+  if type(found) == 'table' then found = found.ok or found[1] end
   if type(found) == 'number' then found = tostring(found) end
   if found ~= (words() or false) then return { check - 1, found } end
 end
@@ -48,7 +48,7 @@ export async function applyEdit(client: Client, edit: Edit): Promise<Conflict | 
   for (let tries = 0; tries < TRANSACTION_TRIES; tries++) {
     const revisions = keys.length === 0 ? [] : await reader.read<string[]>('KEYREV', ...keys);
     for (const [check, { command, expected }] of edit.checks.entries()) {
-      const found = await reader.read<Bytes | null>(...command);
+      const [found = null] = [await reader.read<Bytes | null | Bytes[]>(...command)].flat();
       if (found !== expected) return { check, found };
     }
     const guards = argumentsOf(keys).map((key, i) => ({ key, revision: Number(revisions[i]) }));
