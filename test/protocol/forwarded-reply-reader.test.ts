@@ -86,7 +86,7 @@ describe("the reader of a leader's replies", () => {
 
   test('refuses what no node sends', () => {
     const texts = [
-      '#t',
+      '#x',
       ':x',
       '>1',
       '%-1',
