@@ -19,6 +19,8 @@ class Waiting {
   constructor() {
     const clients: Partial<Clients> = {
       limits: smallLimits,
+      fullLimits: smallLimits,
+      limitNotices: { note() {} } as unknown as Clients['limitNotices'],
       machine: new StateMachine(),
       firstAdministrator: { isAwaited: false } as Clients['firstAdministrator'],
       stats: { commands: new CommandStats() } as Clients['stats'],
