@@ -15,6 +15,7 @@ import {
   type RefusalCode,
   type SelfIdentity,
 } from '../../src/replica/peers/identity.ts';
+import { DurableIdentityStore } from '../../src/replica/peers/identity-store.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
 import type { Binding } from '../../src/storage/state/hard-state.ts';
 import { Directory, members, PEER_PORT, PeerWorld, timeoutNow } from './peer-world.ts';
@@ -58,7 +59,7 @@ const self: SelfIdentity = {
   place: { host: 'n1.example', port: 7001, peerPort: 17_001 },
   isCurrent: false,
   isAlone: false,
-  lastId: nodeId(0),
+  wasRemoved: () => false,
   newestId: nodeId(7),
 };
 /** What n2 says to n1 when all is well. */
@@ -137,6 +138,17 @@ describe('identity: an introduction', () => {
     assert.equal(verdict({ fromNode: nodeId(3) }), 'UNKNOWN_NODE');
     assert.equal(verdict({ fromName: 'n7' }), 'UNKNOWN_NODE');
     assert.equal(judge(self, null, said, null)?.code, 'UNKNOWN_NODE');
+  });
+
+  it('is not told that it was removed if only the list of peers still lacks it', () => {
+    const codeWith = (configured: readonly unknown[]) => {
+      const storage = { state: { bindings: [], membersImage: new Uint8Array(0) } };
+      const view = { members: configured, lastMemberId: nodeId(3) };
+      const { wasRemoved } = new DurableIdentityStore(storage as never, view as never).self();
+      return judge({ ...self, wasRemoved }, null, said, null)?.code;
+    };
+    assert.equal(codeWith([n1, n2]), 'UNKNOWN_NODE');
+    assert.equal(codeWith([n1]), 'REMOVED');
   });
 
   it('is refused if the member has another data directory, admitted or not', () => {

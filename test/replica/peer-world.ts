@@ -94,7 +94,7 @@ export class TestBook implements IdentityStore {
       place: this.member,
       isCurrent: this.directory.isCurrent,
       isAlone: this.directory.isAlone,
-      lastId: nodeId(0),
+      wasRemoved: () => false,
       newestId: nodeId(7),
     };
   }

@@ -1,4 +1,4 @@
-import { NOBODY, type NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/ids.ts';
 import { native } from '../../base/native.ts';
 import { formatAddress } from '../../platform/network.ts';
 import {
@@ -139,7 +139,7 @@ export class DurableIdentityStore implements IdentityStore {
       clusterLevel: this.view.clusterLevel,
       isCurrent: this.view.isCurrent,
       isAlone: this.beganAlone && this.view.newestMemberId === nodeId,
-      lastId: this.view.lastMemberId,
+      wasRemoved: this.wasRemoved,
       newestId: this.view.newestMemberId,
     };
   }
@@ -159,13 +159,13 @@ export class DurableIdentityStore implements IdentityStore {
    * committed: otherwise the node may still be a member, and an emptied directory would not be noticed.
    */
   private forgetRemoved(): void {
-    const { lastMemberId, members } = this.view;
-    if (lastMemberId === NOBODY) return;
-    for (const id of this.wanted.keys()) {
-      const isMember = members.some((member) => member.id === id);
-      if (!isMember && id <= lastMemberId) this.wanted.delete(id);
-    }
+    for (const id of this.wanted.keys()) if (this.wasRemoved(id)) this.wanted.delete(id);
   }
+
+  private readonly wasRemoved = (id: NodeId): boolean => {
+    const { lastMemberId, members } = this.view;
+    return id <= lastMemberId && !members.some((member) => member.id === id);
+  };
 }
 
 function clusterFlag(members: readonly Member[]): string {

@@ -42,9 +42,11 @@ export interface SelfIdentity {
   /** This node has begun its cluster alone, not from a backup, and never had another member. Peers
    *  aren't told. */
   readonly isAlone: boolean;
-  /** The highest id of any member that the cluster ever had, by a committed configuration; 0 if unknown.
-   *  Peers aren't told. */
-  readonly lastId: NodeId;
+  /**
+   * Whether a committed configuration shows that this member was removed. The list of peers can't answer
+   * that: it follows a new configuration only in the next turn, so it may still lack a new member.
+   */
+  readonly wasRemoved: (id: NodeId) => boolean;
   /**
    * The highest member id in the latest configuration, committed or not. Members with higher ids were
    * added by entries that this node lacks. Not sent to peers.
@@ -144,7 +146,7 @@ function judgeNames(self: SelfIdentity, peer: Member | null, said: Introduction)
         'its new address, or correct the addresses in --cluster',
     );
   }
-  if (peer === null && said.fromNode <= self.lastId) {
+  if (peer === null && self.wasRemoved(said.fromNode)) {
     return refusal(
       'REMOVED',
       `${said.fromName} was removed from the cluster: to add it again, start it with --join and a new ` +
