@@ -133,7 +133,9 @@ function commitOf(): string {
   const git = (...args: string[]) =>
     execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   try {
-    const isChanged = git('status', '--porcelain', '--untracked-files=no', 'src', 'bench') !== '';
+    const isChanged =
+      git('status', '--porcelain', '--untracked-files=no', 'src', 'bench', ':!bench/results') !==
+      '';
     return git('rev-parse', '--short', 'HEAD') + (isChanged ? ' with changes' : '');
   } catch {
     return 'unknown';
