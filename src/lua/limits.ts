@@ -144,8 +144,8 @@ export const HEAP = {
   item: 28,
   /** The spare capacity that a longer list keeps for more items. */
   spareItems: 144,
-  /** The size of a key outside of the list part: in a table with few such keys, and in one with so many
-   *  that it has an index. */
+  /** The size of a key outside of the list part: in a table with few such keys, and in one that is large
+   *  enough to have an index. */
   entry: 64,
   indexedEntry: 128,
   function: 240,

@@ -3,7 +3,7 @@ import { NOW_US, REFUSE, Script } from '../database/script.ts';
 /*
  * Every change of a queue is one of these scripts. queue-layout.ts describes the keys.
  *
- * A job is held by whoever wrote the text in its `state`. The scripts of a worker compare that text
+ * A job belongs to the worker that last wrote its `state`. The scripts of a worker compare that value
  * first, so a worker whose job went to another one can change nothing.
  *
  * Idle workers block on the list `wake`, and each element wakes one of them. A worker that leaves due

@@ -25,7 +25,7 @@ function showConnection(problem: string | null): void {
 }
 
 function showLogin(): void {
-  // A visitor who has lost the login no longer sees the data.
+  // Hide the data once the login has become invalid.
   byId('browser').remove();
   byId('login').hidden = false;
   byId('connection').hidden = true;

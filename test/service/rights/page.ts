@@ -28,7 +28,7 @@ script, \`ONCE\`, \`EXPLAIN\` and \`READS\`. So does a follower that forwards co
 `;
 
 const HTTP = `
-The server at [\`--http\`](../operating/live-page.md) asks the nodes as the user who has logged in at the page. The
+The server at [\`--http\`](../operating/live-page.md) asks the nodes as the logged-in user. The
 page \`/data\` opens for everybody, but shows keys only [after a login](../operating/live-page.md#access), and only those
 that the user may read. Here, \`login\` means that the browser asks for a user with more permissions:
 
