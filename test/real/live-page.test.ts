@@ -31,6 +31,10 @@ describe('the live page of a local cluster', () => {
       });
     });
     closePage = () => page.destroy();
+    await until(
+      () => latest,
+      () => 'the first event of the page',
+    );
   });
   after(async () => {
     closePage();
