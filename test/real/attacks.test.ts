@@ -99,7 +99,7 @@ describe('a live cluster under attack', () => {
         () => 'a place',
       );
       await cluster.caughtUp();
-      assert.equal((await cluster.status(leader, 2000))?.role, 'leader');
+      assert.equal((await cluster.runningStatus(leader)).role, 'leader');
     });
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { textAt } from '../../src/cli/demo/writers.ts';
-import { sleep, until } from '../until.ts';
+import { until } from '../until.ts';
 import { Cluster } from './cluster.ts';
 
 describe('three processes', () => {
@@ -85,8 +85,10 @@ async function loneFollowerRefuses(cluster: Cluster): Promise<void> {
   const leader = await cluster.leader(running);
   const follower = running.find((name) => name !== leader)!;
   await cluster.kill(leader);
-  // Long enough for a failed election.
-  await sleep(50);
+  await until(
+    async () => (await cluster.runningStatus(follower)).leader === null,
+    () => `${follower} to notice that its leader is gone`,
+  );
   const answers = await Promise.all([
     cluster.ask(follower, 'SET', 'refused', 'x'),
     cluster.ask(follower, 'GET', 'before'),

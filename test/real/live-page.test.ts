@@ -89,6 +89,7 @@ describe('the live page of a local cluster', () => {
   it('cuts a leader off, and the others elect another one', async () => {
     const first = await leader();
     await post(`nodes/${first}/cut-off`);
+    await shows('a node that is cut off', () => node(first)?.condition === 'cut-off');
     await leader(first);
     assert.equal(node(first)?.condition, 'cut-off');
     await post(`nodes/${first}/connect`);

@@ -17,6 +17,8 @@ const JUMPING_CLOCK = `
   process.on('SIGUSR2', () => { jumpMs = 3_600_000 - jumpMs; });
 `;
 const TTL_MS = 1500;
+/** For a holder that must keep its lock, even if a busy machine delays a renewal by seconds. */
+const STEADY_TTL_MS = 8000;
 
 const options = {
   ...USUAL_TIMING,
@@ -89,7 +91,7 @@ describe('a lock', () => {
     }));
 
   it('passes on when a holder is killed or frozen, and stops the command of a late one', () =>
-    withCluster(options, async (cluster) => {
+    withCluster({}, async (cluster) => {
       const file = join(cluster.directory, 'holders');
       /** The process id of `dkvs lock`, that of its command, and the token. */
       const holders = () => {
@@ -135,9 +137,10 @@ const HOLDER = `
 import { connect } from '${new URL('../../src/api/index.js', import.meta.url)}';
 
 const db = connect();
-await db.withLock('report', { ttl: '3s' }, async ({ signal, token }) => {
+await db.withLock('report', { ttl: ${STEADY_TTL_MS} }, async ({ signal, token }) => {
+  const changes = await db.changes('report:done');
   console.log('held with token', token);
-  for await (const { value } of await db.changes('report:done')) {
+  for await (const { value } of changes) {
     console.log(value, signal.aborted ? 'lost' : 'still held');
     break;
   }
@@ -174,7 +177,7 @@ function contend(cluster: Cluster, file: string): { child: ChildProcess; exited:
   const child = spawn(
     DKVS[0],
     [
-      ...[DKVS[1], 'lock', 'job', `--ttl=${TTL_MS}ms`, `--connect=${nodes}`, '--'],
+      ...[DKVS[1], 'lock', 'job', `--ttl=${STEADY_TTL_MS}ms`, `--connect=${nodes}`, '--'],
       ...['sh', '-c', 'echo "$PPID $$ $DKVS_LOCK_TOKEN" >> "$0"; exec sleep 60', file],
     ],
     { stdio: 'ignore' },

@@ -32,6 +32,10 @@ describe('a partition', () => {
     const [write, read] = await atOnce;
     assert.match(write.text, /^UNKNOWN /);
     assert.match(read.text, /^UNKNOWN /);
+    await until(
+      async () => (await cluster.runningStatus(deposed)).role !== 'leader',
+      () => `${deposed} to step down`,
+    );
     const later = await cluster.ask(deposed, 'GET', 'key');
     assert.match(later.text, /^CLUSTERDOWN .*nothing was applied$/);
     assert.notEqual((await cluster.status(deposed))?.role, 'leader');

@@ -26,7 +26,8 @@ class Person {
         TERM: 'xterm',
         DKVS_CONNECT: cluster.addresses.join(','),
         DKVS_HISTORY_FILE: historyFile,
-        DKVS_TIMEOUT: '1s',
+        // The last command of the test waits for all of this time.
+        DKVS_TIMEOUT: '8s',
       },
     });
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -86,10 +87,16 @@ async function useIt(cluster: Cluster, person: Person): Promise<void> {
   await person.sees(/\(error\) ERR AUTH <password> called without/, false);
   person.types('SET greeting "hello world"\r');
   await person.sees(/^OK$/, false);
-  // Tab completes keys.
-  person.types('GET gre\t');
-  await person.sees(/GET greeting$/);
-  person.types('\x03');
+  // Tab completes only keys that the cluster names within a moment. The mark appears after that.
+  const completes = async () => {
+    person.types('GET gre\t#');
+    await person.sees(/GET gre.*#/);
+    const row = person.seen.at(-1)!;
+    person.types('\x03');
+    await person.sees(/>$/);
+    return /GET greeting #$/.test(row);
+  };
+  await until(completes, () => `a completed key, but saw:\n${person.seen.join('\n')}`);
   // Commands about the node work, too.
   person.types(' CLIENT ID\r');
   await person.sees(/^\(integer\) \d+$/, false);

@@ -4,7 +4,7 @@ import { connect } from '../../src/api/client.ts';
 import { textAt } from '../../src/cli/demo/writers.ts';
 import type { Client } from '../../src/client/client.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
-import { sleep, until } from '../until.ts';
+import { PATIENCE_MS, sleep, until } from '../until.ts';
 import { Cluster, withCluster } from './cluster.ts';
 import { commandsOf } from './commands-of.ts';
 
@@ -15,7 +15,7 @@ describe('reads without a log entry', () => {
   let cluster: Cluster;
   const clients: Client[] = [];
   const open = (reads: 'index' | 'stale', addresses = cluster.addresses) => {
-    const client = connect(addresses, { reads });
+    const client = connect(addresses, { reads, deadlineMs: PATIENCE_MS });
     clients.push(client);
     return client;
   };
@@ -110,7 +110,7 @@ describe('reads without a log entry', () => {
       await sleep(500);
       for (const name of cluster.names) {
         const address = cluster.address(name);
-        const alone = connect([address]);
+        const alone = connect([address], { deadlineMs: PATIENCE_MS });
         clients.push(alone);
         const sinceMs = performance.now() - cutMs;
         const { value, ageMs } = await alone.readStale(['GET', 'k']);

@@ -27,7 +27,7 @@ it('a second cluster ends, and its messages lead back to the first with all data
     };
     await areVoters(connect);
     assert.match(await operator.run(`dkvs set a real ${connect}`), /OK/);
-    assert.match(nodes[0]!.output, /"use-join"/);
+    await nodes[0]!.prints(/"use-join"/);
 
     for (const node of nodes) await node.end('SIGKILL');
     rmSync(join(operator.directory, 'n1'), { recursive: true });

@@ -3,7 +3,8 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { Redis } from 'ioredis';
-import { until } from '../until.ts';
+import { connect } from '../../src/api/client.ts';
+import { PATIENCE_MS, until } from '../until.ts';
 import { Cluster } from './cluster.ts';
 import { type Command, DKVS } from './program.ts';
 
@@ -41,6 +42,10 @@ it('secrets appear in no log, error message, list of processes or data directory
   });
   try {
     await Promise.all(cluster.names.map((name) => cluster.start(name)));
+    // Until the administrator exists, every login is refused.
+    const login = { user: 'admin', password: PASSWORD, deadlineMs: PATIENCE_MS };
+    const admin = connect(cluster.addresses, login);
+    await admin.command(['DBSIZE']).finally(() => admin.close());
     const clients = cluster.members.map(({ port }) => {
       const client = new Redis({ port, username: 'admin', password: PASSWORD });
       return client.on('error', () => {});
@@ -82,6 +87,8 @@ it('secrets appear in no log, error message, list of processes or data directory
       assert.ok(!replies.join('\n').includes(secret), `${secret} in a reply`);
       assert.ok(!logs.includes(secret), `${secret} in a log`);
     }
+    // A running node may rename a file after it was listed.
+    await cluster.killAll();
     for (const name of ['n2', 'n3']) {
       assert.deepEqual(holders(cluster.dataDirectory(name), secrets), []);
     }

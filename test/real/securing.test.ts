@@ -5,6 +5,7 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { page as readPage } from '../structure/documents.ts';
 import { missingTool } from '../tools.ts';
+import { PATIENCE_MS } from '../until.ts';
 import { GuidePage, type Step } from './guide-page.ts';
 import { OPERATOR, Site } from './site.ts';
 
@@ -58,11 +59,16 @@ async function readsOf(username: string): Promise<readonly unknown[]> {
   const ca = readFileSync(site.file(OPERATOR, 'secrets/ca.pem'));
   const [host, port] = site.toLocal('10.0.0.1:7001', OPERATOR).split(':') as [string, string];
   const node = { host, port: Number(port) };
-  const options = { username, password, tls: { ca } };
-  const defaults = { username, password, socket: { tls: true, ca } } as const;
+  const options = { username, password, tls: { ca }, connectTimeout: PATIENCE_MS };
+  const socket = { tls: true, ca, connectTimeout: PATIENCE_MS } as const;
+  const defaults = { username, password, socket };
   const plain = new Redis({ ...node, ...options });
-  const cluster = new Cluster([node], { redisOptions: options, clusterRetryStrategy: () => null });
-  const client = createClient({ ...defaults, socket: { ...node, tls: true, ca } });
+  const cluster = new Cluster([node], {
+    redisOptions: options,
+    clusterRetryStrategy: () => null,
+    slotsRefreshTimeout: PATIENCE_MS,
+  });
+  const client = createClient({ ...defaults, socket: { ...node, ...socket } });
   const nodes = createCluster({ rootNodes: [{ url: `rediss://${host}:${port}` }], defaults });
   try {
     await Promise.all([client.connect(), nodes.connect()]);

@@ -1,5 +1,4 @@
-import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, watch } from 'node:fs';
 import { describe, it } from 'node:test';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import { amount } from '../amount.ts';
@@ -60,10 +59,15 @@ const filesOf = (cluster: Cluster, name: string, prefix: string) =>
 
 /** Kills the node a random time after such a file appears, which exists for about 100 ms. */
 async function killWhile(cluster: Cluster, name: string, prefix: string): Promise<void> {
+  // The kernel keeps the event, even if this process is held up for as long as the file exists.
+  let hasAppeared = false;
+  const watcher = watch(cluster.dataDirectory(name), (_event, file) => {
+    if (file?.startsWith(prefix)) hasAppeared = true;
+  });
   await until(
-    () => (filesOf(cluster, name, prefix).length > 0 ? true : null),
+    () => hasAppeared || filesOf(cluster, name, prefix).length > 0,
     () => `a file ${prefix}… of ${name}; it said:\n${cluster.log(name)}`,
-  );
+  ).finally(() => watcher.close());
   await sleep(Math.random() * 150);
   await cluster.kill(name);
 }
@@ -83,8 +87,12 @@ describe('nodes with snapshots', () => {
       await load.stop();
       await cluster.caughtUp(cluster.names);
       for (const name of cluster.names) {
-        const snapshots = filesOf(cluster, name, 'snapshot-0').length;
-        assert.ok(snapshots >= 1 && snapshots <= 2, `${name} has ${snapshots} snapshots`);
+        // A node may still be writing a snapshot, or removing an old one.
+        const snapshots = () => filesOf(cluster, name, 'snapshot-0').length;
+        await until(
+          () => [1, 2].includes(snapshots()),
+          () => `one or two snapshots; ${name} has ${snapshots()}`,
+        );
       }
       await cluster.verify(load);
     });

@@ -98,15 +98,17 @@ describe('a cluster with TLS', () => {
   it('gives dkvs a hint when its settings are wrong', async () => {
     const dkvs = async (...flags: string[]) => {
       const [program, script] = DKVS;
-      const args = [script, 'get', 'a', `--connect=127.0.0.1:${port}`, '--timeout=300ms', ...flags];
+      const args = [script, 'get', 'a', `--connect=127.0.0.1:${port}`, '--timeout=5s', ...flags];
       const failed = run(program, args).then(
         ({ stdout }) => stdout,
         ({ stderr }: { stderr: string }) => stderr,
       );
       return await failed;
     };
-    assert.match(await dkvs(), /only accepts connections with TLS.*\n.*--tls-ca/s);
-    assert.match(await dkvs('--tls'), /unknown authority.*\n.*--tls-ca/s);
+    // These two try until their time is over, which must be enough for an answer from a busy machine.
+    const [plain, distrustful] = await Promise.all([dkvs(), dkvs('--tls')]);
+    assert.match(plain, /only accepts connections with TLS.*\n.*--tls-ca/s);
+    assert.match(distrustful, /unknown authority.*\n.*--tls-ca/s);
     assert.match(await dkvs('--tls-ca=/no/such/file'), /\/no\/such\/file doesn't exist/);
     assert.match(await dkvs('--tls=maybe'), /must be one of required, optional, off/);
   });

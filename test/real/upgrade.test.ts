@@ -14,8 +14,8 @@ import { ReplyError } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { backupOf } from '../cli/backup-file.ts';
 import { FakeIo } from '../cli/fake-io.ts';
-import { sleep, until } from '../until.ts';
-import { Cluster, USUAL_TIMING, withCluster } from './cluster.ts';
+import { PATIENCE_MS, sleep, until } from '../until.ts';
+import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from './cluster.ts';
 import { type Command, DKVS, PATIENT } from './program.ts';
 import { buildRelease, missingRelease, RELEASES } from './upgrade-build.ts';
 
@@ -35,11 +35,12 @@ type Builds = Map<string, Command>;
 async function withOldCluster(
   body: (cluster: Cluster, builds: Builds) => Promise<void>,
   old: Command = OLD,
+  timing: ClusterOptions = {},
 ) {
   const builds: Builds = new Map();
   const program = (name: string) => builds.get(name) ?? old;
   const flags = () => ['--follower=proxy'];
-  await withCluster({ ...USUAL_TIMING, program, flags }, (cluster) => body(cluster, builds));
+  await withCluster({ ...timing, program, flags }, (cluster) => body(cluster, builds));
 }
 
 /** Writers, and a reader at each node. */
@@ -100,7 +101,7 @@ async function changeBuild(
   to: Command,
   end: 'kill' | 'stop',
 ): Promise<void> {
-  await cluster[end](name);
+  await (end === 'kill' ? cluster.kill(name) : cluster.stop(name, PATIENCE_MS));
   if (end === 'stop') assert.equal(cluster.exits.get(name)?.code, 0);
   builds.set(name, to);
   await cluster.start(name);
@@ -197,7 +198,7 @@ async function refusesOtherRestore(): Promise<void> {
     await cluster.client.command(['SET', 'lock', 'holder'], { deadlineMs: 120_000 });
     await cluster.caughtUp();
     for (const name of cluster.names) {
-      assert.equal((await cluster.status(name, 5000))?.revision, 2 ** 32 + 2, name);
+      assert.equal((await cluster.runningStatus(name)).revision, 2 ** 32 + 2, name);
     }
   } finally {
     await cluster.close();
@@ -239,7 +240,7 @@ describe('a cluster of the first released build', { skip: missingRelease(FIRST) 
   });
 
   it('loses nothing when its nodes are killed and upgraded, the leader last', async () => {
-    await withOldCluster(async (cluster, builds) => {
+    const upgrade = async (cluster: Cluster, builds: Builds) => {
       const traffic = new Traffic(cluster);
       const leader = await cluster.leader();
       for (const name of [...cluster.others(leader), leader]) {
@@ -248,7 +249,8 @@ describe('a cluster of the first released build', { skip: missingRelease(FIRST) 
       }
       await traffic.continues();
       await traffic.stopAndVerify();
-    });
+    };
+    await withOldCluster(upgrade, OLD, USUAL_TIMING);
   });
 
   it('loses nothing when one node goes back, until the last one is upgraded', async () => {

@@ -39,6 +39,14 @@ function stepsOf(lines: readonly string[], prompt: RegExp): Step[] {
   return steps;
 }
 
+/** A page shows the reply to TTL as if no time had passed since the key was written. */
+function checkTtl(printed: readonly string[], shown: readonly string[], passedMs: number): void {
+  const seconds = Number(/^\(integer\) (\d+)$/.exec(shown.join())![1]);
+  const length = Math.round(passedMs / 1000) + 1;
+  const possible = Array.from({ length }, (_, passed) => `(integer) ${seconds - passed}`);
+  assert.ok(possible.includes(printed.join()), `${printed} after ${passedMs} ms, not ${shown}`);
+}
+
 describe('the examples in the documentation', () => {
   const directory = mkdtempSync(join(tmpdir(), 'dkvs-examples-'));
   const startedIn = process.cwd();
@@ -159,10 +167,12 @@ describe('the examples in the documentation', () => {
     },
 
     async console(lines) {
+      const startMs = performance.now();
       for (const { typed, shown } of stepsOf(lines, /^\$ (npx )?dkvs /)) {
         const { code, shown: printed, problem } = await dkvs(typed);
         assert.equal(code, 0, `${typed}: ${problem}`);
-        if (shown.length > 0) assert.deepEqual(printed, shown, typed);
+        if (typed.startsWith('ttl ')) checkTtl(printed, shown, performance.now() - startMs);
+        else if (shown.length > 0) assert.deepEqual(printed, shown, typed);
       }
     },
 
