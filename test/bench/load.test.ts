@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, it } from 'node:test';
@@ -169,7 +170,7 @@ describe('a load', () => {
     // answered at once.
     const hold = `kill -STOP ${process.pid}; sleep 0.4; kill -CONT ${process.pid}`;
     const holder = spawn('sh', ['-c', hold], { stdio: 'ignore' });
-    const { latency, lateness } = await running;
+    const [{ latency, lateness }] = await Promise.all([running, once(holder, 'exit')]);
     assert.equal(holder.exitCode, 0);
     assert.ok(lateness.percentileMs(99) >= 300, `sent late p99 ${lateness.percentileMs(99)}`);
     assert.ok(latency.percentileMs(99) >= lateness.percentileMs(99), 'latencies include it');

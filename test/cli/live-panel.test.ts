@@ -76,6 +76,13 @@ describe('one Ctrl-C', () => {
       const { processIo } = await import(${JSON.stringify(module)});
       const io = processIo();
       io.onStop((signal) => io.stdout.write(signal + '\\n'));
+      // The times at which the three signals arrive, however busy the machine is.
+      const timesMs = [0, 200, 550];
+      performance.now = () => timesMs[0];
+      process.on('SIGINT', () => {
+        timesMs.shift();
+        io.stdout.write('arrived\\n');
+      });
       io.onStdinEnd(() => process.exit(0));
       io.stdout.write('ready\\n');`;
     const child = spawn(process.execPath, ['--input-type=module', '-e', script]);
@@ -89,14 +96,17 @@ describe('one Ctrl-C', () => {
     );
     child.kill('SIGINT');
     await until(
-      () => out === 'ready\nSIGINT\n',
+      () => out === 'ready\nSIGINT\narrived\n',
       () => out,
     );
     child.kill('SIGINT');
-    await new Promise((resolve) => setTimeout(resolve, 350));
+    await until(
+      () => out === 'ready\nSIGINT\narrived\narrived\n',
+      () => out,
+    );
     child.kill('SIGTERM');
     await until(
-      () => out === 'ready\nSIGINT\nSIGTERM\n',
+      () => out === 'ready\nSIGINT\narrived\narrived\nSIGTERM\n',
       () => out,
     );
     child.stdin.end();

@@ -34,10 +34,11 @@ describe('the installed program', () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'dkvs-program-'));
     compiled = join(root, 'build', 'bundles', 'compiled');
+    // The programs of other tests create and rename files there.
+    const filter = (path: string) => path !== join(ROOT, 'build', 'bundles', 'compiled');
     for (const part of ['bin', 'package.json', join('build', 'bundles')]) {
-      cpSync(join(ROOT, part), join(root, part), { recursive: true });
+      cpSync(join(ROOT, part), join(root, part), { recursive: true, filter });
     }
-    rmSync(compiled, { recursive: true, force: true });
   });
   afterEach(() => rmSync(root, { recursive: true }));
 

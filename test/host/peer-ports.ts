@@ -1,4 +1,3 @@
-import { createServer } from 'node:net';
 import type { Member } from '../../src/raft/configuration.ts';
 import { members } from '../replica/peer-world.ts';
 
@@ -9,17 +8,4 @@ export function membersAt(ports: readonly number[]): Member[] {
     host: '127.0.0.1',
     peerPort: ports[i]!,
   }));
-}
-
-/** A port that was free a moment ago. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.on('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      const port = address === null || typeof address === 'string' ? 0 : address.port;
-      server.close(() => resolve(port));
-    });
-  });
 }

@@ -7,10 +7,11 @@ import { NodeClock } from '../../src/host/clock.ts';
 import { SharedLookup } from '../../src/host/lookup.ts';
 import { NodeNetwork } from '../../src/host/network.ts';
 import type { Peers } from '../../src/replica/peers/peers.ts';
+import { freePorts } from '../cli/ports.ts';
 import { Directory, EventLog, startPeers, timeoutNow } from '../replica/peer-world.ts';
 import { Stopwatch } from '../stopwatch.ts';
 import { until } from './host.ts';
-import { freePort, membersAt } from './peer-ports.ts';
+import { membersAt } from './peer-ports.ts';
 
 const N1 = nodeId(1);
 const N2 = nodeId(2);
@@ -29,7 +30,8 @@ describe('node: peers in two processes', () => {
   const line = (text: string) => until(() => events.lines.includes(text), text);
 
   before(async () => {
-    ports = [await freePort(), await freePort()];
+    const first = await freePorts(2);
+    ports = [first, first + 1];
     startChild(0);
     const [member] = membersAt(ports);
     const host = {
@@ -87,7 +89,7 @@ describe('node: a peer whose host name has no address', () => {
   it('is reported by name', async () => {
     const unknown = Object.assign(new Error('no address'), { code: 'ENOTFOUND' });
     const names = new SharedLookup((_name, _options, done) => done(unknown, []));
-    const [self, peer] = membersAt([await freePort(), 9]);
+    const [self, peer] = membersAt([await freePorts(1), 9]);
     const members = [self!, { ...peer!, host: 'db-2.example' }];
     const events = new EventLog();
     const network = new NodeNetwork((error) => assert.fail(error), names);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
@@ -36,6 +36,7 @@ function run(cluster: FakeCluster, script: string, options: Partial<LockOptions>
   };
   return {
     exitCode,
+    file,
     interruption,
     news,
     kinds: () => news().map(({ kind }) => kind),
@@ -71,13 +72,22 @@ describe('a command under a lock', {
 
   it('waits for another holder, and does not run if that takes too long', async () => {
     const cluster = new FakeCluster();
-    const first = run(cluster, 'sleep 0.6');
+    const first = run(cluster, 'until [ -e "$0" ]; do sleep 0.05; done');
     await until(
       () => cluster.value !== null,
       () => 'the first holder',
     );
     const impatient = run(cluster, 'touch "$0"', { waitMs: 0 });
     const patient = run(cluster, 'echo "$DKVS_LOCK_TOKEN" > "$0"');
+    try {
+      await impatient.exitCode;
+      await until(
+        () => patient.kinds().length > 0,
+        () => 'the second contender',
+      );
+    } finally {
+      writeFileSync(first.file, '');
+    }
     assert.equal(await impatient.exitCode, 124);
     assert.throws(impatient.written);
     assert.match(impatient.news().at(-1).reason, /^held by ".*:\d+:/);
@@ -112,13 +122,13 @@ describe('a command under a lock', {
 
   it('is stopped with everything that it started if another client has the lock', async () => {
     const cluster = new FakeCluster();
-    const { exitCode, kinds, written } = run(
+    const { exitCode, file, kinds, written } = run(
       cluster,
-      'trap \'echo told > "$0"\' TERM; sleep 600 & while :; do wait; done',
+      'trap \'echo told > "$0"\' TERM; sleep 600 & : > "$0"; while :; do wait; done',
     );
     await until(
-      () => kinds().length > 0,
-      () => 'the start',
+      () => existsSync(file),
+      () => 'the trap',
     );
     cluster.value = 'another';
     const watch = new Stopwatch();
