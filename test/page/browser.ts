@@ -1,6 +1,7 @@
 import { type Browser, chromium, type Page } from 'playwright-core';
 import type { LiveCluster } from '../../src/page/live-cluster.ts';
 import type { Explanation } from '../../src/protocol/explain.ts';
+import { freePorts } from '../cli/ports.ts';
 import { pathOfTool } from '../tools.ts';
 import { PATIENCE_MS } from '../until.ts';
 import { MockServer } from './mock-server.ts';
@@ -35,7 +36,8 @@ export class Visitor {
   }
 
   static async start(cluster: LiveCluster): Promise<Visitor> {
-    const server = await MockServer.start(cluster);
+    // The port is reserved, because a test closes the server and starts it again.
+    const server = await MockServer.start(cluster, await freePorts(1));
     const options = { executablePath: pathOfTool('chromium')!, timeout: PATIENCE_MS };
     const browser = await chromium.launch(options);
     return new Visitor(browser, await browser.newPage(), server);

@@ -11,6 +11,15 @@ import { Operator } from '../real/operator.ts';
 import { pathOfTool } from '../tools.ts';
 import { PATIENCE_MS, until } from '../until.ts';
 
+/**
+ * Waits until a visitor could click this element, and clicks it with a single event. The page replaces a
+ * row whose texts have changed, and a browser drops the click if that happens while the button is down.
+ */
+export async function clickAtOnce(target: Locator): Promise<void> {
+  await target.click({ trial: true });
+  await target.dispatchEvent('click');
+}
+
 /** A real local cluster of one node with its live page, and a browser. */
 export class DataSite {
   /** The window that `open` has opened last. */
@@ -78,6 +87,11 @@ export class DataSite {
     return this.page.locator('#tree button', { has: name });
   }
 
+  /** Clicks the row of a key, folder or queue in the tree. */
+  async choose(label: string): Promise<void> {
+    await clickAtOnce(this.row(label));
+  }
+
   /** Waits until the texts of these elements are the expected ones. */
   async shows(selector: string, expected: readonly string[]): Promise<void> {
     let found: readonly string[] = [];
@@ -92,7 +106,7 @@ export class DataSite {
   async click(name: string, row?: string): Promise<void> {
     const detail = this.page.locator('#detail');
     const place = row === undefined ? detail : detail.locator('tr:not(.opened)', { hasText: row });
-    await place.getByText(name, { exact: true }).click();
+    await clickAtOnce(place.getByText(name, { exact: true }));
   }
 
   /** Fills the open form, and sends it. */

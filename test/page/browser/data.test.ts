@@ -3,7 +3,7 @@ import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
 import { missingTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
-import { DataSite } from '../data-site.ts';
+import { clickAtOnce, DataSite } from '../data-site.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
 /** The names and values in the table of a collection. */
@@ -37,7 +37,7 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     const key = line.split(' ')[1]!;
     await run(line);
     await site.run('EXPIRE', key, '9000');
-    await site.row(key).click();
+    await site.choose(key);
   }
 
   it('shows keys as a tree, follows them, and searches', async () => {
@@ -47,7 +47,7 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await run('EXPIRE user:2 36000');
     await site.row('2').getByText('TTL 10 h').waitFor();
     assert.match((await site.row('2').textContent())!, /^hash2TTL 10 h\d+ B$/);
-    await site.row('10:').click();
+    await site.choose('10:');
     await run('DEL other');
     await site.shows(LABELS, ['user:', '10:', '2', '9']);
     await site.page.fill('#pattern', 'name');
@@ -263,7 +263,7 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await mails.add({ to: 'ann' }, { id: 'first' });
     await mails.add({ to: 'bob' }, { id: 'second' });
     await mails.add({ to: 'eve' }, { delay: '1h' });
-    await site.row('mäils').click();
+    await site.choose('mäils');
     await site.shows('.counts dd', ['2', '1', '0', '0']);
     const worker = mails.work(() => Promise.reject(new Error(`${MARKUP} ✗`)));
     await site.shows('.counts dd', ['0', '1', '0', '2']);
@@ -294,16 +294,16 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     ]);
     await site.run('MSET', ...[...labels.keys()].flatMap((key, i) => [key, `${MARKUP}${i}`]));
     for (const [i, label] of [...labels.values()].entries()) {
-      await site.row(label).and(site.page.locator('.key')).click();
+      await clickAtOnce(site.row(label).and(site.page.locator('.key')));
       await site.shows('pre', [`${MARKUP}${i}`]);
     }
-    await site.row('\\x00\\xff\\n').click();
+    await site.choose('\\x00\\xff\\n');
     await site.click('Edit');
     await site.page.getByText('Edit as hex').click();
     await site.save({ Value: '00 FF41' });
     assert.equal(await site.run('GET', 'k:\x00\xff\n'), '\x00\xffA');
     await site.page.locator('pre', { hasText: /^000000 {2}00 ff 41 +\.\.A$/ }).waitFor();
-    await site.row('*').click();
+    await site.choose('*');
     await site.click('Delete key');
     await site.save();
     assert.equal(await run('DBSIZE'), String(labels.size - 1));
@@ -313,13 +313,13 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.shows(LABELS, ['k:\\x00\\xff\\n']);
     await site.page.fill('#pattern', '');
     await site.run('HSET', 'empty', '', '', MARKUP, MARKUP);
-    await site.row('empty').click();
+    await site.choose('empty');
     await site.shows(CELLS, ['(empty)', '(empty)', MARKUP, MARKUP]);
     assert.equal(await site.page.locator('main img').count(), 0);
 
     await site.page.setViewportSize({ width: 360, height: 700 });
     await site.page.click('#back');
-    await site.row(labels.get(`k:${long}`)!).click();
+    await site.choose(labels.get(`k:${long}`)!);
     await site.shows('pre', [`${MARKUP}8`]);
     const isTooWide = (one: Element) => one.scrollWidth > one.clientWidth;
     for (const part of ['html', '#detail']) {
@@ -343,7 +343,7 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await page.locator('#tree').waitFor();
     await site.shows(LABELS, ['app:a', 'shared:b']);
     await site.shows('#visitor, #found', ['ann · read-only', '2 keys']);
-    await site.row('app:a').click();
+    await site.choose('app:a');
     await site.shows('pre', ['1']);
     assert.equal(await page.locator('#new-key:visible, .edit, .key-actions button').count(), 0);
     await page.fill('#pattern', 'secret:c');
@@ -351,12 +351,12 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
 
     await page.goto('about:blank');
     await page.goto(`${site.origin}/data#${site.token}`);
-    await site.row('shared:b').click();
+    await site.choose('shared:b');
     await site.click('Edit');
     await site.send({ Value: 'mine' });
     await site.shows(PROBLEM, ['NOPERM No permissions to access a key']);
     await page.keyboard.press('Escape');
-    await site.row('app:a').click();
+    await site.choose('app:a');
     await site.click('Edit');
     await site.save({ Value: 'mine' });
     assert.deepEqual(await run('MGET app:a shared:b'), ['mine', '2']);

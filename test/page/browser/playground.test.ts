@@ -126,6 +126,13 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     await seen();
   }
 
+  /** Waits until the page has adapted to the screen. It hears of a new size with the next frame. */
+  async function resize(screen: typeof PHONE): Promise<void> {
+    await page.setViewportSize(screen);
+    await page.waitForFunction((width) => innerWidth === width, screen.width);
+    await page.evaluate(() => new Promise((resolve) => requestAnimationFrame(resolve)));
+  }
+
   /** Checks that the caption and all logs are on the screen, and nothing sticks out at its side. */
   async function checkFit(): Promise<void> {
     const { bottom, caption, width } = await page.evaluate(() => ({
@@ -149,7 +156,7 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
         await open(`scene=${name}`);
         await stepThrough(async () => {
           for (const screen of [PHONE, LAPTOP]) {
-            await page.setViewportSize(screen);
+            await resize(screen);
             await checkFit();
           }
         });
