@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
-import { sleep, until } from '../../until.ts';
+import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import {
   closeDrivers,
@@ -31,12 +31,13 @@ afterEach(closeDrivers);
 
 /** Repeats a command whose repetition changes nothing. */
 async function repeated<T>(command: () => Promise<T>, errors: string[]): Promise<T> {
-  for (let left = 100; ; left--) {
+  const deadlineMs = performance.now() + PATIENCE_MS;
+  for (;;) {
     try {
       return await command();
     } catch (error) {
       errors.push((error as Error).message);
-      if (left === 0) throw error;
+      if (performance.now() > deadlineMs) throw error;
       await sleep(30);
     }
   }
@@ -233,9 +234,14 @@ describe('ioredis and node-redis', () => {
       const key = `${command} ${name}`.replaceAll(/\W/g, '-');
       try {
         const driver = await open(tap.port, new Map([[portOf(leader), tap.port]]));
-        assert.equal(await driver.get(key), null);
+        // With a `commandTimeout`, this read fails if the node is held up.
+        assert.equal(await repeated(() => driver.get(key), []), null);
         tap.loseAnswerTo(key);
         const answers = [send(driver, key).then(String, String)];
+        await until(
+          () => tap.lost > 0,
+          () => `the reply to ${command}`,
+        );
         if (heard.test(NEVER)) answers.push(sleep(NEVER_MS).then(() => NEVER));
         const answer = await Promise.race(answers);
         assert.match(answer, heard);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { missingTool } from '../../tools.ts';
-import { until } from '../../until.ts';
+import { PATIENCE_MS, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { type PortBlock, reservePorts } from '../ports.ts';
 import { hostileBytes, refusedAlone, stricter } from './hostile-bytes.ts';
@@ -29,7 +29,7 @@ function exchange(port: number, bytes: string): Promise<Heard> {
       socket.destroy();
       resolve({ text: isClosed ? text : text.slice(0, -PROBED.length), isClosed });
     };
-    socket.setTimeout(5000, () =>
+    socket.setTimeout(PATIENCE_MS, () =>
       reject(new Error(`no answer to ${JSON.stringify(bytes).slice(0, 100)}`)),
     );
     socket.on('data', (chunk) => {
@@ -42,8 +42,8 @@ function exchange(port: number, bytes: string): Promise<Heard> {
       else reject(error);
     });
     socket.on('end', () => end(true));
-    socket.write(bytes, 'latin1');
-    socket.write(PROBE, 'latin1');
+    // A second write could fail after the server's reset, and Node.js would then drop the unread reply.
+    socket.write(bytes + PROBE, 'latin1');
   });
 }
 

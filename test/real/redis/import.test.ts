@@ -39,7 +39,15 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     const server = await serveTold(kv);
     const io = new FakeIo();
     const from = `redis://${login}127.0.0.1:${ports.first}${database}`;
-    const argv = ['import', '--connect', server.address, '--from', from, ...flags];
+    const argv = [
+      'import',
+      '--connect',
+      server.address,
+      '--from',
+      from,
+      '--timeout=120s',
+      ...flags,
+    ];
     const code = await main(argv, io);
     await server.close();
     return { code, err: io.stderr.text };

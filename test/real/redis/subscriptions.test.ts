@@ -144,6 +144,9 @@ describe('subscriptions', () => {
         const pair = pairs[client]!;
         pair.send(words);
         world.run(20);
+        // After CLIENT REPLY OFF, no reply shows that Redis has run the command, and the next one, from
+        // another connection, could overtake it. Redis answers this PING only after all earlier input.
+        await setup.ask(encodeRequest(['PING']));
         story.push(`${client}: ${words.join(' ')}`);
         for (const [i, other] of pairs.entries()) {
           assert.ok(await other.compare(), `${story.join('\n')}\nclient ${i}:\n${other.shown}`);

@@ -56,13 +56,13 @@ describe('the tools of Redis', { skip }, () => {
   it('redis-benchmark causes no errors and no election', () =>
     withCluster(USUAL_TIMING, async (cluster) => {
       const leader = await cluster.leader();
-      const before = (await cluster.status(leader, 2000))!;
+      const before = await cluster.runningStatus(leader);
       const args = ['-t', 'set,get,incr', '-c', '64', '-n', '5000', '-d', '256', '-r', '10000'];
       const port = String(cluster.member(leader).port);
       const { stdout, stderr } = await run('redis-benchmark', ['-p', port, '-q', ...args]);
       assert.equal(stderr, '');
       assert.deepEqual(stdout.match(/^(SET|GET|INCR): [\d.]+ requests per second/gm)?.length, 3);
-      const now = (await cluster.status(leader, 2000))!;
+      const now = await cluster.runningStatus(leader);
       assert.deepEqual([now.role, now.term], ['leader', before.term]);
       assert.ok(now.commitIndex >= before.commitIndex + 15_000);
       await cluster.caughtUp();
@@ -150,7 +150,7 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
     assert.match(cli.lines[3]!, /^\d+ +[\d.]+[KMG]? +\d+ +\d+ +\d+ \(\+\d+\) +\d+ *$/);
   });
 
-  it('redis-cli continues on a forwarding follower after the leader dies', async () => {
+  it('redis-cli continues on a forwarding follower after the leader dies', async (t) => {
     const cli = new Piped('redis-cli', portOf('n3'));
     const typed = async (count: number) => {
       for (let i = 0; i < count; i++) {
@@ -163,8 +163,19 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
       }
     };
     // Few connections: a busy machine may hold up a node for a second while fifty arrive.
-    const load = ['-t', 'get', '-c', '8', '-n', '8000', '-q'];
+    const load = ['-t', 'get', '-c', '8', '-n', '2000', '-q', '-l'];
     const read = new Piped('redis-benchmark', portOf('n3'), ...load);
+    // The reader starts round after round, and exits at the first error.
+    const rounds = () => read.output.match(/GET: [\d.]+ requests per second/g)?.length ?? 0;
+    const readsOn = async (count: number) => {
+      const wanted = rounds() + count;
+      await until(
+        () => rounds() >= wanted || read.hasEnded,
+        () => `${wanted} rounds of redis-benchmark`,
+      );
+    };
+    t.after(() => read.end('SIGKILL'));
+    await readsOn(1);
     await typed(5);
     await cluster.kill('n1');
     assert.equal(read.code, null, 'the reader is still at it');
@@ -175,8 +186,9 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
     const counts = cli.lines.filter((line) => /^\d+$/.test(line)).map(Number);
     assert.ok(unknown.length <= 1 && counts.length === 35 - unknown.length, cli.output);
     assert.ok(counts.at(-1)! >= counts.length && counts.at(-1)! <= 35, cli.output);
-    assert.equal(await read.ended(), 0, 'reads are asked again: redis-benchmark hears of nothing');
-    assert.match(read.output, /GET: [\d.]+ requests per second/);
+    // The first of these rounds may have ended before the kill, if its line is printed late.
+    await readsOn(2);
+    assert.equal(read.code, null, 'reads are asked again: redis-benchmark hears of nothing');
     // With -c, it finds the new leader through a follower that redirects.
     const { stdout } = await run('redis-cli', ['-p', String(portOf('n2')), '-c', 'GET', 'typed']);
     assert.equal(Number(stdout), counts.at(-1));

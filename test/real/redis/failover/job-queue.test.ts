@@ -134,12 +134,12 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
     await until(
       async () => {
         last = await counts();
-        return last?.['completed'] === JOBS || last?.['failed'] !== 0 || null;
+        return last !== null && (last['completed'] === JOBS || last['failed'] !== 0);
       },
       () => `${JOBS} completed jobs: ${JSON.stringify([last, ...troubles])}`,
     );
-    assert.deepEqual(await queue.getFailed(), []);
-    const events = await allEvents(clients[0]!, '{jobs}:work:events');
+    assert.deepEqual(await repeated(() => queue.getFailed()), []);
+    const events = await repeated(() => allEvents(clients[0]!, '{jobs}:work:events'));
     assert.ok(events.length > JOBS);
     assert.deepEqual(givenTwice(events), []);
     const { completed: stored, ...others } = last!;
@@ -178,14 +178,15 @@ const jobsFrom = (from: number): readonly object[] =>
     },
   }));
 
-async function repeated(action: () => Promise<unknown>): Promise<void> {
-  while (
-    !(await action().then(
-      () => true,
-      () => false,
-    ))
-  )
-    await sleep(50);
+/** Repeats a call until it succeeds, because an election can make any call fail. */
+async function repeated<T>(action: () => Promise<T>): Promise<T> {
+  for (;;) {
+    try {
+      return await action();
+    } catch {
+      await sleep(50);
+    }
+  }
 }
 
 /** Spread over the jobs. */
