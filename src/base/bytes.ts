@@ -15,6 +15,11 @@ export function byteString(bytes: Uint8Array, from = 0, to = bytes.length): stri
   return native.byteString(bytes, from, to);
 }
 
+/** bytes[from, to) without a copy, and without a new object if that is all of them. */
+export function partOf(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  return to - from === bytes.length ? bytes : bytes.subarray(from, to);
+}
+
 export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
@@ -40,7 +45,7 @@ export function compareBytes(
 }
 
 /** Up to this length, a loop copies faster than a view and a call of native code. */
-const LOOP_BYTES_MAX = 48;
+const LOOP_BYTES_MAX = 96;
 
 /** Copies source[from, to) to target[at]. @returns where the copy ends */
 export function copyBytes(
@@ -52,7 +57,7 @@ export function copyBytes(
 ): number {
   const length = to - from;
   if (length > LOOP_BYTES_MAX) {
-    target.set(length === source.length ? source : source.subarray(from, to), at);
+    target.set(partOf(source, from, to), at);
     return at + length;
   }
   let read = from;

@@ -194,7 +194,7 @@ export class CommandContext extends ReplicatedState {
     const reply = withinLimits(command);
     work.mustFinish();
     work.settle();
-    this.blockAge.journal.rollBack();
+    this.blockAge.rollBack();
     if (reply.kind === 'error') this.failed(reply, count);
     this.stage = 'compound';
     return reply;
@@ -363,6 +363,7 @@ export class CommandContext extends ReplicatedState {
   /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */
   copyOf(key: Uint8Array): KeptItem {
     const item = this.currentKeyspace.itemOf(key)!;
+    if (item.large !== null) this.blockAge.protect();
     return { ...item, value: item.value.slice() };
   }
 

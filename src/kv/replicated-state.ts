@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { byteString, EMPTY_BYTES } from '../base/bytes.ts';
+import { byteString, EMPTY_BYTES, partOf } from '../base/bytes.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
@@ -40,7 +40,7 @@ const CHANGE_UNITS = 1;
 /** The cost of a change that a script may have to undo. */
 const KEPT_UNITS = 5;
 const CLEARED_UNITS = 20;
-// The heap bytes, besides the text itself, of each key name in `updated` and of each pub/sub message.
+// The heap bytes, besides the text itself, of each key in `updated` and of each pub/sub message.
 const UPDATED_BYTES = 64;
 const MESSAGE_BYTES = 128;
 
@@ -241,7 +241,9 @@ export class ReplicatedState {
     const outerBytes = outer?.heapBytes ?? 0;
     this.undo = undo;
     this.held += outerBytes;
-    const isDone = action();
+    // Only the commands within may be stopped, because an exception would skip the rest of this method.
+    this.work.mustFinish();
+    const isDone = this.currentKeyspace.age.attempt(action);
     this.held -= outerBytes;
     this.undo = outer;
     if (isDone) {
@@ -303,26 +305,30 @@ export class ReplicatedState {
     type: ValueType = ValueType.String,
     large: LargeCollection | null = null,
   ): void {
-    const { currentKeyspace: keyspace, parts, undo } = this;
+    const { currentKeyspace: keyspace, parts, undo, updated } = this;
     this.work.mustFinish();
     this.work.measure(CHANGE_UNITS + (keyTo - keyFrom + valueTo - valueFrom) / BYTES_PER_UNIT);
     if (code !== EXPIRED) {
       this.stage = 'writing';
-      keyspace.age.journal.clear();
+      keyspace.age.commit();
     } else if (this.stage === 'preparing') this.stage = 'compound';
-    if (undo !== null && code !== FLUSHALL) this.keep(key.subarray(keyFrom, keyTo));
+    if (undo !== null && code !== FLUSHALL) this.keep(partOf(key, keyFrom, keyTo));
     const hasEvents = parts.keyEvents !== 0;
     const typeBefore = hasEvents ? keyspace.typeOf(key.subarray(keyFrom, keyTo)) : undefined;
     const at = this.changeRevision();
     switch (code) {
       case SET:
-        keyspace.set(key, keyFrom, keyTo, value, valueFrom, valueTo, at, deadlineMs);
+        updated.delete(
+          keyspace.set(key, keyFrom, keyTo, value, valueFrom, valueTo, at, deadlineMs),
+        );
         break;
-      case UPDATE:
-        keyspace.set(key, 0, keyTo, value, 0, valueTo, at, deadlineMs, type, large);
+      case UPDATE: {
+        const serial = keyspace.set(key, 0, keyTo, value, 0, valueTo, at, deadlineMs, type, large);
+        if (updated.add(serial)) this.recordUpdate(at, key, type);
         break;
+      }
       case EXPIRE:
-        keyspace.setDeadline(key, at, deadlineMs);
+        updated.delete(keyspace.setDeadline(key, at, deadlineMs));
         break;
       case FLUSHALL: {
         const cleared = keyspace.clear();
@@ -341,18 +347,13 @@ export class ReplicatedState {
       if (code === FLUSHALL) awaitedKeys.allChanged();
       else awaitedKeys.changed(byteString(key, keyFrom, keyTo));
     }
-    if (code === UPDATE) this.recordUpdate(at, key, type);
-    else {
-      if (code === FLUSHALL) this.updated.clear();
-      else if (!this.updated.isEmpty) this.updated.delete(byteString(key, keyFrom, keyTo));
+    if (code !== UPDATE)
       parts.history.append(code, at, key, keyFrom, keyTo, value, valueFrom, valueTo);
-    }
     if (hasEvents) this.publish(code, key.subarray(keyFrom, keyTo), typeBefore, type, deadlineMs);
   }
 
-  /** Records in the history that a collection has changed, but only once per key and entry. */
+  /** Records in the history that a collection has changed. */
   private recordUpdate(at: Revision, key: Uint8Array, type: ValueType): void {
-    if (!this.updated.add(byteString(key))) return;
     this.held += UPDATED_BYTES + key.length;
     const word = typeWord(type);
     this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
@@ -430,7 +431,7 @@ export class ReplicatedState {
   restore(state: RestoredState, lastApplied: Index): void {
     state.keyspace.advanceClock(this.clockMs);
     state.keyspace.age.work = this.work;
-    state.keyspace.age.journal.clear();
+    state.keyspace.age.commit();
     this.currentKeyspace = state.keyspace;
     state.parts.history.bytesMax = this.parts.history.bytesMax;
     state.parts.sessions.limits = this.parts.sessions.limits;

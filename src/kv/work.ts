@@ -53,6 +53,11 @@ export class Work {
     return this.settled >= this.entryMax;
   }
 
+  /** About how much work the current entry has done so far. */
+  get ofEntry(): number {
+    return this.settled + this.measured;
+  }
+
   /** Starts an entry, or a read without one. */
   beginEntry(): void {
     this.settled = 0;

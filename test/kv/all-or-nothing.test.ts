@@ -104,6 +104,20 @@ describe('the work of an entry', () => {
     assert.equal(copy.machine.hash(), kv.machine.hash());
   });
 
+  it('leaves no undo running if the first command of a script exceeds it', () => {
+    const limits = { entryWorkMax: 2 };
+    const kv = newKv(limits);
+    const script = "return redis.call('HLEN', KEYS[1])";
+    const reply = kv.runWords(['EVAL', script, '1', 'k'.repeat(1000)]);
+    assert.match(String(plain(reply)), TOO_MUCH_WORK);
+    const [own, restored] = [kv, copyOf(kv, limits)].map((each) => {
+      const { work } = each.machine;
+      each.run('SET a 1');
+      return each.machine.work - work;
+    });
+    assert.equal(own, restored);
+  });
+
   it('has no limit below level 8', () => {
     const kv = newKv({ entryWorkMax: 1 }, 7);
     assert.equal(kv.plain(`SADD s ${numbers(100).join(' ')}`), 100);

@@ -49,8 +49,9 @@ function withEveryType() {
       `HPEXPIRE hash${count} 5000 FIELDS 1 ${name(1)}`,
       `SADD set${count} ${words(count, name)}`,
       `ZADD sorted${count} ${words(count, (at) => `${at} ${name(at)}`)}`,
-      `RPUSH list${count} ${words(count, name)}`,
       `EVAL "for i=1,${count} do redis.call('XADD','stream${count}','*','f',i) end" 0`,
+      // A long script freezes all blocks, and a test changes those of the list in place.
+      `RPUSH list${count} ${words(count, name)}`,
     );
   }
   applyLines(machine, 'SET text 1 PX 5000', 'SADD numbers 1 2 3');

@@ -1,51 +1,38 @@
 /**
- * The collections that the current entry has changed, by key as a byte string. The history has one record
- * for all changes of a collection by one entry. An undo rolls this set back to an earlier `mark`.
+ * The collections that the current entry has changed, by the serials of their keys. The history has one
+ * record for all changes of a collection by one entry. A deleted key needn't be removed from this set,
+ * because it gets another serial if it is created again. An undo rolls the set back to an earlier `mark`.
  */
 export class UpdatedKeys {
-  private names = new Set<string>();
-  /** How to undo each change since `reset`, oldest first: the name to toggle, or the set before
-   *  `clear`. */
-  private readonly inverses: (string | Set<string>)[] = [];
-
-  get isEmpty(): boolean {
-    return this.names.size === 0;
-  }
+  private readonly serials = new Set<number>();
+  /** The serials that were added or deleted since `reset`, oldest first. */
+  private readonly toggled: number[] = [];
 
   /** Starts an entry. */
   reset(): void {
-    if (this.inverses.length === 0) return;
-    this.names.clear();
-    this.inverses.length = 0;
+    this.returnTo(0);
   }
 
-  /** @returns whether the name is new */
-  add(name: string): boolean {
-    if (this.names.has(name)) return false;
-    this.names.add(name);
-    this.inverses.push(name);
+  /** @returns whether the serial is new */
+  add(serial: number): boolean {
+    if (this.serials.has(serial)) return false;
+    this.serials.add(serial);
+    this.toggled.push(serial);
     return true;
   }
 
-  delete(name: string): void {
-    if (this.names.delete(name)) this.inverses.push(name);
-  }
-
-  clear(): void {
-    if (this.isEmpty) return;
-    this.inverses.push(this.names);
-    this.names = new Set();
+  delete(serial: number): void {
+    if (this.toggled.length > 0 && this.serials.delete(serial)) this.toggled.push(serial);
   }
 
   mark(): number {
-    return this.inverses.length;
+    return this.toggled.length;
   }
 
   returnTo(mark: number): void {
-    while (this.inverses.length > mark) {
-      const inverse = this.inverses.pop()!;
-      if (typeof inverse !== 'string') this.names = inverse;
-      else if (!this.names.delete(inverse)) this.names.add(inverse);
+    while (this.toggled.length > mark) {
+      const serial = this.toggled.pop()!;
+      if (!this.serials.delete(serial)) this.serials.add(serial);
     }
   }
 }

@@ -2,24 +2,35 @@ import { Work } from '../work.ts';
 import type { Node } from './block.ts';
 import { Journal } from './journal.ts';
 
-/** The most undo steps in the journal, enough for about 50 changed elements. Beyond it, nodes are copied
+/** The most undo steps of one command, enough for about 50 changed elements. Beyond it, nodes are copied
  *  instead of changed in place. */
 const JOURNAL_MAX = 256;
+/** After this much work in an entry, an attempt copies nodes too. The journal keeps alive whatever the
+ *  attempt has written and removed again, and the work limits how much that can be. */
+const JOURNALED_WORK_MAX = 512;
+const NO_ATTEMPT = -1;
 
 /**
- * What all trees of a state share. Above all, it decides which nodes may be changed in place. Snapshots
- * and undo keep the root of a tree, and what they see must not change: a node that is older than the last
- * `protect` is copied instead.
+ * What all trees of a state share. Above all, it decides which nodes may be changed in place. A snapshot
+ * or a copy keeps the root of a tree, and what it sees must not change: a node that is older than the
+ * last `protect` is copied instead.
+ *
+ * A journal takes back changes in place. A command needs its records until it has stored its collection.
+ * An attempt, such as a script, needs those of the epoch in which it began, until it ends. It needs no
+ * later ones, because the nodes that it has to restore are frozen by then.
  */
 export class BlockAge {
   now = 0;
   work = new Work();
-  /** Records the current command's changes in place, so that they can be undone until they are stored. */
-  readonly journal = new Journal();
+  private readonly journal = new Journal();
+  /** How many of the journal's changes have been stored. The others belong to the current command. */
+  private committed = 0;
+  /** The epoch in which the innermost running attempt began. */
+  private attemptAge = NO_ATTEMPT;
 
   /** Freezes all existing nodes: later changes copy them first. */
   protect(): void {
-    this.now++;
+    this.journal.age = ++this.now;
   }
 
   /**
@@ -29,8 +40,36 @@ export class BlockAge {
    */
   beforeChange(stored: Node): Journal | null {
     if (stored.age !== this.now) return null;
-    if (this.journal.length < JOURNAL_MAX) return this.journal;
+    if (this.journal.length - this.committed < JOURNAL_MAX) return this.journal;
     this.protect();
     return null;
+  }
+
+  /** Makes the changes so far permanent, unless a running attempt fails. */
+  commit(): void {
+    const { attemptAge, journal } = this;
+    journal.forgetAfter(attemptAge);
+    this.committed = journal.length;
+    const isGrowing = journal.length > 0 && attemptAge === this.now;
+    if (isGrowing && this.work.ofEntry > JOURNALED_WORK_MAX) this.protect();
+  }
+
+  /** Undoes the changes since the last `commit`. */
+  rollBack(): void {
+    this.journal.rollBackTo(this.committed);
+  }
+
+  /**
+   * Runs `action`. If it returns false, all trees that existed before are as they were.
+   * @returns the result of `action`
+   */
+  attempt(action: () => boolean): boolean {
+    const { attemptAge, committed } = this;
+    this.attemptAge = this.now;
+    const isDone = action();
+    this.attemptAge = attemptAge;
+    if (!isDone) this.journal.rollBackTo(committed);
+    this.commit();
+    return isDone;
   }
 }

@@ -2,16 +2,19 @@ import { shortLivedCopy } from '../../base/bytes.ts';
 import { type Block, type Inner, makeRoom, type Node } from './block.ts';
 
 /**
- * Remembers what a command has changed in place in the trees of stored collections, so that the changes
- * can be taken back if the command fails before it has stored them. Copying each block first would do the
- * same, but costs more than most commands. So only a command that has filled the journal copies
- * (`BlockAge.beforeChange`).
+ * Remembers what was changed in place in the trees of stored collections, so that the changes can be
+ * taken back if a command or a script fails. Copying each block first would do the same, but costs more
+ * than most commands. `BlockAge` decides what is recorded, and for how long.
  *
  * Each method is called before the change that it names.
  */
 export class Journal {
+  /** The epoch (`BlockAge.now`) of the changes that are recorded next. */
+  age = 0;
   /** A function that undoes each change, oldest first. */
   private readonly inverses: (() => void)[] = [];
+  /** The epoch of each change. */
+  private readonly ages: number[] = [];
 
   get length(): number {
     return this.inverses.length;
@@ -19,7 +22,7 @@ export class Journal {
 
   count(node: Node): void {
     const { count } = node;
-    this.inverses.push(() => {
+    this.add(() => {
       node.count = count;
     });
   }
@@ -27,7 +30,7 @@ export class Journal {
   child({ children, counts }: Inner, slot: number): void {
     const child = children[slot]!;
     const count = counts[slot]!;
-    this.inverses.push(() => {
+    this.add(() => {
       children[slot] = child;
       counts[slot] = count;
     });
@@ -35,7 +38,7 @@ export class Journal {
 
   allChildren({ children, counts, starts }: Inner): void {
     const before = { children: children.slice(), counts: counts.slice(), starts: starts.slice() };
-    this.inverses.push(() => {
+    this.add(() => {
       children.splice(0, children.length, ...before.children);
       counts.splice(0, counts.length, ...before.counts);
       starts.splice(0, starts.length, ...before.starts);
@@ -45,18 +48,32 @@ export class Journal {
   /** Records that bytes[from, to) of a block are about to be replaced by `length` other bytes. */
   bytes(block: Block, from: number, to: number, length: number): void {
     const before = from === to ? null : shortLivedCopy(block.bytes, from, to);
-    this.inverses.push(() => {
+    this.add(() => {
       makeRoom(block, from, from + length, to - from);
       if (before !== null) block.bytes.set(before, from);
     });
   }
 
-  /** Forgets the recorded changes without undoing them. */
-  clear(): void {
-    if (this.inverses.length > 0) this.inverses.length = 0;
+  /** Forgets the changes of later epochs than this one, without undoing them. */
+  forgetAfter(age: number): void {
+    const { ages, inverses } = this;
+    while (ages.length > 0 && ages[ages.length - 1]! > age) {
+      ages.pop();
+      inverses.pop();
+    }
   }
 
-  rollBack(): void {
-    while (this.inverses.length > 0) this.inverses.pop()!();
+  /** Undoes the latest changes, until only this many are left. */
+  rollBackTo(length: number): void {
+    const { ages, inverses } = this;
+    while (inverses.length > length) {
+      ages.pop();
+      inverses.pop()!();
+    }
+  }
+
+  private add(inverse: () => void): void {
+    this.inverses.push(inverse);
+    this.ages.push(this.age);
   }
 }

@@ -47,6 +47,13 @@ export class CellTable {
     return halfSipHash(key, from, to, this.hashKey);
   }
 
+  /** The cell of a key, or NOWHERE. */
+  lookUp(key: Uint8Array): Address {
+    const { cells, recent } = this;
+    if (recent !== NOWHERE && cells.hasKey(recent, key, 0, key.length)) return recent;
+    return this.find(halfSipHash(key, 0, key.length, this.hashKey), key, 0, key.length);
+  }
+
   /** The cell of key[from, to), or NOWHERE. */
   find(hash: number, key: Uint8Array, from: number, to: number): Address {
     const pairs = this.shards[hash >>> SHARD_SHIFT]!;

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES, partOf } from '../../base/bytes.ts';
 import type { Revision } from '../../base/ids.ts';
 import { BlockAge } from '../collections/block-age.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
@@ -264,6 +264,7 @@ export class Keyspace {
    * must be removed first.
    * @param deadlineMs later than the clock, or NO_DEADLINE.
    * @param large the tree of a large collection, whose value is then its summary
+   * @returns the serial of the key
    */
   set(
     key: Uint8Array,
@@ -276,7 +277,7 @@ export class Keyspace {
     deadlineMs = NO_DEADLINE,
     type: ValueType = ValueType.String,
     large: LargeCollection | null = null,
-  ): void {
+  ): number {
     const { cells, table } = this;
     const hash = table.hash(key, keyFrom, keyTo);
     const found = table.find(hash, key, keyFrom, keyTo);
@@ -306,17 +307,18 @@ export class Keyspace {
     if (deadlineMs !== deadlineBefore && deadlineMs !== NO_DEADLINE) {
       this.deadlines.add(address, deadlineMs);
     }
+    const serial = cells.serial(address);
     if (type !== ValueType.String) {
-      const isWhole = valueBytes === value.length;
-      const stored = large ?? (isWhole ? value : value.subarray(valueFrom, valueTo));
-      if (wasString) this.collections.add(cells.serial(address), type, stored);
-      else this.collections.update(cells.serial(address), type, stored);
-    } else if (!wasString) this.collections.remove(cells.serial(address));
+      const stored = large ?? partOf(value, valueFrom, valueTo);
+      if (wasString) this.collections.add(serial, type, stored);
+      else this.collections.update(serial, type, stored);
+    } else if (!wasString) this.collections.remove(serial);
     const keyHash = murmur3(key, keyFrom, keyTo, code);
     const content = this.hashOf(value, valueFrom, valueTo, keyHash);
-    const share = itemShare(content, modRevision, cells.serial(address), deadlineMs);
+    const share = itemShare(content, modRevision, serial, deadlineMs);
     cells.write(address, value, valueFrom, modRevision, share);
     this.sum = (this.sum + share) | 0;
+    return serial;
   }
 
   /** Hashes a value. Longer values are read in 32-bit words, which takes less time. */
@@ -327,8 +329,9 @@ export class Keyspace {
   }
 
   /** Changes only the deadline of a key, which must exist.
-   *  @param deadlineMs as in `set` */
-  setDeadline(key: Uint8Array, modRevision: Revision, deadlineMs: number): void {
+   *  @param deadlineMs as in `set`
+   *  @returns the serial of the key */
+  setDeadline(key: Uint8Array, modRevision: Revision, deadlineMs: number): number {
     const { cells } = this;
     const address = this.find(key);
     // The value may move to another cell: the old one stays intact until something is allocated.
@@ -337,7 +340,7 @@ export class Keyspace {
     const to = from + cells.valueLength(address);
     const type = typeIn(cells.type(address));
     const large = this.collections.largeOf(cells.serial(address)) ?? null;
-    this.set(key, 0, key.length, bytes, from, to, modRevision, deadlineMs, type, large);
+    return this.set(key, 0, key.length, bytes, from, to, modRevision, deadlineMs, type, large);
   }
 
   /** Deletes the key even if it has expired. @returns whether it was stored. */
@@ -400,7 +403,6 @@ export class Keyspace {
     const { cells } = this;
     const from = cells.keyFrom(address) + key.length;
     const large = this.collections.largeOf(cells.serial(address)) ?? null;
-    if (large !== null) this.age.protect();
     return {
       value: cells.bytes(address).subarray(from, from + cells.valueLength(address)),
       type: typeIn(cells.type(address)),
@@ -514,7 +516,7 @@ export class Keyspace {
 
   private findStored(key: Uint8Array): Address {
     this.age.work.measure(LOOKUP_UNITS + key.length / BYTES_PER_UNIT);
-    return this.table.find(this.table.hash(key, 0, key.length), key, 0, key.length);
+    return this.table.lookUp(key);
   }
 
   private remove(hash: number, address: Address, key: Uint8Array, from: number, to: number): void {

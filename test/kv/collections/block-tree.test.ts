@@ -68,7 +68,7 @@ test('the journal takes back any changes of a stored tree, also if they are too 
   let stored = new BlockTree(age, 0);
   for (let i = 0; i < 6000; i++) stored.put(random.bytes(3), bytesOf(randomText(random)));
   for (let round = 0; round < 150; round++) {
-    age.journal.clear();
+    age.commit();
     const [before, { root, bytes }] = [pairsOf(stored), stored];
     const tree = new BlockTree(age, 0, root, bytes);
     for (let left = [1, 3, 20, 200][random.below(4)]!; left > 0; left--) {
@@ -84,12 +84,74 @@ test('the journal takes back any changes of a stored tree, also if they are too 
     }
     if (random.chance(0.4)) stored = tree;
     else {
-      age.journal.rollBack();
+      age.rollBack();
       stored = new BlockTree(age, 0, root, bytes);
       assert.equal(stored.check(true), bytes);
       assert.deepEqual(pairsOf(stored), before);
     }
   }
+});
+
+test('a failed attempt restores a tree, however attempts, commands and snapshots are mixed', () => {
+  const random = new Prng(13);
+  const age = new BlockAge();
+  let stored = new BlockTree(age, 0);
+  const open = () => new BlockTree(age, 0, stored.root, stored.bytes);
+  const content = () => byteString(stored.packed);
+  const command = () => {
+    const tree = open();
+    for (let left = [1, 1, 1, 3, 100][random.below(5)]!; left > 0; left--) {
+      const at = random.below(tree.count);
+      if (random.chance(0.9)) tree.put(random.bytes(2), bytesOf(randomText(random)));
+      else tree.remove(at, Math.min(tree.count, at + 1 + random.below(7) ** 2));
+    }
+    if (random.chance(0.2)) age.rollBack();
+    else {
+      stored = tree;
+      age.commit();
+    }
+  };
+  const attempt = (depth: number) => {
+    const [before, expected] = [open(), content()];
+    const isDone = age.attempt(() => {
+      for (let left = random.below(6); left > 0; left--) {
+        if (random.chance(0.05)) age.protect();
+        else if (depth < 2 && random.chance(0.3)) attempt(depth + 1);
+        else command();
+      }
+      return random.chance(0.5);
+    });
+    if (isDone) return;
+    stored = before;
+    assert.equal(stored.check(true), stored.bytes);
+    assert.ok(content() === expected);
+  };
+  for (let round = 0; round < 400; round++) {
+    while (stored.count < 500) stored.put(random.bytes(2), bytesOf(randomText(random)));
+    age.commit();
+    age.work.beginEntry();
+    attempt(0);
+  }
+});
+
+test('an attempt changes blocks in place until it has done much work', () => {
+  const age = new BlockAge();
+  const first = new BlockTree(age, 0);
+  first.put(bytesOf('key'), bytesOf('value'));
+  let { root, bytes } = first;
+  const copiesFor = (value: Uint8Array) => {
+    const [before, tree] = [root, new BlockTree(age, 0, root, bytes)];
+    tree.put(bytesOf('key'), value);
+    age.commit();
+    ({ root, bytes } = tree);
+    return root !== before;
+  };
+  age.attempt(() => {
+    const values = [10, 10, 2 ** 20, 2 ** 20, 2 ** 20].map((length) => new Uint8Array(length));
+    // One copy ends the journal, which would otherwise keep each of the long values.
+    assert.deepEqual(values.map(copiesFor), [false, false, false, true, false]);
+    return true;
+  });
 });
 
 test('entries with keys stay sorted by their bytes', () => {
