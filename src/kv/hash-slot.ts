@@ -22,10 +22,16 @@ export function crc16(bytes: Uint8Array, from = 0, to = bytes.length): number {
   return c;
 }
 
+/** Like the method of typed arrays, whose call takes longer than this loop over a usual key. */
+function indexOf(bytes: Uint8Array, byte: number, from: number): number {
+  for (let at = from; at < bytes.length; at++) if (bytes[at] === byte) return at;
+  return -1;
+}
+
 /** The hash slot of a key. If the key has a non-empty part in braces, only the first one counts, so
  *  that clients can put keys into the same slot. */
 export function keySlot(key: Uint8Array): number {
-  const open = key.indexOf(OPEN);
-  const close = open < 0 ? -1 : key.indexOf(CLOSE, open + 1);
+  const open = indexOf(key, OPEN, 0);
+  const close = open < 0 ? -1 : indexOf(key, CLOSE, open + 1);
   return close > open + 1 ? crc16(key, open + 1, close) % SLOTS : crc16(key) % SLOTS;
 }

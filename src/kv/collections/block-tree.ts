@@ -133,7 +133,14 @@ export class BlockTree {
     let passed = continues ? this.passed : 0;
     let index = continues ? this.index - 1 : 0;
     let at = passed;
-    for (; at < length && compareAt(bytes, at, key, from, to, entry) < 0; index++) {
+    // The first bytes decide most comparisons, and comparing them as one number needs no loop.
+    const prefix = to - from < PREFIX_BYTES ? 0 : prefixAt(key, from);
+    for (; at < length; index++) {
+      const isLower =
+        isShort(bytes, at) &&
+        bytes[at]! >= PREFIX_BYTES &&
+        prefixAt(bytes, at + SHORT_HEAD_BYTES) < prefix;
+      if (!isLower && compareAt(bytes, at, key, from, to, entry) >= 0) break;
       passed = at;
       at = entryEnd(bytes, at);
     }
@@ -374,6 +381,12 @@ export class BlockTree {
     return checkTree(this.top, isSorted);
   }
 }
+
+const PREFIX_BYTES = 4;
+
+/** The four bytes from `at` on, as a big-endian number. */
+const prefixAt = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 
 /**
  * Compares the key of the entry at bytes[at] with key[from, to): negative if the entry sorts first, 0 if

@@ -33,7 +33,7 @@ export interface Operation<K extends string, T> {
   readonly featureLevel: FeatureLevel;
   /** An equivalent command to append while the cluster is below `featureLevel`. Only commands that worked
    *  before they had their own opcode have one. */
-  earlierForm?(command: T): EarlierForm;
+  readonly earlierForm?: Method<T, EarlierForm> | undefined;
   /** The command can leave more data than before. The caller of `apply` has to call
    *  `CommandContext.withinLimit` while `CommandContext.isOutOfMemory`. */
   readonly needsMemory: boolean;
@@ -55,6 +55,10 @@ export interface Operation<K extends string, T> {
    *  command: no clock, no randomness, no settings of this node. */
   apply(state: CommandContext, command: T): Reply;
 }
+
+/** A function whose parameter is checked as loosely as that of a method, so that any operation is an
+ *  `AnyOperation`. */
+type Method<T, R> = { call(command: T): R }['call'];
 
 interface OneKey {
   readonly key: Uint8Array;
@@ -192,7 +196,6 @@ const withDenyoom = (flags: readonly OwnFlag[], needsMemory: boolean): readonly 
   needsMemory ? flags.flatMap((flag) => (flag === 'write' ? [flag, 'denyoom'] : [flag])) : flags;
 
 const defaults = {
-  where: 'replicated',
   argumentsMax: 0,
   keys: ONE_KEY,
   complexity: 'O(1)',
@@ -227,11 +230,51 @@ export function defineCommand<const K extends string, T>(
   const valueType = hasOneKey ? (TYPE_OF_GROUP[definition.group] ?? null) : null;
   const arity = arityOf(definition.syntax);
   const changesSettings = flags.includes('noscript') && !isRead && definition.keys === NO_KEYS;
-  const derived = {
-    ...{ arity, changesSettings, isRead, needsEntry: !isRead, returnsValues, valueType },
+  const all = { ...defaults, arity, isRead, ...definition, flags };
+  return {
+    where: 'replicated',
+    ...requestOf(all),
+    name: all.name,
+    opcode: all.opcode,
+    encoding: all.encoding,
+    earlierForm: all.earlierForm,
+    needsMemory,
+    needsEntry: all.needsEntry ?? !isRead,
+    returnsValues: all.returnsValues ?? returnsValues,
+    changesSettings,
+    valueType: all.valueType === undefined ? valueType : all.valueType,
+    events: all.events ?? PLAIN_EVENTS,
+    apply: all.apply,
   };
-  return { ...defaults, ...derived, ...definition, needsMemory, flags };
 }
+
+/**
+ * Copies what commands and aliases share, in a fixed order. V8 reads a property quickly only from objects
+ * of a few layouts, and each order of properties is another layout.
+ */
+const requestOf = <K extends string, T>(
+  all: Omit<Alias<K, T>, 'where'>,
+): Omit<Alias<K, T>, 'where'> => ({
+  name: all.name,
+  syntax: all.syntax,
+  summary: all.summary,
+  arity: all.arity,
+  argumentsMax: all.argumentsMax,
+  flags: all.flags,
+  isRead: all.isRead,
+  keys: all.keys,
+  access: all.access,
+  group: all.group,
+  complexity: all.complexity,
+  since: all.since,
+  remark: all.remark,
+  examples: all.examples,
+  notes: all.notes,
+  exits: all.exits,
+  featureLevel: all.featureLevel,
+  parse: all.parse,
+  waiting: all.waiting,
+});
 
 type OperationDefaults = keyof typeof operationDefaults;
 const operationDefaults = {
@@ -266,7 +309,7 @@ export function defineAlias<K extends string, T>(
 ): Alias<K, T> {
   const { access, argumentsMax, complexity, exits, group, isRead, keys, remark } = original;
   const { featureLevel, flags, needsMemory, parse, waiting } = original;
-  return {
+  const all = {
     ...defaults,
     featureLevel,
     access,
@@ -283,4 +326,5 @@ export function defineAlias<K extends string, T>(
     ...alias,
     flags: alias.flags === undefined ? flags : withDenyoom(alias.flags, needsMemory),
   };
+  return { where: 'replicated', ...requestOf(all) };
 }

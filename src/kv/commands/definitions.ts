@@ -26,7 +26,7 @@ import * as listElements from './lists/elements.ts';
 import * as listEnds from './lists/ends.ts';
 import * as once from './once.ts';
 import {
-  commandsByName,
+  addCommand,
   replicatedCommand as findCommand,
   operationsByCode,
   operationsByKind,
@@ -328,7 +328,7 @@ for (const operation of operations) {
   operationsByCode[operation.opcode] = operation;
   operationsByKind.set(operation.name, operation);
 }
-for (const command of replicatedCommands) commandsByName.set(command.name, command);
+for (const command of replicatedCommands) addCommand(command);
 
 export const definitionOf = (command: Command): AnyOperation => byKind[command.kind];
 

@@ -88,9 +88,10 @@ export function fields<const F extends Fields>(types: F): Encoding<FieldValues<F
     },
     read<K extends string>(kind: K, bytes: Uint8Array, from: number) {
       const command: Record<string, unknown> = { kind };
+      const { buffer } = bytes;
       let at = from;
       for (const { name, type } of list) {
-        const value = decodeField(bytes, at, type);
+        const value = decodeField(bytes, buffer, at, type);
         if (value === null) return null;
         command[name] = value;
         at += fieldBytes(type, value);
@@ -179,7 +180,13 @@ function encodeField(
   }
 }
 
-function decodeField(bytes: Uint8Array, at: number, type: FieldType): FieldTypes[FieldType] | null {
+/** @param buffer that of `bytes`, which takes as long to get as to make a slice */
+function decodeField(
+  bytes: Uint8Array,
+  buffer: ArrayBufferLike,
+  at: number,
+  type: FieldType,
+): FieldTypes[FieldType] | null {
   const left = bytes.length - at;
   switch (type) {
     case 'comparison':
@@ -199,13 +206,13 @@ function decodeField(bytes: Uint8Array, at: number, type: FieldType): FieldTypes
     case 'i64':
       return left < 8 ? null : readInt64(bytes, at);
     case 'bytes':
-      return readBytes(bytes, at);
+      return readBytes(bytes, buffer, at);
     case 'rest':
-      return slice(bytes, at, bytes.length);
+      return slice(bytes, at, bytes.length, buffer);
     case 'keys':
-      return readKeys(bytes, at);
+      return readKeys(bytes, buffer, at);
     case 'pairs':
-      return readPairs(bytes, at);
+      return readPairs(bytes, buffer, at);
     default:
       return unreachable(type);
   }
@@ -224,12 +231,12 @@ function encodeKeys(record: Uint8Array, at: number, keys: FieldTypes['keys']): v
 }
 
 /** Decodes a list of keys. @returns null unless the keys fill the rest of the bytes exactly */
-function readKeys(bytes: Uint8Array, at: number): Uint8Array[] | null {
+function readKeys(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Uint8Array[] | null {
   if (bytes.length - at < 4) return null;
   const keys: Uint8Array[] = [];
   let from = at + 4;
   for (let left = readU32(bytes, at); left > 0; left--) {
-    const key = readBytes(bytes, from);
+    const key = readBytes(bytes, buffer, from);
     if (key === null) return null;
     keys.push(key);
     from += 4 + key.length;
@@ -251,13 +258,13 @@ function encodePairs(record: Uint8Array, at: number, pairs: FieldTypes['pairs'])
   }
 }
 
-function readPairs(bytes: Uint8Array, at: number): Pair[] | null {
+function readPairs(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Pair[] | null {
   if (bytes.length - at < 4) return null;
   const pairs: Pair[] = [];
   let from = at + 4;
   for (let left = readU32(bytes, at); left > 0; left--) {
-    const key = readBytes(bytes, from);
-    const value = key === null ? null : readBytes(bytes, from + 4 + key.length);
+    const key = readBytes(bytes, buffer, from);
+    const value = key === null ? null : readBytes(bytes, buffer, from + 4 + key.length);
     if (key === null || value === null) return null;
     pairs.push({ key, value });
     from += 8 + key.length + value.length;
@@ -271,14 +278,19 @@ function writeBytes(record: Uint8Array, at: number, bytes: Uint8Array): number {
   return copyBytes(bytes, 0, bytes.length, record, at + 4);
 }
 
-function readBytes(bytes: Uint8Array, at: number): Uint8Array | null {
+function readBytes(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Uint8Array | null {
   if (bytes.length - at < 4) return null;
   const length = readU32(bytes, at);
-  return bytes.length - at - 4 < length ? null : slice(bytes, at + 4, at + 4 + length);
+  return bytes.length - at - 4 < length ? null : slice(bytes, at + 4, at + 4 + length, buffer);
 }
 
 /** Like `subarray`, but never a Buffer, so that the code that reads it stays monomorphic. */
-export function slice(bytes: Uint8Array, from: number, to: number): Uint8Array {
+export function slice(
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  buffer = bytes.buffer,
+): Uint8Array {
   if (from === to) return EMPTY_BYTES;
-  return new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
+  return new Uint8Array(buffer, bytes.byteOffset + from, to - from);
 }

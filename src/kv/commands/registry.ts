@@ -1,8 +1,10 @@
-import { byteString } from '../../base/bytes.ts';
+import { assert } from '../../base/assert.ts';
+import { byteString, bytesOf } from '../../base/bytes.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
+import { isWord, lowerCase } from './keywords.ts';
 
 /** Tables of all replicated commands, which definitions.ts fills. Transactions and scripts find their
  *  commands here, because importing the definitions would be circular. */
@@ -20,8 +22,8 @@ export interface AnyDefinition extends CommandInfo {
 /** Whether a parser has returned an error. */
 export const isError = (parsed: AnyCommand): parsed is ErrorReply => parsed.kind === 'error';
 
-/** The commands by name, in lower case. */
-export const commandsByName: Map<string, AnyDefinition> = new Map();
+/** The commands by the hashes of their names, so that a search needn't make a string of the name. */
+const commandsByHash = new Map<number, AnyDefinition>();
 
 /** The operations by opcode. */
 export const operationsByCode: (AnyOperation | undefined)[] = new Array(256).fill(undefined);
@@ -32,13 +34,29 @@ export const operationsByKind: Map<string, AnyOperation> = new Map();
 /** An upper bound on the length of a command's name. */
 const NAME_BYTES_MAX = 32;
 
+/** A hash of a name that ignores case. It is small enough for V8 to store it without allocating. */
+function hashOf(name: Uint8Array): number {
+  let hash = 0;
+  for (let i = 0; i < name.length; i++) hash = (Math.imul(hash, 131) + lowerCase(name[i]!)) | 0;
+  return hash & 0x3fff_ffff;
+}
+
+export function addCommand(command: AnyDefinition): void {
+  const hash = hashOf(bytesOf(command.name));
+  assert(!commandsByHash.has(hash), () => `another command has the hash of ${command.name}`);
+  commandsByHash.set(hash, command);
+}
+
+function commandNamed(name: Uint8Array): AnyDefinition | undefined {
+  const command = commandsByHash.get(hashOf(name));
+  return command !== undefined && isWord(name, command.name) ? command : undefined;
+}
+
 /** Finds the definition of the command or subcommand that a request names. */
 export function replicatedCommand(args: readonly Uint8Array[]): AnyDefinition | undefined {
-  const [name, subcommand] = args as [Uint8Array, Uint8Array?];
+  const name = args[0]!;
   if (name.length > NAME_BYTES_MAX) return undefined;
-  const word = byteString(name).toLowerCase();
-  const spec = commandsByName.get(word);
-  if (spec !== undefined || subcommand === undefined) return spec;
-  if (subcommand.length > NAME_BYTES_MAX) return undefined;
-  return commandsByName.get(`${word}|${byteString(subcommand).toLowerCase()}`);
+  const command = commandNamed(name);
+  if (command !== undefined || args.length < 2 || args[1]!.length > NAME_BYTES_MAX) return command;
+  return commandNamed(bytesOf(`${byteString(name)}|${byteString(args[1]!)}`));
 }

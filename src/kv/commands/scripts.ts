@@ -56,9 +56,10 @@ function parseCall(
   return { isReadOnly, ...own, keyCount: Number(keyCount), script: args[1]!, words: args.slice(3) };
 }
 
-function callOf({ isReadOnly, keyCount, words, ...limits }: CallFields): ScriptCall {
+function callOf(call: CallFields): ScriptCall {
+  const { isReadOnly, keyCount, words } = call;
   const texts = words.map((word) => byteString(word));
-  return { isReadOnly, keys: texts.slice(0, keyCount), argv: texts.slice(keyCount), limits };
+  return { isReadOnly, keys: texts.slice(0, keyCount), argv: texts.slice(keyCount), limits: call };
 }
 
 /** Runs a script of the cache. Below feature level 8, using a script doesn't delay its eviction. */

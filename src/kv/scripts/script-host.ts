@@ -124,7 +124,17 @@ export class ScriptHost implements ScriptEngine {
       if (isLimited && !state.isLimitExact) return outOfMemory;
       if (call.isReadOnly && !flags['no-writes']) return mayWrite;
     }
-    this.limits = { ...call.limits, level: state.featureLevel };
+    const { allowFlushall, keyBytesMax, valueBytesMax, entryBytesMax, commandKeysMax } =
+      call.limits;
+    const level = state.featureLevel;
+    this.limits = {
+      allowFlushall,
+      keyBytesMax,
+      valueBytesMax,
+      entryBytesMax,
+      commandKeysMax,
+      level,
+    };
     this.isReadOnly = call.isReadOnly || flags?.['no-writes'] === true;
     this.lacksMemory = state.isOutOfMemory && flags?.['allow-oom'] !== true;
     this.bytesBefore = state.dataBytes;

@@ -1,3 +1,4 @@
+import { shortLived } from '../../base/arena.ts';
 import { ByteReader, ByteWriter, writeU32 } from '../../base/bytes.ts';
 import { oneLine } from '../../base/one-line.ts';
 import { readReply, writeHead, writeReply } from '../../base/packed-reply.ts';
@@ -24,6 +25,8 @@ const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
  *  (base/packed-reply.ts). */
 const OBJECT_ITEMS_MAX = 2048;
 const OBJECT_BYTES_MAX = 64 * 1024;
+/** The length of the first buffer. A reply that stays packed has outgrown it. */
+const FIRST_BYTES = 1024;
 
 /** A table that becomes a list in the reply. */
 interface List {
@@ -60,7 +63,7 @@ export class ScriptReply {
   of(value: LuaValue): Reply {
     const item = this.item(value);
     if (item.kind !== 'list') return item;
-    const writer = new ByteWriter();
+    const writer = new ByteWriter(shortLived(FIRST_BYTES));
     if (!this.writeList(writer, item, 0)) return TOO_LARGE;
     const bytes = writer.view();
     const isLong = this.items > OBJECT_ITEMS_MAX || bytes.length > OBJECT_BYTES_MAX;

@@ -84,6 +84,7 @@ export class PartReader {
 }
 
 function writeId(bytes: Uint8Array, at: number, id: StreamId): number {
+  if (id === 0n) return writeWords(bytes, writeWords(bytes, at, 0, 0), 0, 0);
   idWords.setBigUint64(0, msOf(id));
   idWords.setBigUint64(8, id);
   const sequenceAt = writeWords(bytes, at, idWords.getUint32(0), idWords.getUint32(4));

@@ -155,7 +155,8 @@ export function parseTrimming(
   let trims = false;
   let i = 2;
   for (; i < args.length; i++) {
-    const [option, next] = args.slice(i, i + 2) as [Uint8Array, Uint8Array?];
+    const option = args[i]!;
+    const next = args[i + 1];
     const isLength = isWord(option, 'maxlen');
     if (next !== undefined && (isLength || isWord(option, 'minid'))) {
       if (trims) return twoTrims;
@@ -185,7 +186,8 @@ export function parseTrimming(
   if (limit !== null && limit > 0 && !trims) return limitWithoutTrim;
   if (limit !== null && !isAbout) return limitWithoutTilde;
   const countMax = limit ?? (isAbout ? TRIM_MAX : 0);
-  return { trimming: { lengthMax, idMin, countMax, ...(references ?? KEEPREF) }, end: i };
+  const { removesPending, onlyAcknowledged } = references ?? KEEPREF;
+  return { trimming: { lengthMax, idMin, countMax, removesPending, onlyAcknowledged }, end: i };
 }
 
 /** An entry as replies have it: its ID, and then its fields and values. */

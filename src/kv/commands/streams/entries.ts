@@ -190,7 +190,21 @@ export const xadd = defineCommand({
       return wrongArity('xadd');
     if (given === 0n) return zeroId;
     const wrong = elementsError(args, limits);
-    return wrong ?? { kind: 'xadd', mayCreate, ...trimming, key: args[1]!, id, fields };
+    if (wrong !== null) return wrong;
+    // Spreading the options would take longer than parsing them.
+    const { lengthMax, idMin, countMax, removesPending, onlyAcknowledged } = trimming;
+    return {
+      kind: 'xadd',
+      mayCreate,
+      lengthMax,
+      idMin,
+      countMax,
+      removesPending,
+      onlyAcknowledged,
+      key: args[1]!,
+      id,
+      fields,
+    };
   },
   apply(state, command) {
     const { key, mayCreate, id: text, fields } = command;
@@ -339,10 +353,11 @@ export const xtrim = defineCommand({
     if (trimming.lengthMax < 0 && trimming.idMin.length === 0) return noStrategy;
     return keyError(args[1]!, limits) ?? { kind: 'xtrim', ...trimming, key: args[1]! };
   },
-  apply(state, { key, ...trimming }) {
+  apply(state, command) {
+    const { key } = command;
     if (!state.keyspace.has(key)) return integer(0);
     const stream = openStream(state, key);
-    const removed = trim(state, stream, trimming);
+    const removed = trim(state, stream, command);
     if (removed > 0) storeStream(state, key, stream);
     return integer(removed);
   },
