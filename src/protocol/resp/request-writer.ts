@@ -1,3 +1,4 @@
+import type { Arena } from '../../base/arena.ts';
 import { ByteWriter } from '../../base/bytes.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 
@@ -6,6 +7,8 @@ export type RequestWords = readonly (string | Uint8Array)[];
 
 /** An estimate, usually too high, of the RESP framing bytes of one request. */
 const REQUEST_BYTES = 64;
+/** The RESP framing bytes of a word below 10 MB, at most. */
+const WORD_BYTES = 12;
 /** Texts up to this length are written byte by byte. Longer ones go to the platform's UTF-8 encoder. */
 const SHORT_LENGTH_MAX = 128;
 const ARRAY = 0x2a;
@@ -20,17 +23,22 @@ export const sizeOfWords = (words: RequestWords): number =>
 
 /** Encodes one request as a RESP array of bulk strings, in a buffer of its own. */
 export function encodeRequest(words: RequestWords): Uint8Array {
-  return written([words]).copy();
+  return write(new ByteWriter(sizeOf(words)), [words]).copy();
+}
+
+/** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
+export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
+  const bytes = words.reduce((sum, { length }) => sum + length + WORD_BYTES, WORD_BYTES);
+  return write(new ByteWriter(arena.take(bytes)), [words]).view();
 }
 
 /** Encodes several requests one after another. Those that are already encoded are copied. */
 export function encodeRequests(requests: readonly (RequestWords | Uint8Array)[]): Uint8Array {
-  return written(requests).view();
+  const [first = []] = requests;
+  return write(new ByteWriter(requests.length * sizeOf(first)), requests).view();
 }
 
-function written(requests: readonly (RequestWords | Uint8Array)[]): ByteWriter {
-  const [first = []] = requests;
-  const out = new ByteWriter(requests.length * sizeOf(first));
+function write(out: ByteWriter, requests: readonly (RequestWords | Uint8Array)[]): ByteWriter {
   for (const words of requests) {
     if (words instanceof Uint8Array) {
       out.raw(words);

@@ -1,7 +1,12 @@
+import { Arena } from '../../base/arena.ts';
 import { bytesOf } from '../../base/bytes.ts';
-import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
+import { encodeRequestIn, type RequestWords } from '../../protocol/resp/request-writer.ts';
 import type { Client, Services } from '../clients/client.ts';
 import { REDIRECTED, type Route, type Routing } from './request.ts';
+
+/** Holds the commands that may be forwarded. They are dropped with their replies, sooner than the records
+ *  of the log, so they don't share those blocks. */
+const forwarded = new Arena();
 
 /**
  * Decides whether a follower forwards a command or redirects its client. All rules for that are here.
@@ -27,5 +32,5 @@ export function routingOf(route: Route, { identity }: Client, words: () => Reque
   if (route === 'redirect') return REDIRECTED;
   const user = identity.forEntry;
   const sent = user === null ? words() : ['AS', bytesOf(user.name), ...words()];
-  return { route, forwardedBytes: encodeRequest(sent) };
+  return { route, forwardedBytes: encodeRequestIn(forwarded, sent) };
 }
