@@ -14,6 +14,7 @@ import type { Result, Task } from './task.ts';
 const BULLMQ = fileURLToPath(new URL('bullmq-program.js', import.meta.url));
 const QUEUE = fileURLToPath(new URL('queue-program.js', import.meta.url));
 const PACKAGES = fileURLToPath(new URL('../../packages/', import.meta.url));
+const BACKLOG_PORTS = 60;
 
 export const jobs: Benchmark = {
   name: 'jobs',
@@ -22,7 +23,7 @@ export const jobs: Benchmark = {
     count('jobs', 'N', 'jobs of a run', 10_000),
     count('concurrency', 'N', 'jobs that are added, or processed, at the same time', 50),
     count('rounds', 'N', 'runs with each server, by turns', 3),
-    count('backlog', 'N', 'jobs that wait in db.queue during its last runs', 1_000_000),
+    count('backlog', 'N', 'jobs that wait in db.queue, in a second cluster', 1_000_000),
   ],
   quick: { jobs: '1000', rounds: '1', backlog: '10000' },
   examples: ['--concurrency 1 --jobs 1000'],
@@ -50,6 +51,9 @@ async function measure(context: BenchContext): Promise<Report> {
   const missing = await missingRedisTools(['redis-server']);
   if (missing !== null) throw usageError(missing);
   const [dkvs, redis] = [await startDkvs(context), await startRedisWithWait(context)];
+  // The backlog has a cluster of its own, because it makes every snapshot larger.
+  const directory = join(context.directory, 'backlog');
+  const crowded = await startDkvs({ ...context, directory, port: context.port + BACKLOG_PORTS });
   const row = (title: string, contender: Contender, program: string, task = {}): Row => ({
     title,
     contender,
@@ -59,30 +63,27 @@ async function measure(context: BenchContext): Promise<Report> {
   });
   const bullmq = row('BullMQ on DKVS', dkvs, BULLMQ);
   const own = row('db.queue', dkvs, QUEUE);
-  const full = row(`db.queue, ${perSecond(backlog)} waiting`, dkvs, QUEUE, { backlog });
-  const byTurns = [
+  const full = row(`db.queue, ${perSecond(backlog)} waiting`, crowded, QUEUE, { backlog });
+  const rows = [
     bullmq,
     row(`BullMQ on ${redis.title}, WAIT 1`, redis, BULLMQ, { replicas: 1 }),
     row(`BullMQ on ${redis.title}, no WAIT`, redis, BULLMQ),
     own,
+    full,
   ];
-  // The backlog comes last, because it makes the snapshots of all later runs larger.
-  for (const rows of [byTurns, [full]]) {
-    for (let round = 1; round <= rounds; round++) {
-      for (const { title, contender, program, task, results } of rows) {
-        progress(`round ${round} of ${rounds}: ${title}`);
-        const usual = { packages: PACKAGES, jobs: jobCount, concurrency, replicas: 0, backlog: 0 };
-        const runAt = (port: number) => {
-          const isMeasured = contender === dkvs && process.platform === 'linux';
-          // The nodes have consecutive ports.
-          const leaderPid = isMeasured ? dkvs.pids()[port - context.port]! : null;
-          return run(program, { ...usual, ...task, port, leaderPid });
-        };
-        results.push(await contender.run(runAt));
-      }
+  for (let round = 1; round <= rounds; round++) {
+    for (const { title, contender, program, task, results } of rows) {
+      progress(`round ${round} of ${rounds}: ${title}`);
+      const usual = { packages: PACKAGES, jobs: jobCount, concurrency, replicas: 0, backlog: 0 };
+      const runAt = (port: number) => {
+        // The servers of a system have consecutive ports.
+        const pid = contender.pids()[port - contender.firstPort]!;
+        const leaderPid = process.platform === 'linux' ? pid : null;
+        return run(program, { ...usual, ...task, port, leaderPid });
+      };
+      results.push(await contender.run(runAt));
     }
   }
-  const rows = [...byTurns, full];
   const head = ['', 'added per second', 'processed per second', "leader's CPU per job, µs"];
   const shareOf = (one: Row) =>
     `${Math.round((100 * median(costs(one))) / median(costs(bullmq)))} %`;

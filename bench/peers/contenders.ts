@@ -29,7 +29,9 @@ export interface Contender extends Target {
   readonly title: string;
   /** What it promises, for the report. */
   readonly promise: string;
+  /** The servers' processes, in the order of their ports. */
   readonly pids: () => readonly number[];
+  readonly firstPort: number;
   /** The protocol of the load. */
   readonly order: Partial<LoadOrder>;
   /** What a write needs besides. */
@@ -63,6 +65,7 @@ export async function startDkvs(context: BenchContext): Promise<Contender> {
     promise: 'a majority has synced the write; reads are linearizable',
     run: cluster.run,
     pids: () => cluster.pids,
+    firstPort: context.port,
     order: {},
     writes: {},
     reads: await readLevels(cluster.portOf(name)),
@@ -98,16 +101,14 @@ async function readLevels(port: number): Promise<readonly ReadLevel[]> {
 
 export async function startEtcd(context: BenchContext): Promise<Contender> {
   const directory = join(context.directory, 'etcd');
-  const cluster = await EtcdCluster.start({
-    ...context,
-    directory,
-    port: context.port + ETCD_PORTS,
-  });
+  const port = context.port + ETCD_PORTS;
+  const cluster = await EtcdCluster.start({ ...context, directory, port });
   return {
     title: `etcd ${await versionOf('etcd', /Version: (\S+)/)}`,
     promise: 'the same, with default settings',
     run: cluster.run,
     pids: () => cluster.pids,
+    firstPort: port,
     order: { protocol: 'etcd' },
     writes: {},
     reads: defaultReads,
@@ -140,6 +141,7 @@ export async function startRedisWithWait(context: BenchContext): Promise<Contend
       return result;
     },
     pids: () => redis.pids,
+    firstPort: port,
     order: {},
     writes: { replicas: REPLICAS_AWAITED },
     reads: defaultReads,

@@ -9,6 +9,7 @@ const contender = (title: string, more: Partial<Contender> = {}): Contender => (
   promise: 'nothing',
   run: (task) => task(0),
   pids: () => [],
+  firstPort: 0,
   order: {},
   writes: {},
   reads: [{ suffix: '', order: {} }],
