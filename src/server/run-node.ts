@@ -98,7 +98,8 @@ async function joined(server: RunningServer, log: Log, end: Promise<unknown>): P
   if (server.waitingFor().length === 0) return await outcome;
   void server.joined.then(() => log(JOINED));
   for (let look = 0; look < FIRST_START_LOOKS; look++) {
-    log(joining(server.waitingFor()));
+    // None is missing while the node writes to its disk that all have answered.
+    if (server.waitingFor().length > 0) log(joining(server.waitingFor()));
     const isJoined = await Promise.race([outcome, pause(FIRST_START_LOOK_MS)]);
     if (isJoined !== undefined) return isJoined;
   }

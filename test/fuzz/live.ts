@@ -106,7 +106,7 @@ export async function attackLive(
   );
   const random = new Prng(seed);
   const leader = await cluster.leader();
-  const { term } = (await cluster.status(leader, 2000))!;
+  const { term } = await cluster.runningStatus(leader);
   const before = cluster.names.map((name) => delaysOf(cluster, name).length);
   const crowds = [...attacks, ...fuzzers].map((attack) => {
     // Mainly the leader, which does most of the work.
