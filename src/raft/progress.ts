@@ -104,6 +104,8 @@ export class Progress {
 
   /** The last round of reads that the follower has confirmed (reads.ts). */
   confirmedRound = 0;
+  /** The last round of reads that the follower answered before a majority had. */
+  quickRound = 0;
   /** The follower's pending request for a read index; null if there is none. */
   asked: AskedIndex | null = null;
 

@@ -89,7 +89,7 @@ export class Raft {
   get nextTickMs(): number {
     const { state } = this;
     if (state.role !== 'leader') return state.electionDeadlineMs;
-    return Math.min(state.heartbeatDeadlineMs, state.feedDueMs);
+    return Math.min(state.heartbeatDeadlineMs, state.feedDueMs, state.reads.othersDueMs);
   }
 
   /**
@@ -375,7 +375,7 @@ export class Raft {
     this.hasInput = false;
     const { state } = this;
     checkState(state);
-    runReadRounds(state);
+    runReadRounds(state, nowMs);
     if (state.role === 'leader') replicate(state, nowMs);
     const persist = state.durability.take(nowMs, state.hardState, state.log, state.commitIndex);
     const { outbox, commitIndex } = state;

@@ -1,6 +1,7 @@
 import { INDEX_ZERO, type Incarnation, type Index, NOBODY } from '../base/ids.ts';
 import { mayReinstate } from './leader.ts';
 import type { ReadIndex, ReadIndexResponse, ReadRound, ReadRoundResponse } from './messages.ts';
+import type { Progress } from './progress.ts';
 import type { RaftState } from './state.ts';
 
 // Linearizable reads without a log entry (dissertation §6.4).
@@ -9,6 +10,14 @@ import type { RaftState } from './state.ts';
 // after it arrived: a majority is still in the leader's term, so until then no later leader can have
 // committed anything. The read is answered from a state that has the leader's commitIndex. One round
 // confirms all reads that were waiting when it started.
+//
+// A round needs only a majority's answers, so the leader first asks only the voters that were quickest in
+// the previous round. It asks the others if the round isn't confirmed soon.
+
+/** How long a round waits for the quickest voters, before the others are asked too. */
+export const QUICKEST_WAIT_MS = 2;
+/** One of this many rounds asks all voters at once, to find out whether others have become quicker. */
+export const ROUNDS_PER_RACE = 32;
 
 /**
  * The rounds in which one node confirms its reads. A leader asks the voters, and a follower its leader.
@@ -21,6 +30,9 @@ export class ReadRounds {
   isOpen = false;
   /** The messages of the open round must be sent, for the first time or again. */
   isDue = false;
+  /** When the leader asks the voters that it has left out of the open round; Infinity if there are
+   *  none. */
+  othersDueMs = Number.POSITIVE_INFINITY;
   /** An answer has arrived that may confirm the open round. */
   hasAnswer = false;
   /** Whether reads are waiting for the next round to start. */
@@ -44,8 +56,7 @@ export class ReadRounds {
   /** Called when this node's role changes. Its pending reads then wait for a new round. */
   restart(): void {
     this.isWanted ||= this.isOpen;
-    this.isOpen = false;
-    this.isDue = false;
+    this.close();
   }
 
   open(): void {
@@ -58,7 +69,13 @@ export class ReadRounds {
   confirm(index: Index): void {
     this.confirmed = this.last;
     this.index = index;
+    this.close();
+  }
+
+  private close(): void {
     this.isOpen = false;
+    this.isDue = false;
+    this.othersDueMs = Number.POSITIVE_INFINITY;
   }
 }
 
@@ -73,18 +90,19 @@ export interface AskedIndex {
 
 /** Starts a round that confirms waiting reads, and ends the open round once it is confirmed. Runs in each
  *  turn. */
-export function runReadRounds(state: RaftState): void {
+export function runReadRounds(state: RaftState, nowMs: number): void {
   const { reads, role } = state;
   if (role !== 'leader') {
     if (reads.isWanted && !reads.isOpen) reads.open();
     if (reads.isDue && mayAskLeader(state)) askLeader(state);
     return;
   }
-  if (state.heartbeatDue) reads.repeat();
+  if (state.heartbeatDue || reads.othersDueMs <= nowMs) reads.repeat();
   confirmRound(state);
   if (reads.isWanted && !reads.isOpen) {
     reads.open();
     confirmRound(state); // a single voter needs no messages
+    if (reads.isDue && mayAskQuickest(state)) askQuickest(state, nowMs);
   }
   if (reads.isDue) askVoters(state);
 }
@@ -100,10 +118,10 @@ const mayAskLeader = ({ currentTerm, durability, leaderId }: RaftState): boolean
   leaderId !== NOBODY && durability.isTermDurable(currentTerm);
 
 function confirmRound(state: RaftState): void {
-  const { commitIndex, peers, quorum, reads } = state;
+  const { commitIndex, peers, reads } = state;
   reads.hasAnswer = false;
   if (!reads.isOpen || !mayGiveIndex(state)) return;
-  if (quorum.reached(reads.last, (progress) => progress.confirmedRound) < reads.last) return;
+  if (!hasMajority(state)) return;
   reads.confirm(commitIndex);
   for (const progress of peers) {
     const { asked, peer } = progress;
@@ -113,17 +131,41 @@ function confirmRound(state: RaftState): void {
   }
 }
 
+/** Whether a majority has answered the last round. */
+function hasMajority({ quorum, reads }: RaftState): boolean {
+  return quorum.reached(reads.last, (progress) => progress.confirmedRound) >= reads.last;
+}
+
 /** §8: a new leader doesn't know what its predecessors have committed until it has committed an entry of
  *  its own term. */
 const mayGiveIndex = mayReinstate;
 
-function askVoters(state: RaftState): void {
-  const { currentTerm: term, id: from, outbox, peers, reads } = state;
+/** Whether the new round may leave out the slower voters. After a change of the leader or the members,
+ *  the quickest ones may not be a majority. */
+function mayAskQuickest({ quorum, reads }: RaftState): boolean {
+  const previous = reads.last - 1;
+  if (previous % ROUNDS_PER_RACE === 0) return false;
+  return quorum.reached(previous, (progress) => progress.quickRound) >= previous;
+}
+
+function askQuickest(state: RaftState, nowMs: number): void {
+  const { peers, reads } = state;
   reads.isDue = false;
-  for (const { confirmedRound, peer: to } of peers) {
-    if (confirmedRound === reads.last || !state.quorum.has(to)) continue;
-    outbox.send({ kind: 'ReadRound', from, to, term, round: reads.last });
-  }
+  reads.othersDueMs = nowMs + QUICKEST_WAIT_MS;
+  for (const progress of peers) if (progress.quickRound === reads.last - 1) ask(state, progress);
+}
+
+function askVoters(state: RaftState): void {
+  const { peers, reads } = state;
+  reads.isDue = false;
+  reads.othersDueMs = Number.POSITIVE_INFINITY;
+  for (const progress of peers) ask(state, progress);
+}
+
+function ask(state: RaftState, { confirmedRound, peer: to }: Progress): void {
+  const { currentTerm: term, id: from, outbox, quorum, reads } = state;
+  if (confirmedRound === reads.last || !quorum.has(to)) return;
+  outbox.send({ kind: 'ReadRound', from, to, term, round: reads.last });
 }
 
 function askLeader(state: RaftState): void {
@@ -147,9 +189,12 @@ export function handleReadRound(state: RaftState, { from: to, round }: ReadRound
 export function handleReadRoundResponse(state: RaftState, response: ReadRoundResponse): void {
   const progress = state.peer(response.from)!;
   if (response.round <= progress.confirmedRound) return;
+  // An answer to an earlier round changes nothing: other voters have already confirmed that one.
+  if (response.round === state.reads.last) {
+    if (!hasMajority(state)) progress.quickRound = response.round;
+    state.reads.hasAnswer = true;
+  }
   progress.confirmedRound = response.round;
-  // Ignore an answer to an earlier round: other voters have already confirmed that one.
-  if (response.round === state.reads.last) state.reads.hasAnswer = true;
 }
 
 /**

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
+import { QUICKEST_WAIT_MS, ROUNDS_PER_RACE } from '../../src/raft/reads.ts';
 import { Harness } from './harness.ts';
 import { describe as say } from './say.ts';
 
@@ -60,15 +61,59 @@ test('a read that arrives during a round waits for the next one, which all of th
   harness.deliverAll();
   harness.deliverAll(({ to }) => to === 1);
   assert.deepEqual([first(), ...later.map((each) => each())], [true, false, false]);
-  assert.deepEqual(sent(harness), [
-    '1->2 ReadRound term=1 round=2',
-    '1->3 ReadRound term=1 round=2',
-  ]);
+  assert.deepEqual(sent(harness), ['1->2 ReadRound term=1 round=2']);
   harness.settle();
   assert.deepEqual(
     later.map((each) => each()),
     [true, true],
   );
+});
+
+/** Runs the round of one read at node 1, in which the voters answer in this order.
+ *  @returns those that the leader has asked at first */
+function round(harness: Harness, order: readonly number[]): number[] {
+  const isConfirmed = begin(harness, 1);
+  const asked = harness.messages.map(({ to }) => to);
+  harness.deliverAll();
+  for (const id of order) harness.deliverAll(({ from }) => from === id);
+  assert.equal(isConfirmed(), true);
+  return asked;
+}
+
+test('a round asks only the voters that were quickest, as many as a majority needs', () => {
+  const harness = withLeader(5);
+  assert.deepEqual(round(harness, [5, 3, 2, 4]), [2, 3, 4, 5]);
+  assert.deepEqual(round(harness, [3, 5]), [3, 5]);
+  assert.deepEqual(round(harness, [3, 5]), [3, 5]);
+});
+
+test('a voter that falls silent delays one round, and only briefly', () => {
+  const harness = withLeader();
+  round(harness, [2, 3]);
+  const { nowMs } = harness;
+  const isConfirmed = begin(harness, 1);
+  harness.drop();
+  harness.timeout(1);
+  assert.equal(harness.nowMs, nowMs + QUICKEST_WAIT_MS);
+  harness.drop(({ to }) => to === 2);
+  harness.settle();
+  assert.equal(isConfirmed(), true);
+  assert.deepEqual(round(harness, [3]), [3]);
+});
+
+test('a round that is confirmed in time leaves no timer behind', () => {
+  const harness = withLeader();
+  const { nextTickMs } = harness.raft(1);
+  for (let i = 0; i < 3; i++) round(harness, [2, 3]);
+  assert.equal(harness.raft(1).nextTickMs, nextTickMs);
+});
+
+test('now and then all voters are asked, so that a quicker one takes over', () => {
+  const harness = withLeader();
+  round(harness, [2, 3]);
+  for (let i = 1; i < ROUNDS_PER_RACE; i++) assert.deepEqual(round(harness, [3, 2]), [2]);
+  assert.deepEqual(round(harness, [3, 2]), [2, 3]);
+  assert.deepEqual(round(harness, [3, 2]), [3]);
 });
 
 test('a deposed leader confirms no read before it has asked the new one', () => {

@@ -26,9 +26,6 @@ async function ioredis() {
     maxRetriesPerRequest: null,
   });
   client.on('ready', () => console.log(`master ${client.stream.remotePort}`));
-  // ioredis gives up for good if `+switch-master` arrives while it looks for the master. Nodes delay that
-  // message, but on a busy machine the search takes longer. Each new connection subscribes again.
-  client.on('close', () => client.connector.failoverDetector?.cleanup());
   client.on('failoverSubscribed', () => console.log('subscribed'));
   return client.on('error', ({ message }) => console.log(message));
 }
