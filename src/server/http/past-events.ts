@@ -1,6 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/nodes/node-status.ts';
 import type { PastEvent } from '../../page/live-cluster.ts';
+import { httpLimits } from './limits.ts';
 import { askStatus, memberAddresses } from './node-status.ts';
 import type { SiteNode } from './site.ts';
 import { accessErrorOf } from './visitors.ts';
@@ -17,7 +18,7 @@ export async function pastEvents(
   nodes: readonly SiteNode[],
 ): Promise<readonly PastEvent[]> {
   const answers = (await memberAddresses(client, nodes)).map((address) =>
-    askStatus(client, address).catch((error) => {
+    askStatus(client, address, httpLimits.distantMs).catch((error) => {
       if (accessErrorOf(error) !== null) throw error;
       return [];
     }),
