@@ -8,7 +8,7 @@ import { ALL_TESTS } from '../amount.ts';
 import { PATIENT } from '../real/program.ts';
 import { FileQueue } from './file-queue.ts';
 import { Report } from './report.ts';
-import { filesNamed, isForEverybody, testFilesIn } from './test-files.ts';
+import { filesNamed, isForEverybody, runsAlone, testFilesIn } from './test-files.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
@@ -81,8 +81,7 @@ async function runFiles(
   };
   for (const signal of Object.keys(SIGNALS)) process.on(signal, interrupt);
 
-  const queue = new FileQueue(files);
-  const work = async () => {
+  const work = async (queue: FileQueue) => {
     let worker: Worker | null = null;
     for (let file = queue.next(null); file !== null; file = queue.next(file)) {
       if (interruptedBy !== null) return;
@@ -97,7 +96,9 @@ async function runFiles(
     worker?.finish();
   };
   // More files at a time than cores, because many tests wait for timers and other processes.
-  await Promise.all(Array.from({ length: availableParallelism() + 1 }, work));
+  const together = new FileQueue(files.filter((file) => !runsAlone(file)));
+  await Promise.all(Array.from({ length: availableParallelism() + 1 }, () => work(together)));
+  await work(new FileQueue(files.filter(runsAlone)));
 
   for (const signal of Object.keys(SIGNALS)) process.off(signal, interrupt);
   await rm(temporary, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });

@@ -11,6 +11,18 @@ export function isForEverybody(file: string): boolean {
   return file.startsWith(BASIC) || !ONLY_WITH_ALL.some((folder) => file.startsWith(folder));
 }
 
+/** What promises a time, such as no election under load, which a busy neighbour could break. */
+const ALONE = [
+  'real/attacks',
+  'real/explain',
+  'real/long-script',
+  'real/redis/sentinel/clients',
+  'real/redis/tools',
+];
+
+/** Whether this file runs after the others, with the machine to itself. */
+export const runsAlone = (file: string): boolean => ALONE.includes(file.replace(/\.test\.js$/, ''));
+
 /** What takes longest. It runs first, so that no core idles at the end. */
 const LONGEST = ['sim/seeds', 'sim/', 'real/', 'storage/'];
 
