@@ -74,6 +74,47 @@ export function copyBytes(
   return write;
 }
 
+export const viewOf = ({ buffer, byteOffset, byteLength }: Uint8Array): DataView =>
+  new DataView(buffer, byteOffset, byteLength);
+
+const EMPTY_VIEW = viewOf(EMPTY_BYTES);
+const WORD_BYTES = 4;
+/** So many copies go without views, because a short reply wouldn't gain the time to make them. */
+const COPIES_WITHOUT_VIEWS = 32;
+
+/**
+ * Copies short ranges in 32-bit words, which is faster than `copyBytes` if many copies in a row have the
+ * same source and target. It keeps both in memory, because it needs a view of each.
+ */
+export class WordCopier {
+  private source: Uint8Array = EMPTY_BYTES;
+  private target: Uint8Array = EMPTY_BYTES;
+  private sourceView = EMPTY_VIEW;
+  private targetView = EMPTY_VIEW;
+  private copies = 0;
+
+  /** Copies source[from, to) to target[at]. @returns where the copy ends */
+  copy(source: Uint8Array, from: number, to: number, target: Uint8Array, at: number): number {
+    const last = to - from - WORD_BYTES;
+    if (this.copies++ < COPIES_WITHOUT_VIEWS || last < 0 || last > 2 * LOOP_BYTES_MAX)
+      return copyBytes(source, from, to, target, at);
+    if (source !== this.source || target !== this.target) this.use(source, target);
+    const { sourceView, targetView } = this;
+    for (let i = 0; i < last; i += WORD_BYTES)
+      targetView.setInt32(at + i, sourceView.getInt32(from + i, true), true);
+    // The last word may overlap the one before it.
+    targetView.setInt32(at + last, sourceView.getInt32(from + last, true), true);
+    return at + last + WORD_BYTES;
+  }
+
+  private use(source: Uint8Array, target: Uint8Array): void {
+    if (source !== this.source) this.sourceView = viewOf(source);
+    if (target !== this.target) this.targetView = viewOf(target);
+    this.source = source;
+    this.target = target;
+  }
+}
+
 /** A copy of bytes[from, to) that must not be stored (`shortLived`). */
 export function shortLivedCopy(bytes: Uint8Array, from: number, to: number): Uint8Array {
   const copy = shortLived(to - from);

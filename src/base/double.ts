@@ -1,3 +1,5 @@
+import { readU32, writeU32 } from './bytes.ts';
+
 /** Integers below this are written with all their digits. */
 const INTEGER_MAX = 2 ** 62;
 
@@ -47,7 +49,8 @@ export const DOUBLE_BYTES = 8;
 /** Writes a double as 8 bytes, big-endian. */
 export function writeDouble(bytes: Uint8Array, at: number, value: number): void {
   scratch.setFloat64(0, value);
-  for (let i = 0; i < DOUBLE_BYTES; i++) bytes[at + i] = scratch.getUint8(i);
+  writeU32(bytes, at, scratch.getInt32(0, true));
+  writeU32(bytes, at + 4, scratch.getInt32(4, true));
 }
 
 /** Encodes a double as 8 bytes, big-endian. */
@@ -58,6 +61,7 @@ export function doubleBytes(value: number): Uint8Array {
 }
 
 export function readDouble(bytes: Uint8Array, at: number): number {
-  for (let i = 0; i < 8; i++) scratch.setUint8(i, bytes[at + i]!);
+  scratch.setUint32(0, readU32(bytes, at), true);
+  scratch.setUint32(4, readU32(bytes, at + 4), true);
   return scratch.getFloat64(0);
 }

@@ -1,5 +1,13 @@
 import { assert, unreachable } from './assert.ts';
-import { ByteReader, ByteWriter, byteString, copyBytes, readU32, writeU32 } from './bytes.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  byteString,
+  copyBytes,
+  readU32,
+  type WordCopier,
+  writeU32,
+} from './bytes.ts';
 import { DOUBLE_BYTES, doubleBytes, readDouble, writeDouble } from './double.ts';
 import { readInt64, writeInt64 } from './int64.ts';
 import {
@@ -44,11 +52,11 @@ const CODES = [
   'result-error',
   'boolean',
 ] as const;
-const BULK = CODES.indexOf('bulk');
-const ARRAY = CODES.indexOf('array');
+export const BULK = CODES.indexOf('bulk');
+export const ARRAY = CODES.indexOf('array');
 const DOUBLE = CODES.indexOf('double');
 /** The code and the length of a text, or the code and the count of a list. */
-const HEAD_BYTES = 5;
+export const HEAD_BYTES = 5;
 
 export type ListKind = 'array' | 'set' | 'map' | 'pairs' | 'by-key';
 
@@ -65,20 +73,29 @@ export function listOf(kind: ListKind, items: readonly Reply[]): Reply {
 
 /** Starts a list. Its items have to follow. @param count of items, or of pairs */
 export function writeHead(writer: ByteWriter, kind: ListKind, count: number): void {
-  writer.u8(kind === 'array' ? ARRAY : CODES.indexOf(kind)).u32(count);
+  writer.length = startValue(writer, kind === 'array' ? ARRAY : CODES.indexOf(kind), count, 0);
 }
 
-export function writeBulk(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
-  writer.reserve(HEAD_BYTES + to - from);
-  const { bytes: target, length: at } = writer;
-  target[at] = BULK;
-  writeU32(target, at + 1, to - from);
-  writer.length = copyBytes(bytes, from, to, target, at + HEAD_BYTES);
+/** @param copier makes it faster to write many bulks from the same bytes */
+export function writeBulk(
+  writer: ByteWriter,
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  copier?: WordCopier,
+): void {
+  const at = startValue(writer, BULK, to - from, to - from);
+  writer.length =
+    copier?.copy(bytes, from, to, writer.bytes, at) ?? copyBytes(bytes, from, to, writer.bytes, at);
 }
 
-/** Writes a byte string as a bulk. */
-export function writeText(writer: ByteWriter, text: string): void {
-  writer.u8(BULK).u32(text.length).rawText(text);
+/** Writes a code with a length or a count, and makes room for more bytes. @returns where they start */
+function startValue(writer: ByteWriter, code: number, size: number, more: number): number {
+  const at = writer.length;
+  if (at + HEAD_BYTES + more > writer.bytes.length) writer.reserve(HEAD_BYTES + more);
+  writer.bytes[at] = code;
+  writeU32(writer.bytes, at + 1, size);
+  return at + HEAD_BYTES;
 }
 
 export function writeScore(writer: ByteWriter, value: number): void {
@@ -150,7 +167,7 @@ export class ReplyCursor {
   from = 0;
   to = 0;
   readonly bytes: Uint8Array;
-  private readonly reader: ByteReader;
+  readonly reader: ByteReader;
   private code: (typeof CODES)[number] = 'null';
 
   /** @param reader provides the packed bytes. Its flag `ok` becomes false if they are malformed. */

@@ -19,6 +19,14 @@ function facts(kv: TestMachine, line: string): Record<string, unknown> {
 }
 
 describe('a stream', () => {
+  it('returns IDs of every length in a long reply', () => {
+    const kv = newKv();
+    const halves = [1n, 99n, 10n ** 9n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 64n - 1n];
+    const added = halves.flatMap((ms) => [0n, ...halves].map((sequence) => `${ms}-${sequence}`));
+    for (const id of added) kv.run(`XADD s ${id} field value`);
+    assert.deepEqual(ids(kv.plain(all)), added);
+  });
+
   it('gives its entries IDs that rise, whatever the clock shows', () => {
     const kv = newKv();
     kv.clockMs = 5000;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
 import { formatDouble } from '../../src/base/double.ts';
 import { INT64_MAX, INT64_MIN, parseInt64 } from '../../src/base/int64.ts';
-import { unpack } from '../../src/base/packed-reply.ts';
+import { pack, unpack } from '../../src/base/packed-reply.ts';
 import {
   array,
   blob,
@@ -175,6 +175,31 @@ function asRead(reply: Reply, protocol: ProtocolVersion): RespValue {
 }
 
 const byKind = (key: string, value: unknown) => (typeof value === 'bigint' ? key : value);
+
+test('a long packed reply is written like its objects, whatever it mixes', () => {
+  const text = (length: number) =>
+    bulk(Array.from({ length }, (_, i) => String.fromCharCode((i * 7 + length) % 256)).join(''));
+  const items = Array.from({ length: 3000 }, (_, i): Reply => {
+    const one = text(i % 997 === 0 ? 20_000 : i % 211);
+    if (i % 13 === 0) return array([one, array([]), array([integer(i), one, NULL]), set([one])]);
+    return i % 101 === 0 ? byKey([[one, array([one, double(i / 8)])]]) : one;
+  });
+  for (const protocol of [2, 3] as const) {
+    const [objects, packed] = [array(items), pack(array(items))].map((reply) => {
+      const writer = new RespWriter();
+      writer.protocol = protocol;
+      for (const each of [OK, reply, OK]) writer.write(each);
+      return taken(writer);
+    });
+    assert.ok(packed === objects, `RESP${protocol}`);
+  }
+});
+
+test('integers keep their digits around each power of ten', () => {
+  const powers = Array.from({ length: 16 }, (_, i) => 10 ** i);
+  for (const value of [...powers.flatMap((n) => [n - 1, n, n + 1, 9 * n - 1]), 2 ** 53 - 1])
+    assert.equal(written(integer(value)), `:${value}\r\n`);
+});
 
 test('written replies are read back unchanged, for any chunk sizes', () => {
   const turns = fc.array(fc.array(anyReply, { maxLength: 6 }), { maxLength: 6 });

@@ -1,4 +1,4 @@
-import { byteString, copyBytes, readU32, readU64, writeU64 } from '../../base/bytes.ts';
+import { byteString, copyBytes, readU32, readU64, viewOf, writeU64 } from '../../base/bytes.ts';
 import { type Revision, revision } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
@@ -100,9 +100,6 @@ class Block {
     this.view = viewOf(grown);
   }
 }
-
-const viewOf = ({ buffer, byteOffset, byteLength }: Uint8Array): DataView =>
-  new DataView(buffer, byteOffset, byteLength);
 
 /** A position in the history to which an undo can roll back. */
 export interface HistoryMark {

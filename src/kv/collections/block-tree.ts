@@ -135,12 +135,14 @@ export class BlockTree {
     let at = passed;
     // The first bytes decide most comparisons, and comparing them as one number needs no loop.
     const prefix = to - from < PREFIX_BYTES ? 0 : prefixAt(key, from);
+    let order = 0;
     for (; at < length; index++) {
       const isLower =
         isShort(bytes, at) &&
         bytes[at]! >= PREFIX_BYTES &&
         prefixAt(bytes, at + SHORT_HEAD_BYTES) < prefix;
-      if (!isLower && compareAt(bytes, at, key, from, to, entry) >= 0) break;
+      order = isLower ? -1 : compareAt(bytes, at, key, from, to, entry);
+      if (order >= 0) break;
       passed = at;
       at = entryEnd(bytes, at);
     }
@@ -150,7 +152,7 @@ export class BlockTree {
     this.at = at;
     if (at === length) return false;
     entry.read(bytes, at);
-    return entry.compare(key, from, to) === 0;
+    return order === 0;
   }
 
   /** Searches for the key of an entry of another tree. @returns whether it exists in this tree */

@@ -1,5 +1,5 @@
 import { shortLived } from '../../base/arena.ts';
-import { ByteWriter, byteString } from '../../base/bytes.ts';
+import { ByteWriter, byteString, WordCopier } from '../../base/bytes.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import {
   type ListKind,
@@ -44,6 +44,8 @@ export class ReplyList {
   length = 0;
   /** The size of the items, as `replyBytes` counts it. */
   bytes = 0;
+  /** Copies the texts of packed items. */
+  readonly copier = new WordCopier();
   private readonly state: CommandContext;
   private readonly kind: ListKind;
   private readonly bytesMax: number;
@@ -92,7 +94,7 @@ export class ReplyList {
   addBulk(bytes: Uint8Array, from: number, to: number): void {
     const writer = this.makeRoom(ITEM_BYTES + to - from);
     if (writer === null) this.items.push(bulk(byteString(bytes, from, to)));
-    else writeBulk(writer, bytes, from, to);
+    else writeBulk(writer, bytes, from, to, this.copier);
   }
 
   addDouble(value: number): void {

@@ -48,7 +48,7 @@ export class ReplyConverter {
       case 'map':
       case 'pairs':
       case 'by-key':
-        return this.replies(reply.kind, reply.entries.flat());
+        return this.pairs(reply.kind, reply.entries);
       case 'push':
         return this.replies('array', reply.messages.flat());
       case 'packed':
@@ -70,13 +70,16 @@ export class ReplyConverter {
     return this.machine.newRecord(name, value());
   }
 
-  /**
-   * Converts a list of replies to a table.
-   * @param items for a list of pairs, each name before its value
-   */
-  private replies(kind: ListKind, items: readonly Reply[]): LuaTable {
+  /** Converts a list of replies to a table. */
+  private replies(kind: 'array' | 'set', items: readonly Reply[]): LuaTable {
     let at = 0;
-    return this.list(kind, items.length / widthOf(kind), () => this.convert(items[at++]!));
+    return this.list(kind, items.length, () => this.convert(items[at++]!));
+  }
+
+  /** Like `replies`, but without `flat`, which takes longer than the conversion. */
+  private pairs(kind: ListKind, pairs: readonly (readonly Reply[])[]): LuaTable {
+    let at = 0;
+    return this.list(kind, pairs.length, () => this.convert(pairs[at >> 1]![at++ & 1]!));
   }
 
   /** Converts the next value of a packed reply, without making objects of its lists first. */

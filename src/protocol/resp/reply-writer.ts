@@ -1,8 +1,9 @@
 import { unreachable } from '../../base/assert.ts';
-import { copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { copyBytes, EMPTY_BYTES, readU32, WordCopier } from '../../base/bytes.ts';
+import { writeDigits } from '../../base/digits.ts';
 import { formatDouble } from '../../base/double.ts';
 import { native } from '../../base/native.ts';
-import { type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
+import { ARRAY, BULK, HEAD_BYTES, type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
 import type { ErrorReply, Reply } from '../../base/reply.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 
@@ -12,7 +13,6 @@ const SPACE = 0x20;
 const PLUS = 0x2b;
 const COMMA = 0x2c;
 const MINUS = 0x2d;
-const ZERO = 0x30;
 const COLON = 0x3a;
 const HASH = 0x23;
 const DOLLAR = 0x24;
@@ -142,7 +142,7 @@ export class RespWriter {
         // Reserve room in advance, because growing the block would copy it. RESP is a little longer than
         // the packed form.
         this.reserve(Math.min(PART_BYTES, reply.bytes.length + (reply.bytes.length >> 2)));
-        this.writeNext(ReplyCursor.of(reply));
+        this.writeNext(ReplyCursor.of(reply), new WordCopier());
         return;
       case 'verbatim':
         if (this.protocol === 2) this.writeBulk(DOLLAR, reply.bytes);
@@ -181,21 +181,53 @@ export class RespWriter {
   }
 
   /** Writes the next value of a packed reply, without creating an object for it. */
-  private writeNext(cursor: ReplyCursor): void {
+  private writeNext(cursor: ReplyCursor, copier: WordCopier): void {
     if (this.end - this.start >= PART_BYTES) this.startPart();
     cursor.next();
     if (cursor.isBulk) this.writeBytes(cursor.bytes, cursor.from, cursor.to);
     else if (cursor.list === null) this.write(cursor.leaf);
-    else this.writeItems(cursor, cursor.list);
+    else this.writeItems(cursor, copier, cursor.list);
   }
 
-  private writeItems(cursor: ReplyCursor, list: ListKind): void {
-    const { itemCount } = cursor;
+  private writeItems(cursor: ReplyCursor, copier: WordCopier, list: ListKind): void {
+    let left = cursor.itemCount;
     const arePairsArrays = this.writeHead(list, cursor.count);
-    for (let i = 0; i < itemCount; i++) {
-      if (arePairsArrays && i % 2 === 0) this.writeNumber(ASTERISK, 2);
-      this.writeNext(cursor);
+    for (; left > 0; left--) {
+      if (!arePairsArrays) left = this.writePlain(cursor, copier, left);
+      else if (left % 2 === 0) this.writeNumber(ASTERISK, 2);
+      if (left > 0) this.writeNext(cursor, copier);
     }
+  }
+
+  /**
+   * Writes bulks and the heads of arrays, while they fit into the block. Long replies have little else,
+   * and this loop takes half the time of `writeNext`.
+   * @param count how many values are to be written. The items of an array add to them.
+   * @returns how many are left
+   */
+  private writePlain({ bytes, reader }: ReplyCursor, copier: WordCopier, count: number): number {
+    const { block } = this;
+    const endMax = block.length - NUMBER_LINE_MAX;
+    let { end } = this;
+    let { at } = reader;
+    let left = count;
+    for (; left > 0; left--) {
+      const code = bytes[at];
+      if (code !== BULK && code !== ARRAY) break;
+      const size = readU32(bytes, at + 1);
+      if (code === BULK ? size > BLOCK_MAX || end + size > endMax : end > endMax) break;
+      block[end] = code === BULK ? DOLLAR : ASTERISK;
+      end = endLine(block, writeDigits(block, end + 1, size));
+      at += HEAD_BYTES;
+      if (code === ARRAY) left += size;
+      else {
+        end = endLine(block, copier.copy(bytes, at, at + size, block, end));
+        at += size;
+      }
+    }
+    this.end = end;
+    reader.at = at;
+    return left;
   }
 
   /** Writes bytes[from, to) as a bulk. */
@@ -293,33 +325,6 @@ export class RespWriter {
     this.start = 0;
     this.end = written;
   }
-}
-
-/**
- * Writes a number in decimal digits.
- * @param value a safe integer that isn't negative
- * @returns where the digits end
- */
-function writeDigits(block: Uint8Array, from: number, value: number): number {
-  if (value >= 100) return writeManyDigits(block, from, value);
-  // Most lengths have one or two digits, which need no loop.
-  const tens = (value / 10) | 0;
-  let at = from;
-  if (tens > 0) block[at++] = ZERO + tens;
-  block[at] = ZERO + value - 10 * tens;
-  return at + 1;
-}
-
-function writeManyDigits(block: Uint8Array, from: number, value: number): number {
-  let digits = 1;
-  for (let limit = 10; value >= limit; limit *= 10) digits++;
-  let rest = value;
-  for (let at = from + digits - 1; at >= from; at--) {
-    const tenth = Math.floor(rest / 10);
-    block[at] = ZERO + (rest - tenth * 10);
-    rest = tenth;
-  }
-  return from + digits;
 }
 
 /**

@@ -1,5 +1,7 @@
 import { shortLived } from '../../../base/arena.ts';
 import { copyBytes, EMPTY_BYTES } from '../../../base/bytes.ts';
+import { writeDigits } from '../../../base/digits.ts';
+import { native } from '../../../base/native.ts';
 import { idOf, msOf, type StreamId } from './stream-id.ts';
 
 /**
@@ -11,6 +13,7 @@ export type Part = number | StreamId | Uint8Array;
 const WORD = 2 ** 32;
 const WORD_BITS = 32n;
 const NUMBER_BYTES_MAX = 9;
+const HYPHEN = 0x2d;
 
 /** A scratch buffer for the encoded numbers of one key or value. No record has more than 16 numbers. */
 const numbers = new Uint8Array(16 * NUMBER_BYTES_MAX);
@@ -69,6 +72,13 @@ export class PartReader {
     return `${this.half()}-${this.half()}`;
   }
 
+  /** Like `idText`, but writes to the start of `text`, without creating a string. @returns the length */
+  writeIdText(text: Uint8Array): number {
+    const hyphenAt = writeHalf(text, 0, this.half());
+    text[hyphenAt] = HYPHEN;
+    return writeHalf(text, hyphenAt + 1, this.half());
+  }
+
   private half(): number | bigint {
     const { bytes } = this;
     const length = bytes[this.at++]! & this.mask;
@@ -82,6 +92,11 @@ export class PartReader {
     return Number.isSafeInteger(value) ? value : (BigInt(high) << WORD_BITS) + BigInt(low);
   }
 }
+
+const writeHalf = (text: Uint8Array, at: number, half: number | bigint): number =>
+  typeof half === 'number'
+    ? writeDigits(text, at, half)
+    : at + native.writeByteString(text, at, String(half));
 
 function writeId(bytes: Uint8Array, at: number, id: StreamId): number {
   if (id === 0n) return writeWords(bytes, writeWords(bytes, at, 0, 0), 0, 0);

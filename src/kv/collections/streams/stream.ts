@@ -157,6 +157,10 @@ export const idIn = ({ bytes, keyFrom }: Entry): StreamId =>
 export const idTextIn = ({ bytes, keyFrom }: Entry): string =>
   new PartReader(bytes, keyFrom, true).idText();
 
+/** Writes the ID of an entry as text to the start of `text`. @returns its length */
+export const writeIdText = ({ bytes, keyFrom }: Entry, text: Uint8Array): number =>
+  new PartReader(bytes, keyFrom, true).writeIdText(text);
+
 /** The fields and values of an entry as byte strings, each name before its value. */
 export function fieldsIn({ valueBytes }: Entry): string[] {
   const fields: string[] = [];

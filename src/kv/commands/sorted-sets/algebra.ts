@@ -169,11 +169,14 @@ function unite(work: Work, sources: readonly Source[], aggregate: number, found:
 function intersect(sources: readonly Source[], aggregate: number, found: Found): void {
   const [smallest, ...others] = bySize(sources) as [Source, ...Source[]];
   for (const member of smallest.members.entries()) {
-    if (!others.every(({ members }) => members.findKeyOf(member))) continue;
     let sum = orZero(smallest.weight * smallest.scoreIn(member));
-    for (const { members, scoreIn, weight } of others)
+    let i = 0;
+    for (; i < others.length; i++) {
+      const { members, scoreIn, weight } = others[i]!;
+      if (!members.findKeyOf(member)) break;
       sum = aggregated(aggregate, sum, weight * scoreIn(members.entry));
-    if (!found(member, sum)) return;
+    }
+    if (i === others.length && !found(member, sum)) return;
   }
 }
 

@@ -1,11 +1,14 @@
-import { writeBulk, writeHead, writeText } from '../../../base/packed-reply.ts';
+import { writeBulk, writeHead } from '../../../base/packed-reply.ts';
 import type { Reply } from '../../../base/reply.ts';
 import { Entry } from '../../collections/entry.ts';
-import { idTextIn } from '../../collections/streams/stream.ts';
+import { writeIdText } from '../../collections/streams/stream.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { ReplyList } from '../reply-list.ts';
 import { ITEM_BYTES } from '../reply-size.ts';
 import { entryReply } from './arguments.ts';
+
+/** Has room for the longest ID: two numbers of 20 digits, and a hyphen. */
+const idText = new Uint8Array(41);
 
 /** A list of entries of a stream, each as in `entryReply`. A long one is packed without an object or a
  *  string for each field. */
@@ -15,9 +18,9 @@ export function entriesReply(state: CommandContext, entries: Iterable<Entry>): R
   const field = new Entry();
   for (const entry of entries) {
     const { bytes, valueFrom, to } = entry;
-    const id = idTextIn(entry);
+    const idLength = writeIdText(entry, idText);
     let texts = 0;
-    let textBytes = id.length;
+    let textBytes = idLength;
     for (let at = valueFrom; at < to; at = field.to, texts += 2) {
       field.read(bytes, at);
       textBytes += field.to - field.keyFrom;
@@ -26,12 +29,12 @@ export function entriesReply(state: CommandContext, entries: Iterable<Entry>): R
     // fields.
     const writer = list.addPacked((3 + texts) * ITEM_BYTES + textBytes);
     writeHead(writer, 'array', 2);
-    writeText(writer, id);
+    writeBulk(writer, idText, 0, idLength);
     writeHead(writer, 'array', texts);
     for (let at = valueFrom; at < to; at = field.to) {
       field.read(bytes, at);
-      writeBulk(writer, bytes, field.keyFrom, field.valueFrom);
-      writeBulk(writer, bytes, field.valueFrom, field.to);
+      writeBulk(writer, bytes, field.keyFrom, field.valueFrom, list.copier);
+      writeBulk(writer, bytes, field.valueFrom, field.to, list.copier);
     }
   }
   return list.finish();

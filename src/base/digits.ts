@@ -1,0 +1,40 @@
+const ZERO = 0x30;
+/** Numbers are written in groups of digits, because dividing small integers is much faster. */
+const GROUP_DIGITS = 9;
+const GROUP = 10 ** GROUP_DIGITS;
+
+/**
+ * Writes a number in decimal digits.
+ * @param value a safe integer that isn't negative
+ * @returns where the digits end
+ */
+export function writeDigits(bytes: Uint8Array, from: number, value: number): number {
+  if (value >= 100) return writeManyDigits(bytes, from, value);
+  // Most lengths have one or two digits, which need no loop.
+  const tens = (value / 10) | 0;
+  let at = from;
+  if (tens > 0) bytes[at++] = ZERO + tens;
+  bytes[at] = ZERO + value - 10 * tens;
+  return at + 1;
+}
+
+function writeManyDigits(bytes: Uint8Array, from: number, value: number): number {
+  if (value >= GROUP) {
+    const high = Math.floor(value / GROUP);
+    return writeGroup(bytes, writeDigits(bytes, from, high), value - high * GROUP, GROUP_DIGITS);
+  }
+  let digits = 3;
+  for (let limit = 1000; value >= limit; limit *= 10) digits++;
+  return writeGroup(bytes, from, value, digits);
+}
+
+/** Writes a number below `GROUP` with exactly this many digits. @returns where they end */
+function writeGroup(bytes: Uint8Array, from: number, value: number, digits: number): number {
+  let rest = value | 0;
+  for (let at = from + digits - 1; at >= from; at--) {
+    const tenth = (rest / 10) | 0;
+    bytes[at] = ZERO + rest - 10 * tenth;
+    rest = tenth;
+  }
+  return from + digits;
+}
