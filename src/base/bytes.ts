@@ -79,7 +79,7 @@ export const viewOf = ({ buffer, byteOffset, byteLength }: Uint8Array): DataView
 
 const EMPTY_VIEW = viewOf(EMPTY_BYTES);
 const WORD_BYTES = 4;
-/** So many copies go without views, because a short reply wouldn't gain the time to make them. */
+/** The first copies use no views, because a short reply wouldn't gain the time to make them. */
 const COPIES_WITHOUT_VIEWS = 32;
 
 /**
