@@ -16,6 +16,7 @@ import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts
 import { Identity } from '../access/identity.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import { Detour } from '../requests/detour.ts';
+import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Request } from '../requests/request.ts';
 import { Transaction } from '../transactions/transaction.ts';
 import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
@@ -78,6 +79,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   deferred: Deferred | null = null;
   private readonly replies: ReplyQueue;
   private readonly detour: Detour;
+  private readonly window = new RefusalWindow();
 
   // The socket and its state.
   readonly output: ClientOutput;
@@ -121,8 +123,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     return this.output.writer.protocol;
   }
 
-  get retriesInOrder(): boolean {
-    return this.capabilities.ordered;
+  get refusalWindow(): RefusalWindow | null {
+    return this.capabilities.ordered ? this.window : null;
   }
 
   get unparsedBytes(): number {
@@ -150,6 +152,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     if (this.state !== 'open') return;
     this.activeMs = this.clients.received(chunk.length);
     this.inputBytes += chunk.length;
+    const hasBacklog = this.parser.unread > 0 || this.dispatcher.postponed !== null;
+    this.window.received(this.activeMs, hasBacklog);
     this.parser.feed(chunk);
     this.process();
     this.parser.keep();
@@ -385,6 +389,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private write(reply: Reply): void {
     if (this.state === 'closed') return;
     this.clients.limitNotices.note(reply);
+    this.window.wrote(reply, this.owesReplies, this.clients.now());
     const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.fullLimits;
     // A follower's shared connection is never closed for its unread output. A long reply is replaced by
     // an error, and the follower retries the command once it has read the other replies.
@@ -464,6 +469,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private pause(): void {
     if (this.paused) return;
     this.paused = true;
+    this.window.paused();
     this.stream.pause();
   }
 }

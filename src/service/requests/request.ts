@@ -13,6 +13,7 @@ import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
+import type { RefusalWindow } from './refusal-window.ts';
 import type { SessionSlot } from './session-slot.ts';
 
 /**
@@ -70,8 +71,8 @@ export interface Requester {
   /** The number of the client's unanswered requests: those that go through the log, and reads without an
    *  entry. */
   readonly counts: { entries: number; reads: number };
-  /** The client has sent CLIENT CAPA ordered: it can retry a command only if no later one was applied. */
-  readonly retriesInOrder?: boolean;
+  /** Only a client that has sent CLIENT CAPA ordered has one. */
+  readonly refusalWindow?: RefusalWindow | null;
   /** The reply to a request while this node knows of no leader: a redirect to another voter if that may
    *  help, or else the refusal. */
   detourOf(request: Request, refusal: ErrorReply): ErrorReply;
@@ -97,6 +98,9 @@ export class Request implements PipelinedCommand {
   readonly isRead: boolean;
   readonly redirectForm: RedirectForm;
   readonly arrivedMs: number;
+  /** The earliest time at which the command may have reached this node; null if the client has no
+   *  `RefusalWindow`. It is before `arrivedMs` if the command has waited in the connection's input. */
+  readonly receivedMs: number | null;
   readonly route: Route;
   /** The command in RESP, as it is forwarded to the leader; null if the client is redirected instead. */
   readonly forwardedBytes: Uint8Array | null;
@@ -147,6 +151,7 @@ export class Request implements PipelinedCommand {
     this.isRead = isRead;
     this.redirectForm = redirectForm;
     this.arrivedMs = arrivedMs;
+    this.receivedMs = connection.refusalWindow?.inputSinceMs ?? null;
     this.route = route;
     this.forwardedBytes = forwardedBytes;
     this.bytes = record.length + (forwardedBytes?.length ?? 0);

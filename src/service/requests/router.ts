@@ -13,9 +13,13 @@ import type { Traces } from '../timing/traces.ts';
 import { Forwarder } from './forwarder.ts';
 import { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
-import type { Request, Requester } from './request.ts';
+import type { Request } from './request.ts';
 
 const earlierRefused = tryAgain('an earlier command of this connection was refused');
+
+/** Whether the request would overtake one of the same client that has to be retried. */
+const isBehindRefusal = ({ connection, receivedMs }: Request): boolean =>
+  receivedMs !== null && connection.refusalWindow?.covers(receivedMs) === true;
 
 /**
  * Decides where a request goes: into the log of this node if it leads, else to the leader, by a
@@ -41,8 +45,6 @@ export class Router {
   readonly isProxy: boolean;
   /** The requests that wait for a leader or for room in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
-  /** For each client with CLIENT CAPA ordered: when one of its requests last timed out in the queue. */
-  private readonly refusedAtMs = new WeakMap<Requester, number>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
   private pendingRequests = 0;
   private pendingBytes = 0;
@@ -100,7 +102,7 @@ export class Router {
       this.forwarder.submit(request);
       return;
     }
-    const isFirst = this.waiting.length === 0;
+    const isFirst = this.waiting.length === 0 && !isBehindRefusal(request);
     if (isFirst && this.proposals.propose(request)) return;
     request.hashSlot ||= commandSlot(spec, args);
     if (!isFirst || !this.redirect(request)) this.waiting.push(request);
@@ -169,15 +171,10 @@ export class Router {
   private routeWaiting(): void {
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
       if (head.isWithdrawn) head.answer(NULL);
-      else if (this.isBehindRefusal(head)) head.answer(earlierRefused);
+      else if (isBehindRefusal(head)) head.answer(earlierRefused);
       else if (!this.proposals.propose(head) && !this.redirect(head)) return;
       this.waiting.shift();
     }
-  }
-
-  /** Whether the request would overtake one of the same client that has to be retried. */
-  private isBehindRefusal({ arrivedMs, connection }: Request): boolean {
-    return arrivedMs <= (this.refusedAtMs.get(connection) ?? Number.NEGATIVE_INFINITY);
   }
 
   /**
@@ -210,7 +207,7 @@ export class Router {
     this.forwarder.run();
     while (this.waitingDeadlineMs <= nowMs) {
       const request = this.waiting.shift()!;
-      if (request.connection.retriesInOrder) this.refusedAtMs.set(request.connection, nowMs);
+      request.connection.refusalWindow?.refusing(request);
       request.answer(this.proposals.refusal());
     }
   }
