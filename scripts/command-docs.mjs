@@ -43,7 +43,8 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 - A reply of more than 60 MiB is an error, and the command changes nothing: request fewer elements at once. \`SPOP\` and \`XREADGROUP\` return at most
   about 16 MiB, and the next call returns more.
 - An expiry time is below 2^53 ms after 1970, in the year 287396. A later one is stored as that.
-- A score of \`-0\` is stored as \`0\`. Redis does so only in small sorted sets.
+- A score of \`-0\` is stored as \`0\`. Redis does so only in small sorted sets. \`ZUNION\` and \`ZINTER\` also return a computed \`-0\` as \`0\`.
+- A score is written with the fewest digits that give the same number. For some scores, Redis writes more digits, or another last one.
 - Coordinates from \`GEOPOS\` and \`WITHCOORD\` may differ from Redis's in the last digit. As in Redis, a search misses a place at exactly longitude 180.
 - A typed line of more than 64 KiB is an error, and the connection stays open. Redis closes it.
 - Redis ignores what follows a NUL byte in an option or cursor. DKVS doesn't.
