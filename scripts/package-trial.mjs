@@ -52,14 +52,8 @@ export async function tryPackages(folder, packages, client, kills) {
 
 /** Makes another node than ENTRY lead. @param {Cluster} cluster */
 async function otherLeader(cluster) {
-  for (;;) {
-    const leader = await cluster.leader();
-    if (leader !== ENTRY) return leader;
-    // It passes on its leadership.
-    await cluster.stop(ENTRY);
-    await cluster.start(ENTRY);
-    await cluster.caughtUp();
-  }
+  if ((await cluster.leader()) === ENTRY) await cluster.makeLeader('n2');
+  return await cluster.leader();
 }
 
 /** A process that uses one package. */

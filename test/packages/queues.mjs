@@ -38,6 +38,7 @@ export const queues = {
 
   async agenda(client) {
     const backend = new RedisBackend({ redis: client, keyPrefix: '{agenda}:' });
+    logged(backend.notificationChannel);
     const agenda = logged(new Agenda({ backend }));
     const waiting = new Waiting();
     agenda.define('send-email', async (job) => waiting.arrived(job.attrs.data.id));
