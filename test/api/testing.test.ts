@@ -74,6 +74,26 @@ describe('a cluster for tests', () => {
     }
   });
 
+  it('delivers them as soon as real nodes do, whichever node leads', async () => {
+    for (const seed of [1, 2, 3]) {
+      await using cluster = await testCluster({ seed });
+      const db = cluster.connect();
+      const mirror = await db.map('m:').mirror();
+      const messages: string[] = [];
+      const news = await db.subscribe('news');
+      void (async () => {
+        for await (const message of news) messages.push(message);
+      })();
+      for (let i = 1; i <= 8; i++) {
+        await Promise.all([db.set('m:a', i), db.publish('news', i)]);
+        await cluster.advance(60);
+        assert.deepEqual([mirror.get('a'), messages.length], [i, i], `seed ${seed}`);
+        // A quiet feed moves on to the next node.
+        await cluster.advance(2100);
+      }
+    }
+  });
+
   it('lets time pass while a call waits for a lock, or for a node that has to catch up', async () => {
     await using cluster = await testCluster();
     const [db, other] = [cluster.connect(), cluster.connect()];

@@ -74,6 +74,10 @@ export class ClusterNode {
     return this.replica?.view.lastIndex ?? 0;
   }
 
+  get lastApplied(): number {
+    return this.replica?.view.lastApplied ?? 0;
+  }
+
   /** Whether the node has applied everything up to `index`. Also true if it can't do so at the moment. */
   hasApplied(index: number): boolean {
     return this.replica === null || this.isFrozen || this.replica.view.lastApplied >= index;
@@ -110,6 +114,12 @@ export class ClusterNode {
     }
     this.replica = replica;
     replica.start(() => {});
+  }
+
+  /** Makes the node send heartbeats out of turn, if it leads. Real nodes do that only during a slow
+   *  command, so the method for it is private. */
+  sendHeartbeats(): void {
+    if (this.term >= 0 && !this.isFrozen) this.replica?.['driver']?.['showLife']();
   }
 
   /** Ends the node's process at once, like `kill -9`. */

@@ -12,6 +12,7 @@ import { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import { Scheduler } from '../platform/scheduler.ts';
 import { ClusterNode } from './cluster-node.ts';
+import { CommitNews } from './commit-news.ts';
 import { CountedClient, PendingCalls } from './pending-calls.ts';
 
 export interface ClusterOptions {
@@ -73,6 +74,7 @@ export class SimulatedCluster {
   /** The simulated network from which `dial` connects, on behalf of clients outside the simulation. */
   private door: Network | null = null;
   private readonly pending: PendingCalls;
+  private readonly news: CommitNews;
   private readonly advances = new Set<Advance>();
   private recoveredAtMs = 0;
   private hasCuts = false;
@@ -103,6 +105,7 @@ export class SimulatedCluster {
     this.nodes = members.map(
       (member) => new ClusterNode(member, members, this.scheduler, this.network),
     );
+    this.news = new CommitNews(this.nodes, this.scheduler);
   }
 
   /** Starts all nodes, and waits until they serve. */
@@ -364,6 +367,7 @@ export class SimulatedCluster {
     this.hasClientRun = false;
     const mustWait = () => {
       this.afterEvent();
+      this.news.check();
       if (this.hasClientRun) return true;
       return ++events > EVENTS_PER_STEP || this.pending.count < count || this.isIdle();
     };
