@@ -1,13 +1,21 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
+
 import { readFileSync } from 'node:fs';
 import { Client } from '../client/client.ts';
-import { listOf } from '../client/database/arguments.ts';
+import { listOf, textOf } from '../client/database/arguments.ts';
 import type { DatabaseHost } from '../client/database/caller.ts';
 import { clientOptions, Database } from '../client/database/database.ts';
-import { type OptionNames, UnknownOptions } from '../client/database/unknown-options.ts';
+import {
+  duration,
+  OptionCheck,
+  type OptionRules,
+  orNull,
+  type Rule,
+} from '../client/database/option-check.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
+import { checkedLevel } from '../client/requests/checks.ts';
 import { loginOf, transportFor } from '../host/client-transport.ts';
 import { SleepingClock } from '../host/sleeping-clock.ts';
 import type { ClientTls } from '../host/tls/settings.ts';
@@ -48,6 +56,7 @@ export {
   ConflictError,
   DkvsError,
   type ErrorCode,
+  InexactSumError,
   LockedError,
   LockLostError,
   RemovedValueError,
@@ -95,15 +104,25 @@ export interface DatabaseOptions {
   readonly reads?: ReadLevel;
 }
 
-const OPTIONS: OptionNames<DatabaseOptions> = {
-  tls: true,
-  user: true,
-  password: true,
-  timeout: true,
-  reads: true,
+const tlsRule: Rule = (value) => {
+  if (value !== null) return value;
+  throw new UsageError('tls must be true, false or an object with certificates, not null');
+};
+
+const passwordRule: Rule = (value) => {
+  if (typeof value === 'string' || value instanceof Uint8Array) return value;
+  throw new UsageError('the password must be text or bytes');
+};
+
+const OPTIONS: OptionRules<DatabaseOptions> = {
+  tls: tlsRule,
+  user: orNull(textOf),
+  password: passwordRule,
+  timeout: duration,
+  reads: checkedLevel,
 };
 const warn = (message: string): void => process.emitWarning(message, 'DkvsWarning');
-const unknownOptions = new UnknownOptions(warn);
+const optionCheck = new OptionCheck(warn);
 
 const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 const TIMEOUT = '10s';
@@ -127,12 +146,12 @@ export function connect(
   where?: string | readonly string[],
   options: DatabaseOptions = {},
 ): Database {
-  unknownOptions.check('connect', options, OPTIONS);
+  const checked = optionCheck.check('connect', options, OPTIONS);
   const { env } = process;
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   const target =
     typeof given === 'string' ? targetOf(given) : { nodes: listOf(given, 'the nodes') };
-  const { reads = 'index', timeout = TIMEOUT, ...security } = options;
+  const { reads = 'index', timeout = TIMEOUT, ...security } = checked;
   const fromEnvironment = where === undefined ? securityIn(env) : {};
   const { password, tls = false, user } = { ...fromEnvironment, ...target.security, ...security };
   const deadlineMs = msOf(timeout, 'timeout');

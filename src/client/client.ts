@@ -15,7 +15,14 @@ import type { ClientOptions, CommandOptions } from './options.ts';
 import type { Outcome, Recipient } from './outcome.ts';
 import { type Argument, copied } from './requests/argument.ts';
 import { BlockingRequest } from './requests/blocking.ts';
-import { addressOf, checkedLevel, nameOf, refusalOf } from './requests/checks.ts';
+import {
+  addressOf,
+  checkedDeadline,
+  checkedLevel,
+  checkedSignal,
+  nameOf,
+  refusalOf,
+} from './requests/checks.ts';
 import { keysOf } from './requests/keys.ts';
 import { type CommandKind, kindOf } from './requests/known-commands.ts';
 import { Read, ReadLevels } from './requests/read.ts';
@@ -173,6 +180,7 @@ export class Client {
     prefix: Argument,
     options: ChangesOptions,
   ): AsyncGenerator<Change, void, undefined> {
+    checkedSignal(options.signal);
     if (this.closed) throw new UnavailableError('the client is closed');
     const transport = inBackground(this.transport);
     const addresses = () => this.addresses;
@@ -251,11 +259,12 @@ export class Client {
    */
   ask(
     args: readonly Argument[],
-    { deadlineMs = this.deadlineMs, signal, reads = this.reads }: CommandOptions = {},
+    { deadlineMs = this.deadlineMs, signal: given, reads = this.reads }: CommandOptions = {},
     only: string | Address | null = null,
   ): Promise<Answer> {
-    if (signal?.aborted) return Promise.reject(signal.reason);
     return new Promise((resolve) => {
+      const signal = checkedSignal(given);
+      if (signal?.aborted) throw signal.reason;
       const answer = new Answer(this, args, signal, resolve);
       answer.call = this.start(args, only, deadlineMs, reads, answer);
       this.transport.callsChanged?.(1);
@@ -280,8 +289,7 @@ export class Client {
   ): PendingCall | null {
     const name = nameOf(args);
     const kind = kindOf(name);
-    if (!(deadlineMs > 0))
-      throw new UsageError(`the deadline must be positive, not ${deadlineMs} ms`);
+    checkedDeadline(deadlineMs);
     const isUsual = only === null && deadlineMs === this.deadlineMs;
     const options = isUsual ? this.usual[kind] : this.optionsFor(kind, only, deadlineMs);
     const deadlineAtMs = this.transport.clock.now() + deadlineMs;

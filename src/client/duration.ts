@@ -18,6 +18,8 @@ const UNIT_MS: Readonly<Record<string, number>> = {
  * @throws UsageError unless it is a time of at least a millisecond
  */
 export function msOf(duration: Duration, name: string): number {
+  if (typeof duration === 'number' && Number.isSafeInteger(duration) && duration >= 1)
+    return duration;
   const [, count, unit = ''] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]*)\s*$/i.exec(String(duration)) ?? [];
   const ms = Math.round(Number(count) * (UNIT_MS[unit.toLowerCase()] ?? Number.NaN));
   if (ms >= 1 && Number.isSafeInteger(ms)) return ms;

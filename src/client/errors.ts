@@ -2,7 +2,7 @@ import { errorCode } from '../protocol/errors.ts';
 import type { Finding } from './nodes/findings.ts';
 
 /** The stable codes of what `Client` rejects with. Programs test these, never the message. */
-export type ErrorCode = 'UNAVAILABLE' | 'UNKNOWN' | 'REPLY' | 'USAGE';
+export type ErrorCode = 'UNAVAILABLE' | 'UNKNOWN' | 'REPLY' | 'USAGE' | 'APPLIED';
 
 /** Every error of the client says by its class what became of the command. */
 export abstract class DkvsError extends Error {
@@ -22,6 +22,10 @@ export abstract class DkvsError extends Error {
     return isInstance(this, value);
   }
 }
+
+/** Sets the field `key` of an error. */
+export const withKey = <E extends DkvsError>(key: string, error: E): E =>
+  Object.assign(error, { key });
 
 interface ErrorClass {
   readonly kind?: string;
@@ -71,6 +75,19 @@ export class UsageError extends DkvsError {
   static override readonly kind = 'UsageError';
   override readonly name = 'UsageError';
   readonly code = 'USAGE';
+  /** For an invalid value in a feed of changes: the revision of its change. */
+  declare readonly revision?: number;
+  /** For an invalid value in a feed of changes: pass this as `from` to continue after it. */
+  declare readonly next?: number;
+}
+
+/** An increment was **applied**, but a JavaScript number can't hold its sum. Don't repeat it. */
+export class InexactSumError extends DkvsError {
+  static override readonly kind = 'InexactSumError';
+  override readonly name = 'InexactSumError';
+  readonly code = 'APPLIED';
+  /** The exact sum in decimal digits, as the key has it. */
+  declare readonly sum: string;
 }
 
 /** A value was **removed**, but it isn't JSON or the schema rejects it. This error has the only copy. */

@@ -1,9 +1,9 @@
 import { checkRecord, shown, textKeyOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import { JsonValues } from '../database/json-values.ts';
-import type { Schema } from '../database/schema.ts';
+import type { OptionCheck, OptionRules } from '../database/option-check.ts';
+import { type Schema, schemaOf } from '../database/schema.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
-import type { OptionNames, UnknownOptions } from '../database/unknown-options.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 
@@ -21,14 +21,14 @@ export interface CollectionOptions<T> {
   readonly schema?: Schema<T>;
 }
 
-const OPTIONS: OptionNames<CollectionOptions<unknown>> = { schema: true };
+const OPTIONS: OptionRules<CollectionOptions<unknown>> = { schema: schemaOf };
 
 /** What all collections have. A collection exists while it has elements. */
 export class Collection {
   /** The collection's key, for `db.delete` and `db.expire`. */
   readonly key: string;
   protected readonly read: Read;
-  protected readonly options: UnknownOptions;
+  protected readonly options: OptionCheck;
 
   /** @param source a transaction, or the client itself */
   constructor(source: Caller | TransactionRun, key: string) {
@@ -47,8 +47,7 @@ export function jsonValuesOf<T>(
   options: CollectionOptions<T>,
 ): JsonValues<T> {
   checkRecord(options, 'the options');
-  caller.options.check(method, options, OPTIONS);
-  return new JsonValues(caller, key, options.schema);
+  return new JsonValues(caller, key, caller.options.check(method, options, OPTIONS).schema);
 }
 
 /** Reads the pages of an iteration. If the values are too long for one reply, it makes them smaller. */

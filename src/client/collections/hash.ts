@@ -1,9 +1,9 @@
-import { listOf, type Pairs, pairsOf, shown, textOf } from '../database/arguments.ts';
+import { listOf, type Pairs, pairsOf, textOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
+import { amountOf, sumIn } from '../database/exact-numbers.ts';
 import type { JsonValues, Write } from '../database/json-values.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
 import { KEYS_MAX } from '../database/values.ts';
-import { UsageError } from '../errors.ts';
 import { Collection, scanned } from './collection.ts';
 
 const fieldOf = (field: string): string => textOf(field, 'the field');
@@ -62,9 +62,8 @@ class HashReads<T> extends Collection {
   }
 
   protected adding(field: string, by: number): Write {
-    if (!Number.isFinite(by)) throw new UsageError(`can't add ${shown(by)}`);
     // DKVS adds decimals exactly, so this command serves whole numbers, too.
-    return { command: ['HINCRBYFLOAT', this.key, fieldOf(field), String(by)] };
+    return { command: ['HINCRBYFLOAT', this.key, fieldOf(field), amountOf(by)] };
   }
 
   protected deleting(fields: readonly string[]): Write {
@@ -97,7 +96,7 @@ export class Hash<T> extends HashReads<T> {
   /** Adds to a number; a missing field counts as 0. The schema isn't applied. @returns the sum */
   async increment(field: string, by = 1, ...extra: []): Promise<number> {
     this.options.checkNone('increment', extra);
-    return Number(await this.caller.write(this.adding(field, by)));
+    return sumIn(await this.caller.ask(this.adding(field, by).command));
   }
 
   /** Removes fields. @returns how many of them existed */

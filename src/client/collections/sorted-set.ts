@@ -1,8 +1,8 @@
 import { checkRecord } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import type { Write } from '../database/json-values.ts';
+import type { OptionRules, Rule } from '../database/option-check.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
 import { UsageError } from '../errors.ts';
 import { Collection, integerOf, numberOf } from './collection.ts';
 import { byScore, type Scored, scoredIn, scoreIn } from './score-pages.ts';
@@ -14,7 +14,8 @@ export interface ScoreRange {
   readonly max?: number;
 }
 
-const RANGE: OptionNames<ScoreRange> = { min: true, max: true };
+const score: Rule = (value, name) => scoreIn(numberOf(value as number, name));
+const RANGE: OptionRules<ScoreRange> = { min: score, max: score };
 
 class SortedSetReads<M extends string> extends Collection {
   /** Reads a member's score. @returns null if it isn't a member */
@@ -55,8 +56,7 @@ class SortedSetReads<M extends string> extends Collection {
 
   private endsOf(method: string, range: ScoreRange): readonly [string, string] {
     checkRecord(range, 'the range');
-    this.options.check(method, range, RANGE);
-    const { min = -Infinity, max = Infinity } = range;
+    const { min = -Infinity, max = Infinity } = this.options.check(method, range, RANGE);
     return [numberOf(min, 'min'), numberOf(max, 'max')];
   }
 

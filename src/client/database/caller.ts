@@ -5,6 +5,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Answer, placeOf, shortened } from '../calls/answer.ts';
 import type { Client, CommandOptions } from '../client.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
+import { Releases } from '../lock/releases.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysOf } from '../requests/keys.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
@@ -12,10 +13,11 @@ import type { CancelSignal } from '../transport.ts';
 import { Activity } from './activity.ts';
 import { nameOf } from './arguments.ts';
 import type { Write } from './json-values.ts';
+import { OptionCheck } from './option-check.ts';
 import { type PlainReply, plainReply } from './plain-reply.ts';
 import { isPromise } from './schema.ts';
+import { Timers } from './timers.ts';
 import { Turns } from './turns.ts';
-import { UnknownOptions } from './unknown-options.ts';
 
 /** What a `Database` needs from its host, besides a `Transport`. */
 export interface DatabaseHost {
@@ -57,7 +59,9 @@ export class Caller {
   /** The time limit of a call. */
   readonly timeoutMs: number;
   readonly activity: Activity = new Activity();
-  readonly options: UnknownOptions;
+  readonly options: OptionCheck;
+  readonly timers: Timers;
+  readonly releases: Releases;
   /** The updates and transactions that wait for each other. */
   readonly writers: Turns;
   /** The commands that wait for an asynchronous schema, and those that must not overtake them. */
@@ -72,7 +76,9 @@ export class Caller {
     this.client = client;
     this.host = host;
     this.timeoutMs = timeoutMs;
-    this.options = new UnknownOptions((message) => host.warn(message));
+    this.options = new OptionCheck((message) => host.warn(message));
+    this.timers = new Timers(client.transport, host);
+    this.releases = new Releases(this);
     this.writers = new Turns(this, UPDATE_MS_MAX);
     this.unsent = new Turns(this, timeoutMs);
   }
@@ -144,8 +150,8 @@ export class Caller {
 
   /** Runs the loop of a worker or schedule. It keeps the process running, and `end` waits for it. */
   inForeground(loop: () => Promise<void>): Promise<void> {
-    const { activity, host } = this;
-    const release = host.keepRunning();
+    const { activity, timers } = this;
+    const release = timers.keepRunning();
     // A function that never returns must not keep the process running after `end` or `close`.
     activity.ending.addEventListener('abort', release);
     return activity.during('lock', loop).finally(() => {
@@ -166,21 +172,6 @@ export class Caller {
     const { activity, client } = this;
     if (!activity.accepts('transaction') && !client.isClosed) throw new UnavailableError(CLOSED);
     return await activity.during('transaction', run);
-  }
-
-  /**
-   * Starts a timer that limits the wait for a function of the program.
-   * @param callback may be called twice, by the simulated clock and by the real one
-   */
-  programTimer(ms: number, callback: () => void): Timer {
-    const own = this.client.transport.clock.timer(this.nowMs + ms, callback);
-    const real = this.host.realTimer?.(ms, callback);
-    return {
-      cancel() {
-        own.cancel();
-        real?.cancel();
-      },
-    };
   }
 
   /**

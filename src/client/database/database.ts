@@ -19,18 +19,19 @@ import { MessageHub } from '../messages/message-hub.ts';
 import { type SubscribeOptions, Subscription } from '../messages/subscription.ts';
 import type { Argument } from '../requests/argument.ts';
 import { BlockingRequest } from '../requests/blocking.ts';
+import { checkedDeadline, checkedLevel, checkedSignal } from '../requests/checks.ts';
 import { inBackground } from '../transport.ts';
 import { argumentOf, checkFunction, listOf, type Plain, textOf } from './arguments.ts';
 import { Caller, CLOSED, type DatabaseHost } from './caller.ts';
 import { Cancellation } from './cancellation.ts';
 import { asBytes, asText } from './codec.ts';
 import { Feed, type FeedOptions } from './feed.ts';
+import type { OptionRules } from './option-check.ts';
 import { type PlainReply, plainReply } from './plain-reply.ts';
 import { type LimitOptions, type LimitResult, limit } from './rate-limit.ts';
 import { transact } from './transact.ts';
 import { TransactionScope } from './transaction-scope.ts';
 import { type MapOptions, TypedMap } from './typed-map.ts';
-import type { OptionNames } from './unknown-options.ts';
 import { Values } from './values.ts';
 
 /** The limit on the size of pending commands. It is enough for about 250,000 small ones. */
@@ -45,10 +46,10 @@ export const clientOptions = {
   pendingMax: Number.POSITIVE_INFINITY,
 } as const;
 
-const COMMAND_OPTIONS: OptionNames<CommandOptions> = {
-  deadlineMs: true,
-  signal: true,
-  reads: true,
+const COMMAND_OPTIONS: OptionRules<CommandOptions> = {
+  deadlineMs: checkedDeadline,
+  signal: checkedSignal,
+  reads: checkedLevel,
 };
 
 type Lead = (held: Held) => void | Promise<void>;
@@ -86,8 +87,8 @@ export class Database extends Values<string> {
 
   /** Resolves once the cluster answers. Throws as `command` does. */
   async ready(options: CommandOptions = {}): Promise<void> {
-    this.caller.options.check('ready', options, COMMAND_OPTIONS);
-    await this.caller.command(['EXISTS', 'ready'], options).catch((error: unknown) => {
+    const checked = this.caller.options.check('ready', options, COMMAND_OPTIONS);
+    await this.caller.command(['EXISTS', 'ready'], checked).catch((error: unknown) => {
       // A refusal also shows that the cluster answers.
       if (!(error instanceof ReplyError) || error.replyCode !== 'NOPERM') throw error;
     });
@@ -102,14 +103,14 @@ export class Database extends Values<string> {
       argumentOf(arg, `argument ${i}`),
     );
     const { caller } = this;
-    caller.options.check('command', options, COMMAND_OPTIONS);
+    const checked = caller.options.check('command', options, COMMAND_OPTIONS);
     const name = String(given[0]).toLowerCase();
     if (BlockingRequest.of(name, given, this.client.transport.clock) === null) {
-      return await caller.command(given, options);
+      return await caller.command(given, checked);
     }
-    const signal = new Cancellation(options.signal, caller.activity.ending);
+    const signal = new Cancellation(checked.signal, caller.activity.ending);
     try {
-      return await caller.command(given, { ...options, signal });
+      return await caller.command(given, { ...checked, signal });
     } finally {
       signal.detach();
     }
@@ -237,13 +238,13 @@ export class Database extends Values<string> {
     const { caller, hub } = this;
     const inbox = new Inbox(caller, textOf(channel, 'the channel'), options);
     if (caller.activity.ending.aborted) throw new UnavailableError(CLOSED);
-    const release = caller.host.keepRunning();
+    const release = caller.timers.keepRunning();
     try {
       await caller.whileWaiting(() => hub.add(inbox, caller.timeoutMs));
     } finally {
       release();
     }
-    return new Subscription(hub, caller.host, inbox);
+    return new Subscription(hub, caller.timers, inbox);
   }
 
   /** Follows all changes of the keys with a prefix. Resolves once no later change can be missed. */
@@ -258,7 +259,8 @@ export class Database extends Values<string> {
   /**
    * Closes the client gracefully, within its `timeout`. It ends waits, iterations, elections, workers and
    * schedules, and aborts the signals of their functions. Pending calls finish, and each lock or job is
-   * released after its function has returned. Never rejects.
+   * released after its function has returned. For a lock from `lock`, it waits until the program has
+   * released it. Never rejects.
    */
   end(): Promise<void> {
     this.ended ??= this.finishTasks().then(() => this.close());
@@ -269,7 +271,7 @@ export class Database extends Values<string> {
     const { caller } = this;
     if (this.client.isClosed) return;
     const finished = new Promise<void>((resolve) => {
-      const timer = caller.programTimer(caller.timeoutMs, () => this.onClosed());
+      const timer = caller.timers.forProgram(caller.timeoutMs, () => this.onClosed());
       this.onClosed = () => {
         timer.cancel();
         resolve();
@@ -286,10 +288,14 @@ export class Database extends Values<string> {
     this.hub.close();
   }
 
-  /** Fails everything that is pending, and closes the connections. Locks stay taken until they expire. */
+  /**
+   * Fails everything that is pending, tells the holders of locks to stop, and closes the connections.
+   * Locks stay taken until they expire.
+   */
   close(): void {
     this.client.close();
     this.endWaits();
+    this.caller.timers.close();
     this.onClosed();
   }
 

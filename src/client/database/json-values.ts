@@ -1,6 +1,5 @@
-import { RemovedValueError, UsageError } from '../errors.ts';
+import { RemovedValueError, UsageError, withKey } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { shown } from './arguments.ts';
 import { type Caller, errorFrom } from './caller.ts';
 import { asText } from './codec.ts';
 import { isPromise, parsed, type Schema, withWarning } from './schema.ts';
@@ -14,16 +13,13 @@ export interface Write {
 
 /** Converts between the values of a collection or queue and their JSON, and applies the schema. */
 export class JsonValues<T> {
+  private readonly key: string;
   private readonly subject: string;
   private readonly schema: Schema<T> | undefined;
 
-  /** @param subject names the owner of the values in errors */
-  constructor(caller: Caller, subject: string, schema: Schema<T> | undefined) {
-    if (schema !== undefined && typeof schema !== 'function' && !schema?.['~standard']) {
-      throw new UsageError(
-        `the schema must be a function or a Standard Schema, not ${shown(schema)}`,
-      );
-    }
+  /** @param subject names the owner of the values in the messages of errors */
+  constructor(caller: Caller, key: string, schema: Schema<T> | undefined, subject: string = key) {
+    this.key = key;
     this.subject = subject;
     const warn = (message: string) => caller.warnOnce(String(schema), `${subject}: ${message}`);
     this.schema = withWarning(schema, warn);
@@ -34,7 +30,7 @@ export class JsonValues<T> {
    * @throws UsageError if the text isn't JSON, or the schema rejects it
    */
   decode(text: string): T | Promise<T> {
-    return parsed(this.schema, text, this.subject);
+    return parsed(this.schema, text, this.key, this.subject);
   }
 
   async decodeOrNull(text: string | null): Promise<T | null> {
@@ -49,14 +45,14 @@ export class JsonValues<T> {
       return await this.decode(raw);
     } catch (cause) {
       const message = `${errorFrom(cause).message} (the value was removed; see the field raw of this error)`;
-      const fields = { key: this.subject, raw, bytes: new Uint8Array(bytes) };
+      const fields = { key: this.key, raw, bytes: new Uint8Array(bytes) };
       throw Object.assign(new RemovedValueError(message, { cause }), fields);
     }
   }
 
   /** A command that stores values. @throws UsageError if a read would reject one of them */
   write(values: readonly T[], commandFor: (texts: string[]) => readonly Argument[]): Write {
-    const texts = values.map((value) => jsonOf(value, this.subject));
+    const texts = values.map((value) => jsonOf(value, this.key, this.subject));
     const command = commandFor(texts);
     if (this.schema === undefined) return { command };
     const checks: Promise<T>[] = [];
@@ -73,7 +69,7 @@ export class JsonValues<T> {
 }
 
 /** Converts a value to JSON. @param subject names the value's owner in the error @throws UsageError */
-export function jsonOf(value: unknown, subject: string): string {
+export function jsonOf(value: unknown, key: string, subject: string): string {
   let reason = '';
   try {
     const text = JSON.stringify(value);
@@ -81,5 +77,5 @@ export function jsonOf(value: unknown, subject: string): string {
   } catch (error) {
     reason = `: ${String(error)}`;
   }
-  throw new UsageError(`the value of ${subject} can't be stored as JSON${reason}`);
+  throw withKey(key, new UsageError(`the value of ${subject} can't be stored as JSON${reason}`));
 }

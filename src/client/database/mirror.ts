@@ -1,15 +1,13 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Change, TooOldError } from '../changes.ts';
 import { UnavailableError } from '../errors.ts';
-import { inBackground } from '../transport.ts';
 import { type Caller, catchRejection } from './caller.ts';
 import { Cancellation } from './cancellation.ts';
+import { listener, type OptionRules } from './option-check.ts';
 import { isOutage } from './outage.ts';
 import { copyPrefix } from './prefix-copy.ts';
-import { pause } from './retry.ts';
 import { parsed, type Schema } from './schema.ts';
 import type { TypedChange } from './typed-map.ts';
-import type { OptionNames } from './unknown-options.ts';
 
 export interface MirrorOptions<T> {
   /** Called after each change of the copy. The copy then has all changes of the same transaction. */
@@ -19,7 +17,7 @@ export interface MirrorOptions<T> {
   readonly onProblem?: (error: Error) => void;
 }
 
-const OPTIONS: OptionNames<MirrorOptions<unknown>> = { onChange: true, onProblem: true };
+const OPTIONS: OptionRules<MirrorOptions<unknown>> = { onChange: listener, onProblem: listener };
 
 /** The keys that a mirror copies. */
 export interface Mirrored<T> {
@@ -50,8 +48,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
   private copies = new Map<string, Copied<T>>();
 
   static async open<T>(source: Mirrored<T>, options: MirrorOptions<T>): Promise<Mirror<T>> {
-    source.caller.options.check('mirror', options, OPTIONS);
-    const mirror = new Mirror(source, { ...options });
+    const mirror = new Mirror(source, source.caller.options.check('mirror', options, OPTIONS));
     try {
       void mirror.follow(await mirror.load());
     } catch (error) {
@@ -126,7 +123,6 @@ export class Mirror<T> implements Iterable<[string, T]> {
    *  running. */
   private async follow(first: number): Promise<void> {
     const { closing } = this;
-    const { clock } = inBackground(this.source.caller.client.transport);
     let from: number | null = first;
     let pauseMs = PAUSE_MS;
     while (!closing.aborted) {
@@ -144,7 +140,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
         if (error instanceof TooOldError) from = null;
         else {
           this.report(error);
-          await pause(clock, pauseMs, closing);
+          await this.source.caller.timers.pauseInBackground(pauseMs, closing);
           pauseMs = isOutage(error) ? PAUSE_MS : Math.min(2 * pauseMs, PAUSE_MAX_MS);
         }
       }

@@ -5,7 +5,6 @@ import type { Argument } from '../requests/argument.ts';
 import type { Caller } from './caller.ts';
 import { keysWith } from './key-scan.ts';
 import { withoutDoubt } from './outage.ts';
-import { pause } from './retry.ts';
 import { type StoredEntry, storedEntries } from './stored-entries.ts';
 
 /** All keys with a prefix, as they were at one moment. */
@@ -55,7 +54,7 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
     }
     if (reply.next > next) movedAtMs = caller.nowMs;
     else if (caller.nowMs - movedAtMs < caller.timeoutMs) {
-      await caller.whileWaiting(() => pause(caller.client.transport.clock, PAUSE_MS));
+      await caller.whileWaiting(() => caller.timers.pause(PAUSE_MS));
     } else throw new UnavailableError(`${prefix}*: no node has the latest changes`);
     next = Math.max(next, reply.next);
   }

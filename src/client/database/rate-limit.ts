@@ -1,8 +1,8 @@
 import { type Duration, msOf } from '../duration.ts';
 import { countOf, keyOf, type Plain } from './arguments.ts';
 import type { Caller } from './caller.ts';
+import { duration, type OptionRules } from './option-check.ts';
 import { NOW_MS, Script } from './script.ts';
-import type { OptionNames } from './unknown-options.ts';
 
 export interface LimitOptions {
   /** How many calls are allowed within any time span of the length `per`. */
@@ -18,7 +18,7 @@ export interface LimitResult {
   readonly retryAfter: number;
 }
 
-const OPTIONS: OptionNames<LimitOptions> = { count: true, per: true };
+const OPTIONS: OptionRules<LimitOptions> = { count: countOf, per: duration };
 
 /*
  * A sliding window log. A fixed window or a token bucket would need less memory, but both let up to twice
@@ -62,8 +62,8 @@ export async function limit(
   options: LimitOptions,
 ): Promise<LimitResult> {
   const log = keyOf(key);
-  caller.options.check('limit', options, OPTIONS);
-  const args = [countOf(options?.count, 'count'), msOf(options.per, 'per')];
+  const { count, per } = caller.options.check('limit', options, OPTIONS);
+  const args = [countOf(count, 'count'), msOf(per, 'per')];
   const [allowed, remaining, retryAfter] = await caller.call<[number, number, number]>(
     LIMIT.command(() => log, args),
   );

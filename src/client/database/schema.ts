@@ -1,4 +1,6 @@
-import { UsageError } from '../errors.ts';
+import { UsageError, withKey } from '../errors.ts';
+import { shown } from './arguments.ts';
+import { isRounded } from './exact-numbers.ts';
 
 /**
  * The part that this library needs of [Standard Schema](https://standardschema.dev), which Zod, Valibot,
@@ -17,9 +19,19 @@ type SchemaResult<T> =
 /** A Standard Schema, such as one of Zod, or a function that returns the checked value or throws. */
 export type Schema<T> = StandardSchema<T> | ((value: unknown) => T);
 
+/** Checks the option `schema`. @throws UsageError */
+export function schemaOf(schema: unknown): unknown {
+  if (
+    typeof schema === 'function' ||
+    (schema as Partial<StandardSchema<unknown>> | null)?.['~standard']
+  )
+    return schema;
+  throw new UsageError(`the schema must be a function or a Standard Schema, not ${shown(schema)}`);
+}
+
 /**
  * Parses stored JSON and applies the schema. The result is a promise only if the schema is asynchronous.
- * @param key names the value in the error
+ * @param subject names the value in the message of an error
  * @throws UsageError if the text isn't JSON or doesn't fit the schema, or whatever a schema function
  *   throws
  */
@@ -27,12 +39,20 @@ export function parsed<T>(
   schema: Schema<T> | undefined,
   text: string,
   key: string,
+  subject: string = key,
 ): T | Promise<T> {
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch {
-    throw new UsageError(`${key} has a value that isn't JSON`);
+    throw withKey(key, new UsageError(`${subject} has a value that isn't JSON`));
+  }
+  // A counter may have grown beyond 2^53. A number that JavaScript has written itself is always right.
+  if (typeof value === 'number' && isRounded(text, value) && isForeignInteger(text, value)) {
+    throw withKey(
+      key,
+      new UsageError(`${subject} has ${text}, which a JavaScript number can't hold`),
+    );
   }
   if (schema === undefined) return value as T;
   // The schemas of ArkType are functions, too, but they return their errors.
@@ -40,11 +60,14 @@ export function parsed<T>(
   const accepted = (result: SchemaResult<T>): T => {
     if (result.issues === undefined) return result.value;
     const messages = Array.from(result.issues, ({ message }) => message);
-    throw new UsageError(`${key}: ${messages.join('; ')}`);
+    throw withKey(key, new UsageError(`${subject}: ${messages.join('; ')}`));
   };
   const result = schema['~standard'].validate(value);
   return isPromise(result) ? result.then(accepted) : accepted(result);
 }
+
+const isForeignInteger = (text: string, value: number): boolean =>
+  /^-?\d+$/.test(text) && text !== String(value);
 
 /*
  * A schema function must return the value, but a common mistake is to pass one that only checks it: a
@@ -93,7 +116,10 @@ export async function checkUpdatable<T>(
   if (!isFunction(schema) || (result !== undefined && typeof result !== 'boolean')) return;
   if (!isVerdict(JSON.parse(text), result)) return;
   if (result !== undefined && (await keepsBooleans(schema))) return;
-  throw new UsageError(`${key} was not updated: its schema returned ${result}. ${RULE}`);
+  throw withKey(
+    key,
+    new UsageError(`${key} was not updated: its schema returned ${result}. ${RULE}`),
+  );
 }
 
 /** Whether the schema maps true to true and false to false. A real transform to boolean must, because an

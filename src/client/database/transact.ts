@@ -1,9 +1,9 @@
-import { ConflictError } from '../errors.ts';
+import { ConflictError, withKey } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { nameOf } from './arguments.ts';
 import type { Caller } from './caller.ts';
 import { isOutage } from './outage.ts';
-import { pauseBeforeRetry, RETRIES_MAX } from './retry.ts';
+import { RETRIES_MAX, retryPauseMs } from './retry.ts';
 import { type KeysAtOnce, readAtOnce, TransactionRun } from './transaction-run.ts';
 import type { AwaitProgram } from './turns.ts';
 
@@ -62,7 +62,7 @@ async function retry<T>(
   let readAhead: Promise<KeysAtOnce> | null = null;
   for (let tries = 0; tries < RETRIES_MAX; tries++) {
     const hasPaused = tries > 0 && readAhead === null;
-    if (hasPaused) await pauseBeforeRetry(caller.client, tries);
+    if (hasPaused) await caller.timers.pause(retryPauseMs(caller.client, tries));
     const prefetched =
       last === null ? undefined : await (readAhead ?? readAtOnce(caller, last.keys));
     readAhead = null;
@@ -78,7 +78,8 @@ async function retry<T>(
     if (result !== null) return result.value;
     last = run;
   }
-  throw new ConflictError(conflict);
+  const error = new ConflictError(conflict);
+  throw typeof keys[0] === 'string' ? withKey(keys[0], error) : error;
 }
 
 /** Waits for the function, and commits. @param onSent called when the commit was sent */

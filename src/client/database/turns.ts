@@ -1,12 +1,12 @@
-import type { Timer } from '../../platform/clock.ts';
 import { UnavailableError } from '../errors.ts';
 import { isOutage } from './outage.ts';
+import type { Timers } from './timers.ts';
 
 export interface TurnHost {
   readonly nowMs: number;
   /** The time limit of a call. */
   readonly timeoutMs: number;
-  programTimer(ms: number, callback: () => void): Timer;
+  readonly timers: Timers;
 }
 
 /** Awaits the result of a function of the program, and lets the next task start if that takes too
@@ -69,7 +69,7 @@ export class Turns {
     }
     try {
       return await task((result) => {
-        const timer = host.programTimer(this.programMsMax, () => pass(null));
+        const timer = host.timers.forProgram(this.programMsMax, () => pass(null));
         return result.finally(() => timer.cancel());
       });
     } catch (error) {

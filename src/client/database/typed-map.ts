@@ -12,12 +12,12 @@ import { Feed, type FeedOptions } from './feed.ts';
 import { jsonOf } from './json-values.ts';
 import { keysWith } from './key-scan.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
-import { checkUpdatable, isPromise, parsed, type Schema, withWarning } from './schema.ts';
+import { anyValue, type OptionRules } from './option-check.ts';
+import { checkUpdatable, isPromise, parsed, type Schema, schemaOf, withWarning } from './schema.ts';
 import { storedEntries } from './stored-entries.ts';
 import { transact } from './transact.ts';
 import type { TransactionRun } from './transaction-run.ts';
 import type { TransactionScope } from './transaction-scope.ts';
-import type { OptionNames } from './unknown-options.ts';
 import { type DeleteOptions, type SetOptions, Values, wordsOf } from './values.ts';
 
 export interface MapOptions<T> {
@@ -55,8 +55,9 @@ export interface MapInTransaction<T> {
   delete(key: string): void;
 }
 
-const MAP_OPTIONS: OptionNames<MapOptions<unknown>> = { ttl: true, schema: true };
-const UPDATE_OPTIONS: OptionNames<UpdateOptions<unknown>> = { initial: true };
+/** Each write checks the TTL, because a map that only reads doesn't use it. */
+const MAP_OPTIONS: OptionRules<MapOptions<unknown>> = { ttl: anyValue, schema: schemaOf };
+const UPDATE_OPTIONS: OptionRules<UpdateOptions<unknown>> = { initial: anyValue };
 
 /** The keys with one prefix, whose values are stored as JSON. */
 export class TypedMap<T> {
@@ -69,12 +70,12 @@ export class TypedMap<T> {
     if (typeof prefix !== 'string') throw new UsageError('the prefix must be text');
     this.prefix = prefix;
     this.caller = caller;
-    caller.options.check('map', options, MAP_OPTIONS);
-    const schema = options?.schema;
+    const checked = caller.options.check('map', options, MAP_OPTIONS);
+    const { schema } = checked;
     // Warnings are deduplicated by the schema's source text, because a program may create the same map
     // for each request.
     const warn = (message: string) => caller.warnOnce(String(schema), `${prefix}*: ${message}`);
-    this.options = { ...options, ...(schema && { schema: withWarning(schema, warn)! }) };
+    this.options = { ...checked, ...(schema && { schema: withWarning(schema, warn)! }) };
     this.texts = new Values(caller, asText);
   }
 
@@ -94,7 +95,7 @@ export class TypedMap<T> {
    * @throws UsageError if the schema rejects the value
    */
   async set(key: string, value: T, options: Omit<SetOptions, 'ifValue'> = {}): Promise<boolean> {
-    const text = jsonOf(value, JSON.stringify(key));
+    const text = this.jsonOf(key, value);
     const args = [
       'SET',
       keyOf(this.fullKey(key)),
@@ -121,8 +122,8 @@ export class TypedMap<T> {
   ): Promise<T | null> {
     const full = this.fullKey(key);
     checkFunction(change, 'the change');
-    this.caller.options.check('update', options, UPDATE_OPTIONS);
-    const initial = copied(options.initial);
+    const initial = copied(this.caller.options.check('update', options, UPDATE_OPTIONS).initial);
+    const ttlWords = wordsOf(this.caller, this.withTtl({ keepTtl: true }));
     return await transact(this.caller, {
       keys: [full],
       conflict: `${full}: other clients kept changing it. Nothing was written.`,
@@ -136,9 +137,9 @@ export class TypedMap<T> {
         const value = await change(old);
         if (value === null) run.write(['DEL', full]);
         else {
-          const text = jsonOf(value, JSON.stringify(key));
+          const text = this.jsonOf(key, value);
           await this.check(key, text);
-          run.write(['SET', full, text, ...wordsOf(this.caller, this.withTtl({ keepTtl: true }))]);
+          run.write(['SET', full, text, ...ttlWords]);
         }
         return value;
       },
@@ -193,7 +194,7 @@ export class TypedMap<T> {
         return text === null ? null : this.parsed(key, text);
       },
       set: (key, value, options = {}) => {
-        const text = jsonOf(value, JSON.stringify(key));
+        const text = this.jsonOf(key, value);
         const check = this.check(key, text);
         run.checkBeforeCommit(isPromise(check) ? check : undefined);
         scope.set(this.fullKey(key), text, this.withTtl(options));
@@ -227,8 +228,12 @@ export class TypedMap<T> {
 
   /** Adds the map's TTL to the options, unless they have their own. */
   private withTtl(options: SetOptions): SetOptions {
-    const ttl = options.ttl ?? this.options.ttl;
+    const ttl = options?.ttl ?? this.options.ttl;
     return ttl === undefined ? options : { ...options, ttl, keepTtl: undefined };
+  }
+
+  private jsonOf(key: string, value: T): string {
+    return jsonOf(value, this.fullKey(key), JSON.stringify(key));
   }
 
   private parsed(key: string, text: string): T | Promise<T> {

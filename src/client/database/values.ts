@@ -3,10 +3,11 @@ import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { argumentOf, checkOptions, keyOf, listOf, type Plain } from './arguments.ts';
-import { bytesIn, type Caller, countIn, listIn, unexpected } from './caller.ts';
+import { bytesIn, type Caller, countIn, listIn } from './caller.ts';
 import { asText, type Codec } from './codec.ts';
+import { amountOf, sumIn } from './exact-numbers.ts';
 import { keysWith } from './key-scan.ts';
-import type { OptionNames } from './unknown-options.ts';
+import { anyValue, duration, type OptionRules, revision } from './option-check.ts';
 
 /** The conditions of a write, and the TTL of its value. */
 export interface SetOptions {
@@ -24,11 +25,11 @@ export interface SetOptions {
 
 export type DeleteOptions = Pick<SetOptions, 'ifValue' | 'ifRevision'>;
 
-const DELETE_OPTIONS: OptionNames<DeleteOptions> = { ifValue: true, ifRevision: true };
-const SET_OPTIONS: OptionNames<SetOptions> = {
-  ttl: true,
-  keepTtl: true,
-  ifAbsent: true,
+const DELETE_OPTIONS: OptionRules<DeleteOptions> = { ifValue: argumentOf, ifRevision: revision };
+const SET_OPTIONS: OptionRules<SetOptions> = {
+  ttl: duration,
+  keepTtl: anyValue,
+  ifAbsent: anyValue,
   ...DELETE_OPTIONS,
 };
 
@@ -89,22 +90,15 @@ export class Values<V> {
     return (await this.caller.ask(args)).take().value.kind !== 'null';
   }
 
-  /** Adds to a number; a missing key counts as 0. @returns the sum */
+  /** Adds to a number; a missing key counts as 0. @returns the sum @throws InexactSumError */
   async increment(key: Plain, by = 1): Promise<number> {
-    if (Number.isSafeInteger(by)) {
-      return countIn(await this.caller.ask(['INCRBY', keyOf(key), String(by)]));
-    }
-    if (!Number.isFinite(by)) throw new UsageError(`can't add ${by}`);
-    const args = ['INCRBYFLOAT', keyOf(key), String(by)];
-    const sum = bytesIn(await this.caller.ask(args));
-    if (sum !== null) return Number(asText.decode(sum));
-    throw unexpected(args, { kind: 'null' });
+    const name = Number.isSafeInteger(by) ? 'INCRBY' : 'INCRBYFLOAT';
+    return sumIn(await this.caller.ask([name, keyOf(key), amountOf(by)]));
   }
 
   /** Deletes a key. @returns true if the key existed and the conditions held */
   async delete(key: Plain, options: DeleteOptions = {}): Promise<boolean> {
-    this.caller.options.check('delete', options, DELETE_OPTIONS);
-    const condition = conditionOf(options);
+    const condition = conditionOf(this.caller.options.check('delete', options, DELETE_OPTIONS));
     const name = condition.length === 0 ? 'DEL' : 'DELEX';
     return countIn(await this.caller.ask([name, keyOf(key), ...condition])) === 1;
   }
@@ -180,9 +174,9 @@ function pages(keys: readonly Plain[]): Argument[][] {
 }
 
 /** Converts options to the arguments of SET. @throws UsageError */
-export function wordsOf(caller: Caller, options: SetOptions): readonly Argument[] {
-  checkOptions(options);
-  caller.options.check('set', options, SET_OPTIONS);
+export function wordsOf(caller: Caller, given: SetOptions): readonly Argument[] {
+  checkOptions(given);
+  const options = caller.options.check('set', given, SET_OPTIONS);
   const { ifAbsent = false, keepTtl = false, ttl } = options;
   const condition = conditionOf(options);
   if (ifAbsent && condition.length > 0) {
@@ -201,9 +195,5 @@ function conditionOf({ ifRevision, ifValue }: DeleteOptions): readonly Argument[
     throw new UsageError('ifValue excludes ifRevision');
   }
   if (ifValue !== undefined) return ['IFEQ', asText.encode(ifValue, 'ifValue')];
-  if (ifRevision === undefined) return [];
-  if (Number.isSafeInteger(Number(ifRevision))) return ['IFREV', String(ifRevision)];
-  throw new UsageError(
-    `ifRevision must be a revision that entry() has returned, not ${ifRevision}`,
-  );
+  return ifRevision === undefined ? [] : ['IFREV', String(ifRevision)];
 }

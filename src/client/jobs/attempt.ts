@@ -154,7 +154,7 @@ export class Attempt {
     if (timeoutMs === null) return void (await run());
     const { ending } = this.caller.activity;
     await new Promise((resolve, reject) => {
-      const timer = this.caller.programTimer(timeoutMs, () => {
+      const timer = this.caller.timers.forProgram(timeoutMs, () => {
         this.timeout ??= new Error(`${name} has timed out after ${timeoutMs} ms`);
         cancel();
         reject(this.timeout);

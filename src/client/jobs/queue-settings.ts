@@ -1,8 +1,8 @@
 import { countOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import { JsonValues } from '../database/json-values.ts';
-import type { Schema } from '../database/schema.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
+import { duration, durationOrZero, type OptionRules } from '../database/option-check.ts';
+import { type Schema, schemaOf } from '../database/schema.ts';
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { type QueuePart, queueKey } from './queue-layout.ts';
 
@@ -21,12 +21,12 @@ export interface QueueOptions<T> {
   readonly timeout?: Duration;
 }
 
-const OPTIONS: OptionNames<QueueOptions<unknown>> = {
-  schema: true,
-  attempts: true,
-  backoff: true,
-  lease: true,
-  timeout: true,
+const OPTIONS: OptionRules<QueueOptions<unknown>> = {
+  schema: schemaOf,
+  attempts: countOf,
+  backoff: durationOrZero,
+  lease: duration,
+  timeout: duration,
 };
 
 export const DEFAULT_LEASE = '30s';
@@ -44,10 +44,10 @@ export class QueueSettings<T> {
 
   /** @throws UsageError if the name or an option is invalid */
   constructor(caller: Caller, name: string, options: QueueOptions<T>) {
-    caller.options.check('queue', options, OPTIONS);
-    const { attempts = 5, backoff = '1s', lease = DEFAULT_LEASE, schema, timeout } = options;
+    const checked = caller.options.check('queue', options, OPTIONS);
+    const { attempts = 5, backoff = '1s', lease = DEFAULT_LEASE, schema, timeout } = checked;
     this.name = name;
-    this.payloads = new JsonValues(caller, `the queue ${name}`, schema);
+    this.payloads = new JsonValues(caller, name, schema, `the queue ${name}`);
     this.attempts = countOf(attempts, 'attempts');
     this.backoffMs = msOrZeroOf(backoff, 'backoff');
     this.leaseMs = msOf(lease, 'lease');

@@ -2,8 +2,8 @@ import { byScore } from '../collections/score-pages.ts';
 import { checkFunction, checkRecord, textKeyOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import type { Write } from '../database/json-values.ts';
+import { durationOrZero, type OptionRules } from '../database/option-check.ts';
 import type { TransactionRun } from '../database/transaction-run.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
 import { type Duration, msOrZeroOf } from '../duration.ts';
 import type { JobState } from './queue-layout.ts';
 import { ADD, COUNT, DESCRIBE, REMOVE, RETRY } from './queue-scripts.ts';
@@ -17,7 +17,7 @@ export interface AddOptions {
   readonly id?: string | undefined;
 }
 
-const ADD_OPTIONS: OptionNames<AddOptions> = { delay: true, id: true };
+const ADD_OPTIONS: OptionRules<AddOptions> = { delay: durationOrZero, id: textKeyOf };
 
 export interface JobCounts {
   /** The number of jobs that are due, but haven't been taken by a worker yet. */
@@ -143,9 +143,8 @@ export class Queue<T> {
   ): { readonly id: string; readonly write: Write } {
     const { caller, settings } = this;
     checkRecord(options, 'the options');
-    caller.options.check('add', options, ADD_OPTIONS);
-    const id = options.id === undefined ? caller.newId() : idOf(options.id);
-    const delayMs = msOrZeroOf(options.delay ?? 0, 'delay');
+    const { delay, id = caller.newId() } = caller.options.check('add', options, ADD_OPTIONS);
+    const delayMs = msOrZeroOf(delay ?? 0, 'delay');
     const write = settings.payloads.write([payload], ([text]) =>
       ADD.command(settings.key, [id, text!, delayMs]),
     );

@@ -2,10 +2,10 @@ import { textKeyOf } from '../database/arguments.ts';
 import { callAtLevel8 } from '../database/atomic.ts';
 import type { Caller } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
-import { pause } from '../database/retry.ts';
+import { duration, listener, type OptionRules } from '../database/option-check.ts';
 import { isFenced, NOW_MS, REFUSE, Script } from '../database/script.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
 import { type Duration, msOf } from '../duration.ts';
+import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, type RunContext } from './attempt.ts';
 import { DEFAULT_LEASE } from './queue-settings.ts';
@@ -32,11 +32,11 @@ export interface EveryOptions {
   readonly onProblem?: (error: Error) => void;
 }
 
-const OPTIONS: OptionNames<EveryOptions> = {
-  lease: true,
-  timeout: true,
-  signal: true,
-  onProblem: true,
+const OPTIONS: OptionRules<EveryOptions> = {
+  lease: duration,
+  timeout: duration,
+  signal: checkedSignal,
+  onProblem: listener,
 };
 
 /*
@@ -117,8 +117,8 @@ export class Schedule {
     options: EveryOptions,
     handler: PeriodHandler,
   ) {
-    caller.options.check('every', options, OPTIONS);
-    const { lease = DEFAULT_LEASE, onProblem, signal, timeout } = options;
+    const checked = caller.options.check('every', options, OPTIONS);
+    const { lease = DEFAULT_LEASE, onProblem, signal, timeout } = checked;
     this.caller = caller;
     this.name = textKeyOf(name, 'the name of the schedule');
     this.periodMs = msOf(period, 'the period');
@@ -147,7 +147,7 @@ export class Schedule {
       try {
         const sleepMs = await this.runIfDue();
         trouble.clear();
-        await pause(caller.client.transport.clock, Math.min(sleepMs, SLEEP_MS_MAX), leaving);
+        await caller.timers.pause(Math.min(sleepMs, SLEEP_MS_MAX), leaving);
       } catch (error) {
         await trouble.endure(error);
       }

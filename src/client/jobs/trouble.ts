@@ -1,6 +1,5 @@
 import type { Caller } from '../database/caller.ts';
 import { isOutage } from '../database/outage.ts';
-import { pause } from '../database/retry.ts';
 import type { CancelSignal } from '../transport.ts';
 
 const PAUSE_MS = 1000;
@@ -27,12 +26,11 @@ export class Trouble {
 
   /** Reports a problem unless it repeats the previous one, and pauses before the next try. */
   async endure(problem: unknown): Promise<void> {
-    const { client } = this.caller;
+    const { client, timers } = this.caller;
     const name = isOutage(problem) ? 'outage' : String(problem);
     if (name !== this.reported && !client.isClosed) this.report(problem);
     this.reported = name;
-    const { clock, random } = client.transport;
-    await pause(clock, PAUSE_MS * (0.5 + random() / 2), this.leaving);
+    await timers.pause(PAUSE_MS * (0.5 + client.transport.random() / 2), this.leaving);
   }
 
   /** Retries a call that is safe to repeat until the cluster answers, or the owner leaves. */

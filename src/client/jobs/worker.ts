@@ -2,10 +2,11 @@ import { countOf } from '../database/arguments.ts';
 import { callAtLevel8 } from '../database/atomic.ts';
 import { type Caller, errorFrom } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
+import { listener, type OptionRules, orNull } from '../database/option-check.ts';
 import { isOutage } from '../database/outage.ts';
 import { isPromise } from '../database/schema.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
 import { briefly } from '../lock/holding.ts';
+import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, type Ending, type RunContext } from './attempt.ts';
 import type { JobState } from './queue-layout.ts';
@@ -31,7 +32,11 @@ export interface WorkOptions {
   readonly onProblem?: (error: Error, job: Pick<JobContext, 'id' | 'attempt'> | null) => void;
 }
 
-const OPTIONS: OptionNames<WorkOptions> = { concurrency: true, signal: true, onProblem: true };
+const OPTIONS: OptionRules<WorkOptions> = {
+  concurrency: orNull(countOf),
+  signal: checkedSignal,
+  onProblem: listener,
+};
 
 /**
  * An idle worker checks its queue after half of this time or more, even if nothing has woken it. The
@@ -66,13 +71,8 @@ export class Worker<T = unknown> {
   private onRoom: () => void = () => {};
 
   /** @throws UsageError */
-  constructor(
-    caller: Caller,
-    queue: QueueSettings<T>,
-    handler: JobHandler<T>,
-    options: WorkOptions,
-  ) {
-    caller.options.check('work', options, OPTIONS);
+  constructor(caller: Caller, queue: QueueSettings<T>, handler: JobHandler<T>, given: WorkOptions) {
+    const options = caller.options.check('work', given, OPTIONS);
     this.caller = caller;
     this.queue = queue;
     this.handler = handler;

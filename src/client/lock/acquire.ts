@@ -1,7 +1,12 @@
 import type { Caller } from '../database/caller.ts';
-import { isOutage, withoutDoubt } from '../database/outage.ts';
-import { pause } from '../database/retry.ts';
-import { LockedError, UnavailableError, UsageError } from '../errors.ts';
+import { isOutage } from '../database/outage.ts';
+import {
+  LockedError,
+  UnavailableError,
+  UnknownOutcomeError,
+  UsageError,
+  withKey,
+} from '../errors.ts';
 import type { CommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { CancelSignal } from '../transport.ts';
@@ -14,6 +19,9 @@ const RETRY_MIN_MS = 50;
 const RETRY_MAX_MS = 250;
 /** The shortest timeout of a command, however little of the time to wait for the lock is left. */
 const COMMAND_MS_MIN = 1000;
+/** A wait ends if the client has got the lock too late this often, and for a whole timeout in all. The
+ *  TTL is then too short for this cluster, and more attempts would only keep others from the lock. */
+const LATE_ROUNDS_MIN = 3;
 
 export interface Wanted {
   readonly name: string;
@@ -23,7 +31,8 @@ export interface Wanted {
   readonly waitMs: number;
   /** Ends the waiting, with its reason as the error. */
   readonly signal: CancelSignal;
-  /** Called after each failed attempt, with the outage error, or null if the cluster answered. */
+  /** Called after each failed attempt, with the outage error, or null if the cluster answered. With
+   *  it, the wait goes on even if the cluster is too slow for the TTL. */
   readonly onAttempt?: (outage: Error | null) => void;
 }
 
@@ -33,7 +42,8 @@ type Failure = 'locked' | 'late' | Error;
 
 /**
  * Tries to take a lock until it succeeds or the time is over.
- * @throws LockedError if the last attempt found another holder; UnavailableError if it couldn't find out
+ * @throws LockedError if the last attempt found another holder. If it couldn't find out:
+ *   UnknownOutcomeError if the lock may be taken, otherwise UnavailableError
  */
 export function acquire(caller: Caller, wanted: Wanted): Promise<Holding> {
   return caller.activity.during('lock', () => new Acquisition(caller, wanted).run());
@@ -47,6 +57,8 @@ class Acquisition {
   /** Whether the caller still waits for the lock. Until then, its signal and time limit apply to the
    *  commands. */
   private isWaiting = true;
+  /** The error for the last attempt that got the lock too late; null if there was none. */
+  private tooSlow: Error | null = null;
 
   constructor(caller: Caller, wanted: Wanted) {
     this.caller = caller;
@@ -66,37 +78,50 @@ class Acquisition {
     } catch (error) {
       // An attempt may have taken the lock although its reply is missing.
       this.isWaiting = false;
-      const released = key.release().catch(() => false);
-      if (!wanted.signal.aborted) throw error;
-      await briefly(caller, released);
-      throw wanted.signal.reason;
+      let mayBeTaken = key.mayBeTaken;
+      const released = caller.releases.release(key).then(() => {
+        mayBeTaken = false;
+      });
+      released.catch(() => {});
+      const { aborted, reason } = wanted.signal;
+      // In an outage the release would fail, too, so the error isn't delayed for it.
+      if (aborted || error === this.tooSlow) await briefly(caller, released);
+      const thrown = aborted ? reason : error;
+      const isProgramsOwn = aborted && reason !== caller.activity.ending.reason;
+      throw mayBeTaken && !isProgramsOwn && isOutage(thrown)
+        ? inDoubt(wanted.name, thrown)
+        : thrown;
     }
   }
 
   private async take(): Promise<Taken> {
     const { name, onAttempt, signal } = this.wanted;
-    const { clock, random } = this.caller.client.transport;
+    const { client, timeoutMs, timers } = this.caller;
     let isChecked = false;
+    let [lateRounds, lateMs] = [0, 0];
     for (;;) {
       if (signal.aborted) throw signal.reason;
+      const startMs = this.nowMs;
       let outcome = await this.attempt();
       // The attempt took too long, as in a failover. The next one is likely to be fast, so it follows at
       // once.
       if (outcome === 'late') outcome = await this.attempt();
       if (typeof outcome === 'object' && 'token' in outcome) return outcome;
       if (signal.aborted) throw signal.reason;
-      if (this.nowMs >= this.untilMs) throw errorOf(name, outcome);
-      onAttempt?.(outcome === 'locked' ? null : errorOf(name, outcome));
+      const isHopeless =
+        outcome === 'late' && ++lateRounds >= LATE_ROUNDS_MIN && lateMs >= timeoutMs;
+      if (this.nowMs >= this.untilMs || (isHopeless && !onAttempt)) throw this.errorOf(outcome);
+      onAttempt?.(outcome === 'locked' ? null : this.errorOf(outcome));
       if (outcome === 'locked' && !isChecked) {
         isChecked = true;
         if (await this.key.isForever().catch(() => false)) {
-          throw new UsageError(
-            `the key ${name} has a value, so it can't be a lock: choose another name`,
-          );
+          const message = `the key ${name} has a value, so it can't be a lock: choose another name`;
+          throw withKey(name, new UsageError(message));
         }
       }
-      const pauseMs = RETRY_MIN_MS + random() * (RETRY_MAX_MS - RETRY_MIN_MS);
-      await pause(clock, Math.min(pauseMs, Math.max(0, this.untilMs - this.nowMs)), signal);
+      const pauseMs = RETRY_MIN_MS + client.transport.random() * (RETRY_MAX_MS - RETRY_MIN_MS);
+      await timers.pause(Math.min(pauseMs, Math.max(0, this.untilMs - this.nowMs)), signal);
+      if (outcome === 'late') lateMs += this.nowMs - startMs;
     }
   }
 
@@ -113,8 +138,18 @@ class Acquisition {
     }
   }
 
+  private errorOf(failure: Failure): Error {
+    const { name, ttlMs } = this.wanted;
+    if (failure === 'locked')
+      return withKey(name, new LockedError(`${name} is locked by another client`));
+    if (failure !== 'late') return failure;
+    const message = `${name}: the cluster answers too slowly for the TTL of this lock (${ttlMs} ms)`;
+    this.tooSlow = withKey(name, new UnavailableError(message));
+    return this.tooSlow;
+  }
+
   private commandOptions(): CommandOptions {
-    if (!this.isWaiting) return {};
+    if (!this.isWaiting) return { reads: 'log' };
     const { signal, waitMs } = this.wanted;
     const { timeoutMs } = this.caller;
     const leftMs = waitMs === 0 ? timeoutMs : Math.max(COMMAND_MS_MIN, this.untilMs - this.nowMs);
@@ -128,8 +163,9 @@ class Acquisition {
   }
 }
 
-function errorOf(name: string, failure: Failure): Error {
-  if (failure === 'locked') return new LockedError(`${name} is locked by another client`);
-  if (failure !== 'late') return withoutDoubt(failure) as Error;
-  return new UnavailableError(`${name}: the cluster answers too slowly for the TTL of this lock`);
+/** The error of a wait that has ended while an attempt may have taken the lock. */
+function inDoubt(name: string, error: UnavailableError | UnknownOutcomeError): Error {
+  if (error instanceof UnknownOutcomeError) return error;
+  const message = `${error.message}; an earlier attempt may have taken the lock ${name}`;
+  return withKey(name, new UnknownOutcomeError(message, { cause: error }));
 }

@@ -1,11 +1,11 @@
 import { keyOf } from '../database/arguments.ts';
 import type { Caller } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
-import { pause } from '../database/retry.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
+import { anyValue, listener, type OptionRules } from '../database/option-check.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
 import { acquire } from './acquire.ts';
 import { briefly, type Holding } from './holding.ts';
@@ -21,7 +21,12 @@ export interface ElectOptions {
   readonly onProblem?: (error: Error) => void;
 }
 
-const OPTIONS: OptionNames<ElectOptions> = { ttl: true, signal: true, onProblem: true };
+/** `run` checks the TTL, so a wrong one rejects `ended`. */
+const OPTIONS: OptionRules<ElectOptions> = {
+  ttl: anyValue,
+  signal: checkedSignal,
+  onProblem: listener,
+};
 
 /** The error codes of a cluster that is short of memory or disk space. They are temporary, so the
  *  candidate retries. */
@@ -51,11 +56,10 @@ export class Election {
     lead: (held: Held) => void | Promise<void>,
   ) {
     const key = keyOf(name, 'the name of the election');
-    caller.options.check('elect', options, OPTIONS);
     this.caller = caller;
     this.name = name;
-    this.options = { ...options };
-    this.leaving = new Cancellation(options.signal, caller.activity.ending);
+    this.options = caller.options.check('elect', options, OPTIONS);
+    this.leaving = new Cancellation(this.options.signal, caller.activity.ending);
     this.leaving.addEventListener('abort', () => {
       this.holding?.stop(new LockLostError(`${name}: the candidate has left the election`));
     });
@@ -103,7 +107,7 @@ export class Election {
     if (this.leaving.aborted) return null;
     if (!(error instanceof ReplyError && PASSING_CODES.has(error.replyCode))) throw error;
     this.noteTrouble(error);
-    await pause(this.caller.client.transport.clock, REFUSED_PAUSE_MS, this.leaving);
+    await this.caller.timers.pause(REFUSED_PAUSE_MS, this.leaving);
     return null;
   }
 

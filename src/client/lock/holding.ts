@@ -1,7 +1,6 @@
 import type { Timer } from '../../platform/clock.ts';
-import type { AbortHandle, Caller, HostSignal } from '../database/caller.ts';
+import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
-import { pause } from '../database/retry.ts';
 import { LockLostError } from '../errors.ts';
 import { Lease, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
@@ -35,6 +34,8 @@ export class Holding<Key extends Renewable = LockKey> {
   readonly stopped: Cancellation = new Cancellation();
   /** Why the lock was lost while it was held; null: it wasn't. */
   loss: LockLostError | null = null;
+  /** Called if `end` has waited in vain for the release. */
+  onUnreleased: () => void = () => {};
   private readonly caller: Caller;
   private readonly lease: Lease;
   private readonly abort: AbortHandle;
@@ -43,9 +44,12 @@ export class Holding<Key extends Renewable = LockKey> {
   private timer: Timer | null = null;
   /** When renewals end, so that a holder that ignores its signal can't keep the lock forever. */
   private renewsUntilMs = Number.POSITIVE_INFINITY;
+  /** Whether `end` has told the holder to stop. */
+  private isEnding = false;
   private readonly onEnding = (): void => {
-    // After `close`, the lock is valid until its lease runs out.
+    // After `close`, the timer of the next check fires at once, and stops the holder.
     if (this.caller.client.isClosed) return;
+    this.isEnding = true;
     this.stop(new LockLostError(`${this.name}: the client is ending`));
   };
 
@@ -92,7 +96,7 @@ export class Holding<Key extends Renewable = LockKey> {
   release(this: Holding): Promise<boolean> {
     return this.caller.activity.during('lock', () => {
       this.abandon(new LockLostError('the lock was released'));
-      return this.key.release();
+      return this.caller.releases.release(this.key);
     });
   }
 
@@ -103,6 +107,7 @@ export class Holding<Key extends Renewable = LockKey> {
     const isOver = this.stopped.aborted && client.isClosed;
     if (isOver || host.leaseClock.now() >= this.renewsUntilMs) {
       this.abandon(this.stopped.reason);
+      if (this.isEnding) this.onUnreleased();
       return;
     }
     const reason = this.lease.check();
@@ -112,9 +117,11 @@ export class Holding<Key extends Renewable = LockKey> {
   }
 
   private checkLater(): void {
-    const { leaseClock } = this.caller.host;
-    this.timer = leaseClock.timer(leaseClock.now() + this.checkMs, () => {
+    const { client, timers } = this.caller;
+    this.timer = timers.forLease(this.checkMs, () => {
       this.checkLater();
+      // A closed client can't renew the lock, nor tell the holder later that it has expired.
+      if (client.isClosed) this.stop(new LockLostError(`${this.name}: ${CLOSED}`));
       this.check();
     });
   }
@@ -140,5 +147,5 @@ export async function briefly(caller: Caller, released: Promise<unknown>): Promi
   const done = new Cancellation();
   const end = () => done.cancel(null);
   released.then(end, end);
-  await pause(caller.client.transport.clock, BRIEF_MS, done);
+  await caller.timers.pause(BRIEF_MS, done);
 }

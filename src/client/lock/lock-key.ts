@@ -22,6 +22,8 @@ export class LockKey {
   private attempts = 0;
   /** The value of the attempt that took the lock, or may have; empty if there is none. */
   private value = '';
+  /** Whether a write has failed so that the key may have the value of another attempt than the last. */
+  private isValueUnsure = false;
 
   /** @param owner a name that no other holder has */
   constructor(client: Sender, key: Argument, ttlMs: number, owner: string) {
@@ -40,7 +42,8 @@ export class LockKey {
     try {
       found = await this.command('SET', this.value, 'NX', 'GET', 'PX', this.ttl);
     } catch (error) {
-      if (!(error instanceof UnknownOutcomeError)) this.value = earlier;
+      if (error instanceof UnknownOutcomeError) this.isValueUnsure = true;
+      else this.value = earlier;
       throw error;
     }
     if (found.kind === 'null') return null;
@@ -50,7 +53,12 @@ export class LockKey {
     if (!text.startsWith(this.owner)) return holder;
     // An earlier attempt took the lock. Its release may still be in flight, so the value has to change.
     this.value = value;
-    const swapped = await this.command('SET', value, 'IFEQ', text, 'PX', this.ttl);
+    const swapped = await this.command('SET', value, 'IFEQ', text, 'PX', this.ttl).catch(
+      (error: unknown) => {
+        this.isValueUnsure = true;
+        throw error;
+      },
+    );
     return swapped.kind === 'null' ? await this.take() : null;
   }
 
@@ -82,10 +90,25 @@ export class LockKey {
     return { key: this.key, value: this.value };
   }
 
-  /** Releases the lock. @returns false if this client didn't hold it */
+  /** Whether the key may have a value of this client, as far as the replies tell. */
+  get mayBeTaken(): boolean {
+    return this.value !== '';
+  }
+
+  /** Releases the lock, whichever attempt has taken it. @returns false if this client didn't hold it */
   async release(): Promise<boolean> {
-    if (this.value === '') return false;
-    const deleted = await this.command('DELEX', 'IFEQ', this.value);
+    if (!this.isValueUnsure) return this.mayBeTaken && (await this.deleteIf(this.value));
+    // The write comes before the read. Once it is applied, the client's session refuses an earlier one
+    // that is still on its way.
+    if (await this.deleteIf(this.value || this.owner)) return true;
+    const found = await this.command('GET');
+    const text = found.kind === 'bulk' ? utf8Decode(found.bytes) : '';
+    if (text.startsWith(this.owner)) await this.deleteIf(text);
+    return false;
+  }
+
+  private async deleteIf(value: string): Promise<boolean> {
+    const deleted = await this.command('DELEX', 'IFEQ', value);
     return deleted.kind === 'integer' && deleted.value === 1;
   }
 

@@ -1,11 +1,12 @@
 import { keyOf } from '../database/arguments.ts';
 import type { Caller, HostSignal } from '../database/caller.ts';
 import { Cancellation } from '../database/cancellation.ts';
+import { duration, durationOrZero, type OptionRules } from '../database/option-check.ts';
 import { REFUSE, Script } from '../database/script.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
 import { acquire } from './acquire.ts';
 import { briefly, type Holding } from './holding.ts';
@@ -19,7 +20,11 @@ export interface LockOptions {
   readonly signal?: CancelSignal;
 }
 
-const OPTIONS: OptionNames<LockOptions> = { ttl: true, wait: true, signal: true };
+const OPTIONS: OptionRules<LockOptions> = {
+  ttl: duration,
+  wait: durationOrZero,
+  signal: checkedSignal,
+};
 export const DEFAULT_TTL = '10s';
 
 /** What the holder of a lock gets: its fencing token, and a signal that tells it to stop. */
@@ -30,7 +35,7 @@ export interface Held {
    * lower token.
    */
   readonly token: number;
-  /** Aborted when the lock is lost or released, or the client ends. */
+  /** Aborted when the lock is lost or released, or the client is ended or closed. */
   readonly signal: HostSignal;
 }
 
@@ -86,7 +91,13 @@ export class Lock implements Held {
 }
 
 export async function lock(caller: Caller, name: string, options: LockOptions): Promise<Lock> {
-  return new Lock(await take(caller, name, options));
+  const holding = await take(caller, name, options);
+  // Only the program knows when its work is done. So `end` never releases this lock by itself.
+  holding.onUnreleased = () =>
+    caller.host.warn(
+      `the lock ${name} stays taken until it expires: end() has waited in vain for its release()`,
+    );
+  return new Lock(holding);
 }
 
 export function withLock<R>(
@@ -122,9 +133,9 @@ async function releaseAndWarn(caller: Caller, name: string, holding: Holding): P
   }
 }
 
-async function take(caller: Caller, name: string, options: LockOptions): Promise<Holding> {
+async function take(caller: Caller, name: string, given: LockOptions): Promise<Holding> {
   const key = keyOf(name, 'the name of the lock');
-  caller.options.check('lock', options, OPTIONS);
+  const options = caller.options.check('lock', given, OPTIONS);
   const ttlMs = msOf(options.ttl ?? DEFAULT_TTL, 'ttl');
   const waitMs = waitOf(options.wait);
   const signal = new Cancellation(options.signal, caller.activity.ending);

@@ -1,5 +1,5 @@
 import type { Caller } from '../database/caller.ts';
-import type { OptionNames } from '../database/unknown-options.ts';
+import { anyValue, listener, type OptionRules } from '../database/option-check.ts';
 import { type ReplyError, UnavailableError } from '../errors.ts';
 import type { Listener } from './message-hub.ts';
 import type { Message } from './message-stream.ts';
@@ -15,7 +15,11 @@ export interface SubscribeOptions {
   readonly onProblem?: (error: Error) => void;
 }
 
-const OPTIONS: OptionNames<SubscribeOptions> = { pattern: true, onGap: true, onProblem: true };
+const OPTIONS: OptionRules<SubscribeOptions> = {
+  pattern: anyValue,
+  onGap: listener,
+  onProblem: listener,
+};
 
 const MIB = 1024 * 1024;
 /** How much may arrive while no loop reads the subscription. */
@@ -49,11 +53,10 @@ export class Inbox implements Listener {
   private sleepers: (() => void)[] = [];
 
   constructor(caller: Caller, name: string, options: SubscribeOptions) {
-    caller.options.check('subscribe', options, OPTIONS);
+    this.options = caller.options.check('subscribe', options, OPTIONS);
     this.caller = caller;
     this.name = name;
-    this.isPattern = options.pattern ?? false;
-    this.options = { ...options };
+    this.isPattern = this.options.pattern ?? false;
   }
 
   get hasEnded(): boolean {

@@ -2,8 +2,9 @@ import { byteString } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Address, formatAddress } from '../address.ts';
 import { nameOf } from '../database/arguments.ts';
-import { pause } from '../database/retry.ts';
+import { Cancellation } from '../database/cancellation.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
+import { pause } from '../pause.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { Transport } from '../transport.ts';
 import { CutOffWatch } from './cut-off-watch.ts';
@@ -153,7 +154,9 @@ export class MessageHub {
       const address = this.addresses().find((one) => !tried.has(formatAddress(one)));
       if (address === undefined) {
         tried.clear();
-        await pause(this.transport.clock, PAUSE_MS);
+        const stopped = new Cancellation();
+        this.stop = () => stopped.cancel(null);
+        await pause(this.transport.clock, PAUSE_MS, stopped);
         continue;
       }
       tried.add(formatAddress(address));

@@ -1,5 +1,5 @@
 import { utf8Decode } from '../../base/utf8.ts';
-import type { DatabaseHost } from '../database/caller.ts';
+import type { Timers } from '../database/timers.ts';
 import type { ReplyError } from '../errors.ts';
 import type { Inbox } from './inbox.ts';
 import type { MessageHub } from './message-hub.ts';
@@ -25,12 +25,12 @@ export class Subscription implements AsyncIterable<string> {
   readonly name: string;
   readonly isPattern: boolean;
   private readonly hub: MessageHub;
-  private readonly host: DatabaseHost;
+  private readonly timers: Timers;
   private readonly inbox: Inbox;
 
-  constructor(hub: MessageHub, host: DatabaseHost, inbox: Inbox) {
+  constructor(hub: MessageHub, timers: Timers, inbox: Inbox) {
     this.hub = hub;
-    this.host = host;
+    this.timers = timers;
     this.inbox = inbox;
     this.name = inbox.name;
     this.isPattern = inbox.isPattern;
@@ -43,7 +43,7 @@ export class Subscription implements AsyncIterable<string> {
 
   /** The messages with their channels, for patterns. */
   async *messages(): AsyncGenerator<ReceivedMessage, void, undefined> {
-    const release = this.host.keepRunning();
+    const release = this.timers.keepRunning();
     try {
       for await (const { channel, text: bytes } of this.inbox.read()) {
         yield { channel: utf8Decode(channel), text: utf8Decode(bytes), bytes };

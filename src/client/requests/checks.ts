@@ -2,7 +2,9 @@ import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 import { otherDatabase } from '../../protocol/errors.ts';
 import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
+import { shown } from '../database/arguments.ts';
 import { UsageError } from '../errors.ts';
+import type { CancelSignal } from '../transport.ts';
 import type { Argument } from './argument.ts';
 import { connectionBoundRefusal } from './known-commands.ts';
 
@@ -22,9 +24,29 @@ const CLIENT_LOOKS: ReadonlySet<string> = new Set([
 ]);
 
 /** Checks the option `reads`. @throws UsageError if it isn't a read level */
-export function checkedLevel(level: ReadLevel | undefined): ReadLevel | undefined {
-  if (level === undefined || READ_LEVELS.includes(level)) return level;
-  throw new UsageError(`reads must be one of ${READ_LEVELS.join(', ')}, not ${level}`);
+export function checkedLevel(level: unknown): ReadLevel | undefined {
+  if (level === undefined || READ_LEVELS.includes(level as ReadLevel))
+    return level as ReadLevel | undefined;
+  throw new UsageError(`reads must be one of ${READ_LEVELS.join(', ')}, not ${String(level)}`);
+}
+
+/** Checks the option `deadlineMs`. @throws UsageError */
+export function checkedDeadline(ms: unknown): number {
+  if (typeof ms !== 'number') throw new UsageError(`deadlineMs must be a number, not ${shown(ms)}`);
+  if (ms > 0) return ms;
+  throw new UsageError(`the deadline must be positive, not ${ms} ms`);
+}
+
+/** Checks the option `signal`. Null means that there is none, as for `fetch`. @throws UsageError */
+export function checkedSignal(signal: unknown): CancelSignal | undefined {
+  if (signal === undefined || signal === null) return undefined;
+  const { addEventListener, removeEventListener } = signal as Partial<CancelSignal>;
+  if (typeof addEventListener === 'function' && typeof removeEventListener === 'function') {
+    return signal as CancelSignal;
+  }
+  throw new UsageError(
+    `signal must be an AbortSignal such as controller.signal, not ${shown(signal)}`,
+  );
 }
 
 /**

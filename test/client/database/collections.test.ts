@@ -105,7 +105,7 @@ describe('collections', () => {
     await db.transaction((tx) => tx.in(hash).increment('n'));
     assert.equal(await hash.get('n'), 2.5);
     await hash.set('big', Number.MAX_SAFE_INTEGER);
-    await hash.increment('big', 2);
+    await assert.rejects(hash.increment('big', 2), { code: 'APPLIED' });
     assert.equal(await db.call('HGET', 'h', 'big'), '9007199254740993');
     await assert.rejects(hash.increment('n', Infinity), UsageError);
     assert.equal(await db.hash('h', { schema: () => assert.fail() }).increment('n'), 3.5);

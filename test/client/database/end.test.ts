@@ -84,6 +84,15 @@ describe('end', () => {
     await rival.lock('chief', { wait: 0 });
   });
 
+  it('never releases a plain lock, whose holder may still be working, but warns', async () => {
+    const { cluster, warnings } = await start();
+    const db = cluster.connect({ timeout: '2s' });
+    await db.lock('lock', { ttl: '1m' });
+    await db.end();
+    assert.notEqual(await cluster.connect().get('lock'), null);
+    assert.match(warnings.join('|'), /^the lock lock stays taken until it expires[^|]*$/);
+  });
+
   it('takes one timeout at most', async () => {
     const world = await start();
     const db = world.cluster.connect({ timeout: '2s' });

@@ -1,6 +1,6 @@
 import type { Database } from '../../../src/api/index.ts';
-import { pause } from '../../../src/client/database/retry.ts';
 import { ReplyError } from '../../../src/client/errors.ts';
+import { pause } from '../../../src/client/pause.ts';
 
 export const nowOf = (db: Database): number => db['client'].transport.clock.now();
 

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { LockedError, LockLostError, UnavailableError } from '../../../src/api/index.ts';
+import {
+  LockedError,
+  LockLostError,
+  UnavailableError,
+  UnknownOutcomeError,
+} from '../../../src/api/index.ts';
 import { OneNode } from '../database/one-node.ts';
 import { aborted, killAll, watch, worlds } from '../test-world.ts';
 
@@ -27,7 +32,7 @@ describe('a lock', () => {
   it('ends its wait in time without a reachable node', async () => {
     for (const outage of ['kill', 'cutOff'] as const) {
       const { cluster } = await start();
-      const db = cluster.connect();
+      const [db, unconnected] = [cluster.connect(), cluster.connect()];
       await db.set('leader', 'known');
       for (const name of cluster.names) cluster[outage](name);
       const controller = new AbortController();
@@ -36,8 +41,13 @@ describe('a lock', () => {
       await cluster.advance('600ms');
       controller.abort('enough');
       await cluster.advance('600ms');
-      assert.ok(timed.error instanceof UnavailableError, outage);
-      assert.ok(!(timed.error instanceof LockedError));
+      // The first attempt was sent on the old connection, so the node may have got it.
+      assert.ok(timed.error instanceof UnknownOutcomeError, outage);
+      const unsent = unconnected.lock('c', { wait: '1s' });
+      await assert.rejects(
+        unsent,
+        (error) => error instanceof UnavailableError && !(error instanceof LockedError),
+      );
       assert.equal(cancelled.error, 'enough');
     }
   });

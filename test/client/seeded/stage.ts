@@ -1,6 +1,6 @@
 import { type Database, UnavailableError, UnknownOutcomeError } from '../../../src/api/index.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { pause } from '../../../src/client/database/retry.ts';
+import { pause } from '../../../src/client/pause.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { SimulatedCluster } from '../../../src/sim/test-cluster/simulated-cluster.ts';
 

@@ -1,0 +1,59 @@
+import type { Caller } from '../database/caller.ts';
+import { isOutage } from '../database/outage.ts';
+import type { LockKey } from './lock-key.ts';
+
+/** The pause between two rounds of retries. A test cluster lets time pass for up to 1.1 s after a
+ *  command, and would never come to rest with a shorter pause. */
+const PAUSE_MS = 1500;
+
+/**
+ * Releases the locks that this client has given up, or may have taken without knowing it.
+ *
+ * If the cluster can't be reached, the lock would stay taken for its whole TTL, without a holder. So the
+ * release is repeated until the cluster answers, and a last time in `end`. The pauses between the retries
+ * don't keep the process running.
+ */
+export class Releases {
+  private readonly caller: Caller;
+  /** The locks whose release has failed in an outage. */
+  private readonly owed = new Set<LockKey>();
+  private isRetrying = false;
+
+  constructor(caller: Caller) {
+    this.caller = caller;
+    caller.activity.ending.addEventListener('abort', () => void this.retry([...this.owed]));
+  }
+
+  /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */
+  release(key: LockKey): Promise<boolean> {
+    return this.caller.activity.during('lock', async () => {
+      this.owed.delete(key);
+      try {
+        return await key.release();
+      } catch (error) {
+        if (isOutage(error)) this.owed.add(key);
+        if (!this.isRetrying) void this.keepRetrying();
+        throw error;
+      }
+    });
+  }
+
+  private async keepRetrying(): Promise<void> {
+    const { activity, timers } = this.caller;
+    this.isRetrying = true;
+    while (this.owed.size > 0) {
+      await timers.pauseInBackground(PAUSE_MS, activity.ending);
+      if (activity.ending.aborted) break;
+      // One release shows whether the outage is over, however many are owed.
+      const [first] = this.owed;
+      if (first !== undefined && (await this.retry([first]))) await this.retry([...this.owed]);
+    }
+    this.isRetrying = false;
+  }
+
+  /** @returns whether the cluster has answered for all these locks */
+  private async retry(keys: readonly LockKey[]): Promise<boolean> {
+    await Promise.allSettled(keys.map((key) => this.release(key)));
+    return !keys.some((key) => this.owed.has(key));
+  }
+}
