@@ -4,8 +4,11 @@ const BLOCK_BYTES = 64;
 const LENGTH_BYTES = 8;
 const ROUND_CONSTANTS = [0x5a827999, 0x6ed9eba1, 0x8f1bbcdc, 0xca62c1d6] as const;
 
-/** SHA-1 (FIPS 180-4) in hexadecimal. It names scripts; don't use it for secrets. */
-export function sha1Hex(bytes: Uint8Array): string {
+/**
+ * SHA-1 (FIPS 180-4) in hexadecimal. It names scripts; don't use it for secrets.
+ * @param onProgress is called after each block, with its length
+ */
+export function sha1Hex(bytes: Uint8Array, onProgress?: (bytes: number) => void): string {
   const length = Math.ceil((bytes.length + 1 + LENGTH_BYTES) / BLOCK_BYTES) * BLOCK_BYTES;
   // The message is padded with a one bit, zeros, and its length in bits.
   const padded = new Uint8Array(length);
@@ -16,7 +19,10 @@ export function sha1Hex(bytes: Uint8Array): string {
 
   const state = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0);
   const schedule = new Int32Array(80);
-  for (let at = 0; at < length; at += BLOCK_BYTES) compress(state, schedule, view, at);
+  for (let at = 0; at < length; at += BLOCK_BYTES) {
+    compress(state, schedule, view, at);
+    onProgress?.(BLOCK_BYTES);
+  }
   const digest = new DataView(new ArrayBuffer(20));
   state.forEach((word, i) => {
     digest.setInt32(4 * i, word);

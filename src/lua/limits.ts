@@ -69,6 +69,8 @@ export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
 
 /** After this many steps, about 1 ms, the node gets a chance to send heartbeats. */
 export const STEPS_PER_SLICE = 20_000;
+/** A long string is converted or searched in slices of this length, with heartbeats between them. */
+export const SLICE_LENGTH = 16 * KIB;
 /** Reading or creating this many bytes of a string costs one step. */
 export const STRING_BYTES_PER_STEP = 128;
 /** Converting a text of up to this length to a number costs no extra steps. A longer text costs a step

@@ -5,6 +5,7 @@ import type { Machine } from '../runtime/machine.ts';
 import { callHandlerOf, metamethod, metatableOf, NO_SITE, toText } from '../runtime/operations.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { isTrue, LightUserdata, type LuaValue, type LuaValues, typeOf } from '../runtime/values.ts';
+import { firstOf } from '../text/slices.ts';
 import { type Native, type NativeCall, nativeFunction } from './native-call.ts';
 
 /** Converts a value to a string, as Lua's `tostring` does. */
@@ -114,7 +115,7 @@ const functions: Readonly<Record<string, Native>> = {
     const text = call.string(1);
     if (base < 2 || base > 36) throw call.badArgument(2, 'base out of range');
     call.machine.step(text.length);
-    return [parseInteger(text, base)];
+    return [parseInteger(call.machine, text, base)];
   },
   tostring: (call) => [toStringValue(call.machine, call.value(1))],
   type: (call) => [typeOf(call.value(1))],
@@ -177,15 +178,21 @@ function callHandler(machine: Machine, handler: LuaValue, error: LuaValue): LuaV
   return typeof handler === 'function' ? machine.call(handler, [error]) : [error];
 }
 
+const NOT_SPACE = /[^ \t-\r]/;
+const NOT_DIGIT = /[^\da-z]/i;
+
 /** Parses a whole number in any base, as C's `strtoul` does. */
-function parseInteger(text: string, base: number): number | undefined {
-  const parts = /^[ \t-\r]*([+-]?)(0x(?=[\da-f]))?([\da-z]+)[ \t-\r]*$/i.exec(text);
-  if (parts === null) return undefined;
-  const [, sign, prefix = '', rest = ''] = parts;
-  const digits = base === 16 ? rest : prefix + rest;
+function parseInteger({ heartbeat }: Machine, text: string, base: number): number | undefined {
+  let at = firstOf(heartbeat, text, NOT_SPACE);
+  const sign = text[at];
+  if (sign === '+' || sign === '-') at++;
+  if (base === 16 && /^0x[\da-f]/i.test(text.slice(at, at + 3))) at += 2;
+  const end = firstOf(heartbeat, text, NOT_DIGIT, at);
+  if (end === at || firstOf(heartbeat, text, NOT_SPACE, end) < text.length) return undefined;
   let value = 0;
-  for (const char of digits.toLowerCase()) {
-    const digit = Number.parseInt(char, 36);
+  for (; at < end; at++) {
+    heartbeat.count(1);
+    const digit = Number.parseInt(text[at]!, 36);
     if (digit >= base) return undefined;
     value = value * base + digit;
   }

@@ -186,6 +186,7 @@ export class JsonDecoder {
     pattern.lastIndex = this.at;
     const found = pattern.exec(this.text)?.[0] ?? '';
     this.at += found.length;
+    this.machine.heartbeat.count(1 + found.length);
     return found;
   }
 

@@ -18,12 +18,15 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\t': '\\t',
 };
 
+/** The escape sequence of each ASCII character, by its code. */
+const SEQUENCES = Array.from(
+  { length: 128 },
+  (_, code) => ESCAPES[String.fromCharCode(code)] ?? `\\u${code.toString(16).padStart(4, '0')}`,
+);
+
 const escaped = (text: string): string =>
   // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them.
-  text.replace(/["\\/\x00-\x1f\x7f]/g, (char) => {
-    const code = char.charCodeAt(0).toString(16).padStart(4, '0');
-    return ESCAPES[char] ?? `\\u${code}`;
-  });
+  text.replace(/["\\/\x00-\x1f\x7f]/g, (char) => SEQUENCES[char.charCodeAt(0)]!);
 
 /** Encodes Lua values as JSON, like Redis's `cjson.encode`. The keys of an object keep the order that
  *  they have in the table. */

@@ -29,6 +29,7 @@ export class NativeCall {
   }
 
   number(position: number): number {
+    this.machine.heartbeat.count(1);
     return toNumber(this.machine, this.args[position - 1]) ?? this.wrongType(position, 'number');
   }
 

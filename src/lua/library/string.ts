@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes.ts';
 import { ALLOCATED_BYTES_PER_STEP, HEAP, VALUES_MAX } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
 import type { Memory } from '../runtime/memory.ts';
@@ -6,6 +6,7 @@ import { index, NO_SITE, toText } from '../runtime/operations.ts';
 import { isTrue, type LuaValue, type LuaValues, typeOf } from '../runtime/values.ts';
 import { isDigit } from '../text/characters.ts';
 import { Pattern } from '../text/pattern.ts';
+import { firstOf, indexOf, reverse } from '../text/slices.ts';
 import { convertedText, TextBuilder } from '../text/text-builder.ts';
 import { libraries, type NativeCall } from './native-call.ts';
 import { format } from './string-format.ts';
@@ -13,6 +14,7 @@ import { format } from './string-format.ts';
 const SEARCH_BYTES_PER_ROUND = 4;
 const SEARCHED_BYTES_PER_STEP = 12;
 const LARGE_TEXT_BYTES = 64 * 1024;
+const NOT_ASCII = /[\x80-\xff]/;
 const PATTERN_CHARACTERS = /[\^$*+?.([%-]/;
 
 /** Converts a position from the end, which is negative, to one from the start. */
@@ -29,11 +31,19 @@ function converted(call: NativeCall, convert: (memory: Memory, text: string) => 
 
 /** Converts to upper case. Only ASCII letters change, as in the C locale. */
 const upper = (memory: Memory, text: string): string =>
-  convertedText(memory, text, (slice) => slice.replace(/[a-z]+/g, (part) => part.toUpperCase()));
+  convertedText(memory, text, (slice) =>
+    NOT_ASCII.test(slice)
+      ? slice.replace(/[a-z]+/g, (part) => part.toUpperCase())
+      : slice.toUpperCase(),
+  );
 const lower = (memory: Memory, text: string): string =>
-  convertedText(memory, text, (slice) => slice.replace(/[A-Z]+/g, (part) => part.toLowerCase()));
+  convertedText(memory, text, (slice) =>
+    NOT_ASCII.test(slice)
+      ? slice.replace(/[A-Z]+/g, (part) => part.toLowerCase())
+      : slice.toLowerCase(),
+  );
 const reversed = (memory: Memory, text: string): string =>
-  memory.own(byteString(bytesOf(text).reverse()));
+  memory.own(reverse(memory.heartbeat, text));
 
 function substring(call: NativeCall): LuaValues {
   const text = call.string(1);
@@ -67,6 +77,9 @@ function repeated(call: NativeCall): LuaValues {
   return [result];
 }
 
+const isPlain = ({ heartbeat }: Machine, pattern: string): boolean =>
+  firstOf(heartbeat, pattern, PATTERN_CHARACTERS) === pattern.length;
+
 /** `string.find` returns the position of the match and then its captures. `string.match` returns only
  *  the captures. */
 function search(call: NativeCall, isFind: boolean): LuaValues {
@@ -74,12 +87,12 @@ function search(call: NativeCall, isFind: boolean): LuaValues {
   const start = absolute(call.optionalInteger(3, 1), text.length);
   const from = Math.min(Math.max(start - 1, 0), text.length);
   if (isFind) call.machine.search(wanted, SEARCHED_BYTES_PER_STEP);
-  if (isFind && (isTrue(call.args[3]) || !PATTERN_CHARACTERS.test(wanted))) {
+  if (isFind && (isTrue(call.args[3]) || isPlain(call.machine, wanted))) {
     // The steps are charged for the worst case, in which the search compares both strings at each
     // position.
     const rounds = 1 + Math.floor(wanted.length / SEARCH_BYTES_PER_ROUND);
     call.machine.step(rounds * Math.floor(text.length / SEARCHED_BYTES_PER_STEP));
-    const at = text.indexOf(wanted, from);
+    const at = indexOf(call.machine.heartbeat, text, wanted, from);
     return at < 0 ? [undefined] : [at + 1, at + wanted.length];
   }
   const pattern = new Pattern(call.machine, text, wanted);
@@ -188,7 +201,7 @@ export const stringLibraries = libraries(
       const wrong = codes.findIndex((code) => code < 0 || code > 255);
       if (wrong >= 0) throw call.badArgument(wrong + 1, 'invalid value');
       call.machine.allocateString(codes.length);
-      return [call.machine.memory.join(codes.map((code) => String.fromCharCode(code)))];
+      return [call.machine.memory.own(byteString(new Uint8Array(codes)))];
     },
     find: (call) => search(call, true),
     format: (call) => [format(call)],

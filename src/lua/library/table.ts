@@ -37,7 +37,7 @@ const functions: Readonly<Record<string, Native>> = {
     else {
       const position = call.integer(2);
       machine.step(Math.max(end - position, 0));
-      for (let i = end; i > position; i--) machine.set(table, i, table.get(i - 1));
+      for (let i = end; i > position; i--) move(machine, table, i - 1, i);
       machine.set(table, position, args[2]);
     }
     return [];
@@ -58,7 +58,7 @@ const functions: Readonly<Record<string, Native>> = {
     if (position < 1 || position > end) return [];
     machine.step(end - position);
     const value = table.get(position);
-    for (let i = position; i < end; i++) machine.set(table, i, table.get(i + 1));
+    for (let i = position; i < end; i++) move(machine, table, i + 1, i);
     machine.set(table, end, undefined);
     return [value];
   },
@@ -99,6 +99,12 @@ const later: Readonly<Record<string, Native>> = {
     throw call.machine.error("'setn' is obsolete");
   },
 };
+
+/** Moves one item of a list. The caller has paid the steps for all items in advance. */
+function move(machine: Machine, table: LuaTable, from: number, to: number): void {
+  machine.heartbeat.count(1);
+  machine.set(table, to, table.get(from));
+}
 
 const tableAndFunction = (call: NativeCall): [LuaTable, LuaFunction] => {
   const table = call.table(1);

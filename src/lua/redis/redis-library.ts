@@ -5,7 +5,7 @@ import type { Reply } from '../../base/reply.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import type { Edition } from '../edition.ts';
 import { library, type NativeCall } from '../library/native-call.ts';
-import { HEAP } from '../limits.ts';
+import { FRACTION_STEPS, HEAP } from '../limits.ts';
 import { general } from '../numbers/number-format.ts';
 import { LuaError } from '../runtime/errors.ts';
 import type { Machine } from '../runtime/machine.ts';
@@ -68,7 +68,11 @@ export function redisLibrary(
         const text = call.string(1);
         // Hashing takes much longer than reading a string, so each byte costs a step.
         call.machine.step(text.length);
-        return [call.machine.memory.own(sha1Hex(bytesOf(text)))];
+        return [
+          call.machine.memory.own(
+            sha1Hex(bytesOf(text), (bytes) => call.machine.heartbeat.count(bytes)),
+          ),
+        ];
       },
       log: checkLog,
       // `replicate_commands` has no effect, as in Redis 7. (Redis replicates a script's effects, and DKVS
@@ -94,6 +98,7 @@ function commandArguments({ args, machine }: NativeCall, arena: Arena): Uint8Arr
   if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call';
   const texts: string[] = [];
   for (const value of args) {
+    machine.heartbeat.count(typeof value === 'number' ? FRACTION_STEPS : 1);
     if (typeof value === 'string') texts.push(value);
     else if (typeof value === 'number') texts.push(general(value, ARGUMENT_DIGITS));
     else return 'ERR Lua redis lib command arguments must be strings or integers';
@@ -105,6 +110,7 @@ function commandArguments({ args, machine }: NativeCall, arena: Arena): Uint8Arr
   }
   machine.memory.reserve(bytes);
   return texts.map((text) => {
+    machine.heartbeat.countBytes(text.length);
     const argument = arena.take(text.length);
     native.writeByteString(argument, 0, text);
     return argument;

@@ -110,7 +110,10 @@ export class ReplyConverter {
     this.machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * length);
     const items = new Array<LuaValue>(length);
     const table = this.machine.newTable(items);
-    for (let i = 0; i < length; i++) items[i] = item();
+    for (let i = 0; i < length; i++) {
+      this.machine.heartbeat.count(1);
+      items[i] = item();
+    }
     return table;
   }
 

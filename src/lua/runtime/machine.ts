@@ -16,6 +16,7 @@ import {
 import { parseNumber } from '../numbers/parse-number.ts';
 import { Random } from '../numbers/random.ts';
 import { CHUNK_NAME, LimitExceeded, LuaError } from './errors.ts';
+import { Heartbeat } from './heartbeat.ts';
 import { Memory } from './memory.ts';
 import { LuaTable } from './table.ts';
 import type { Box, LuaFunction, LuaValue, LuaValues } from './values.ts';
@@ -43,11 +44,11 @@ export class Machine {
   /** Whether the latest call was a function call, a method call or a callback. */
   callKind: CallKind = 'function';
   readonly random = new Random();
+  readonly heartbeat: Heartbeat;
   readonly memory: Memory;
   readonly environment: Environment;
   private readonly limits: ScriptLimits;
-  private readonly whileBusy: () => void;
-  /** `stepsLeft` counts down to the next call of `whileBusy`, and is negative if it was overrun.
+  /** `stepsLeft` counts down to the next heartbeat, and is negative if it was overrun.
    *  `laterSteps` is the remainder of the script's budget. */
   private stepsLeft = 0;
   private laterSteps: number;
@@ -64,11 +65,11 @@ export class Machine {
   constructor(environment: Environment, limits: ScriptLimits, whileBusy: () => void = () => {}) {
     this.environment = environment;
     this.limits = limits;
-    this.whileBusy = whileBusy;
+    this.heartbeat = new Heartbeat(whileBusy);
     this.laterSteps = limits.stepsMax;
     this.beginSlice();
     this.bytesLeft = limits.allocatedBytesMax;
-    this.memory = new Memory(limits.memoryBytesMax, whileBusy);
+    this.memory = new Memory(limits.memoryBytesMax, this.heartbeat);
     this.memory.hold(this.identities);
   }
 
@@ -90,7 +91,7 @@ export class Machine {
       throw new LimitExceeded(`the script takes more than ${stepsMax} steps${stepsAdvice}`);
     }
     this.beginSlice();
-    this.whileBusy();
+    this.heartbeat.now();
   }
 
   private beginSlice(): void {
@@ -108,12 +109,14 @@ export class Machine {
   /** Counts the steps for searching a string, like `read`. The first edition counts none. */
   search({ length }: string, bytesPerStep = STRING_BYTES_PER_STEP): void {
     if (this.limits.countsSearches) this.step(Math.floor(length / bytesPerStep));
+    else this.heartbeat.countBytes(length);
   }
 
   /** Charges steps for work that only the third and later editions count. Older editions must keep their
    *  step counts. */
   work(steps: number): void {
     if (this.limits.countsAllWork) this.step(Math.floor(steps));
+    else this.heartbeat.count(Math.floor(steps));
   }
 
   /** Counts the steps for copying or assigning this many values. */
@@ -170,6 +173,7 @@ export class Machine {
     const { length } = text;
     if (length > this.limits.numberBytesMax) return undefined;
     if (length > NUMBER_BYTES_WITHOUT_STEPS) this.step(length);
+    else this.heartbeat.count(length);
     return parseNumber(text);
   }
 
@@ -214,7 +218,7 @@ export class Machine {
   /** Sets a key in one of the script's tables, without checking the key or charging steps. */
   put(table: LuaTable, key: LuaValue, value: LuaValue): number {
     const before = table.heapBytes;
-    const bytes = table.set(key, value);
+    const bytes = table.set(key, value, this.heartbeat);
     if (bytes > 0) this.memory.addObject(table.heapBytes - before);
     return bytes;
   }

@@ -1,6 +1,8 @@
-import { BYTES_BETWEEN_COUNTS, HEAP } from '../limits.ts';
+import { BYTES_BETWEEN_COUNTS, HEAP, SLICE_LENGTH } from '../limits.ts';
 import { flatCopy } from '../text/flat-copy.ts';
+import { JOINED_PARTS_MAX, joinMany } from '../text/slices.ts';
 import { LimitExceeded } from './errors.ts';
+import type { Heartbeat } from './heartbeat.ts';
 import { LuaTable } from './table.ts';
 import type { Box, Closure, LuaValue, LuaValues } from './values.ts';
 
@@ -40,8 +42,8 @@ export class Memory {
   /** Whether this edition limits memory. If not, strings aren't copied to free the longer strings that
    *  they are part of. */
   readonly isLimited: boolean;
+  readonly heartbeat: Heartbeat;
   private readonly bytesMax: number;
-  private readonly whileBusy: () => void;
   private readonly held: Held[] = [];
   /** The size of the script's tables and functions. */
   private objectBytes = 0;
@@ -51,10 +53,10 @@ export class Memory {
   private bytesUntilCount: number;
   private counts = 0;
 
-  constructor(bytesMax: number, whileBusy: () => void) {
+  constructor(bytesMax: number, heartbeat: Heartbeat) {
     this.bytesMax = bytesMax;
     this.isLimited = Number.isFinite(bytesMax);
-    this.whileBusy = whileBusy;
+    this.heartbeat = heartbeat;
     this.bytesUntilCount = this.isLimited ? BYTES_BETWEEN_COUNTS : Number.POSITIVE_INFINITY;
   }
 
@@ -75,6 +77,7 @@ export class Memory {
    *  alive. */
   addString(length: number): void {
     const bytes = stringBytes(length);
+    if (length > SLICE_LENGTH) this.heartbeat.countBytes(length);
     this.stringBytes += bytes;
     this.bytesUntilCount -= bytes;
     this.check();
@@ -96,7 +99,10 @@ export class Memory {
       longest = Math.max(longest, part.length);
     }
     this.addString(length);
-    const text = parts.join(separator);
+    const text =
+      parts.length > JOINED_PARTS_MAX
+        ? joinMany(this.heartbeat, parts, separator, length)
+        : parts.join(separator);
     return this.isLimited && longest === length ? flatCopy(text) : text;
   }
 
@@ -152,7 +158,7 @@ export class Memory {
    *  held. */
   count(): void {
     this.bytesUntilCount = BYTES_BETWEEN_COUNTS;
-    const reached = new Reached(++this.counts);
+    const reached = new Reached(++this.counts, this.heartbeat);
     for (const held of this.held) reached.addHeld(held);
     reached.follow();
     // A recount never raises the total. Strings have no identity, so one that is referenced from many
@@ -160,7 +166,7 @@ export class Memory {
     this.stringBytes = Math.min(this.stringBytes, reached.stringBytes);
     this.objectBytes = Math.min(this.objectBytes, reached.objectBytes);
     forgetLastMatch();
-    this.whileBusy();
+    this.heartbeat.now();
   }
 
   private check(): void {
@@ -182,10 +188,12 @@ class Reached {
   /** The serial number of this count of memory. Visited tables and closures are marked with it in
    *  `lastCount`. */
   private readonly count: number;
+  private readonly heartbeat: Heartbeat;
   private readonly pending: (LuaTable | Closure)[] = [];
 
-  constructor(count: number) {
+  constructor(count: number, heartbeat: Heartbeat) {
     this.count = count;
+    this.heartbeat = heartbeat;
   }
 
   addHeld(held: Held): void {
@@ -206,6 +214,7 @@ class Reached {
   }
 
   private readonly add = (value: LuaValue): void => {
+    this.heartbeat.count(1);
     if (typeof value === 'string') this.stringBytes += stringBytes(value.length);
     else if (value instanceof LuaTable) {
       // Read-only tables are the shared libraries, which don't count as the script's memory.

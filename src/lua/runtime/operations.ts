@@ -1,5 +1,6 @@
-import { FRACTION_STEPS, METATABLE_CHAIN_MAX } from '../limits.ts';
+import { FRACTION_STEPS, METATABLE_CHAIN_MAX, SLICE_LENGTH } from '../limits.ts';
 import { numberToString } from '../numbers/number-format.ts';
+import { compare } from '../text/slices.ts';
 import type { LuaError } from './errors.ts';
 import type { CallKind, Machine } from './machine.ts';
 import { LuaTable } from './table.ts';
@@ -169,7 +170,7 @@ export function lessThan(machine: Machine, a: LuaValue, b: LuaValue, site: Site)
   if (typeof a === 'number' && typeof b === 'number') return a < b;
   if (typeof a === 'string' && typeof b === 'string') {
     machine.read(a);
-    return a < b;
+    return a.length > SLICE_LENGTH ? compare(machine.heartbeat, a, b) < 0 : a < b;
   }
   const handler = sharedHandler(a, b, '__lt');
   if (handler === undefined) throw comparisonError(machine, a, b, site);
@@ -180,7 +181,7 @@ export function lessOrEqual(machine: Machine, a: LuaValue, b: LuaValue, site: Si
   if (typeof a === 'number' && typeof b === 'number') return a <= b;
   if (typeof a === 'string' && typeof b === 'string') {
     machine.read(a);
-    return a <= b;
+    return a.length > SLICE_LENGTH ? compare(machine.heartbeat, a, b) <= 0 : a <= b;
   }
   const handler = sharedHandler(a, b, '__le');
   if (handler !== undefined) return isTrue(callHandler(machine, handler, a, b, site));

@@ -1,4 +1,5 @@
-import { HEAP, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
+import { HASHED_KEY_BYTES_MAX, HEAP, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
+import type { Heartbeat } from './heartbeat.ts';
 import type { Machine } from './machine.ts';
 import type { LuaValue } from './values.ts';
 
@@ -65,9 +66,10 @@ export class LuaTable {
   /**
    * Sets or removes a key, without metamethods.
    * @param key neither nil nor NaN
+   * @param heartbeat is needed for a large table, because one new key may move all the others
    * @returns the bytes that the table has grown by
    */
-  set(key: LuaValue, value: LuaValue): number {
+  set(key: LuaValue, value: LuaValue, heartbeat?: Heartbeat): number {
     if (typeof key === 'number' && key >= 1 && Number.isInteger(key)) {
       const { items } = this;
       if (key <= items.length) {
@@ -77,11 +79,11 @@ export class LuaTable {
       if (key === items.length + 1) {
         if (value === undefined) return 0;
         this.addItem(value);
-        this.moveToItems();
+        this.moveToItems(heartbeat);
         return TABLE_ITEM_BYTES;
       }
     }
-    return this.setEntry(key, value);
+    return this.setEntry(key, value, heartbeat);
   }
 
   /** Lua's `#`: a number n such that the key n is present, and n + 1 isn't. */
@@ -129,7 +131,8 @@ export class LuaTable {
   /** Visits all keys in the order of `next`, without charging steps. `visit` must not change the
    *  table. */
   forEach(visit: (key: LuaValue, value: LuaValue) => void): void {
-    for (const [i, item] of this.items.entries()) if (item !== undefined) visit(i + 1, item);
+    const { items } = this;
+    for (let i = 0; i < items.length; i++) if (items[i] !== undefined) visit(i + 1, items[i]);
     for (let entry = this.first; entry !== undefined; entry = entry.next) {
       if (entry.value !== undefined) visit(entry.key, entry.value);
     }
@@ -170,7 +173,7 @@ export class LuaTable {
     return typeof key === 'number' && key >= 1 && key <= this.items.length && Number.isInteger(key);
   }
 
-  private setEntry(key: LuaValue, value: LuaValue): number {
+  private setEntry(key: LuaValue, value: LuaValue, heartbeat?: Heartbeat): number {
     const entry = this.find(key);
     if (entry !== undefined) {
       if (entry.value === undefined) this.removed--;
@@ -179,7 +182,7 @@ export class LuaTable {
       return 0;
     }
     if (value === undefined) return 0;
-    if (this.removed > Math.max(REMOVED_MIN, this.entryCount / 2)) this.dropRemoved();
+    if (this.removed > Math.max(REMOVED_MIN, this.entryCount / 2)) this.dropRemoved(heartbeat);
     this.append(new Entry(key, value));
     return TABLE_ENTRY_BYTES;
   }
@@ -198,7 +201,7 @@ export class LuaTable {
     }
   }
 
-  private dropRemoved(): void {
+  private dropRemoved(heartbeat?: Heartbeat): void {
     let entry = this.first;
     this.index = undefined;
     this.entryCount = 0;
@@ -206,18 +209,23 @@ export class LuaTable {
     this.last = undefined;
     this.removed = 0;
     for (; entry !== undefined; entry = entry.next) {
-      if (entry.value !== undefined) this.append(new Entry(entry.key, entry.value));
+      const { key, value } = entry;
+      if (value !== undefined) this.append(new Entry(key, value));
+      // V8 compares a very long key with all others of its length.
+      if (typeof key === 'string' && key.length > HASHED_KEY_BYTES_MAX) heartbeat?.now();
+      else heartbeat?.count(1);
     }
   }
 
   /** Moves the entries whose keys continue the array part (n + 1, n + 2, …) into the array part. */
-  private moveToItems(): void {
+  private moveToItems(heartbeat?: Heartbeat): void {
     for (;;) {
       const entry = this.find(this.items.length + 1);
       if (entry === undefined || entry.value === undefined) return;
       this.addItem(entry.value);
       entry.value = undefined;
       this.removed++;
+      heartbeat?.count(1);
     }
   }
 }

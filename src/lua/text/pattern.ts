@@ -12,6 +12,7 @@ import {
   isSpace,
   isUpper,
 } from './characters.ts';
+import { compare } from './slices.ts';
 
 const CLASSES: Readonly<Record<string, (code: number) => boolean>> = {
   a: isLetter,
@@ -220,7 +221,8 @@ export class Pattern {
     if (capture.length === null) return NO_MATCH;
     const text = this.subject.slice(capture.start, capture.start + capture.length);
     this.machine.read(text);
-    return this.subject.startsWith(text, s) ? s + text.length : NO_MATCH;
+    const end = s + text.length;
+    return compare(this.machine.heartbeat, text, this.subject.slice(s, end)) === 0 ? end : NO_MATCH;
   }
 
   /** The position in the pattern after the character, class or set that begins at `p`. */
@@ -234,7 +236,11 @@ export class Pattern {
     let at = pattern[p + 1] === '^' ? p + 2 : p + 1;
     // A `]` right at the start of a set is part of the set, and doesn't close it.
     do {
-      if (at >= pattern.length) throw machine.error("malformed pattern (missing ']')");
+      if (at >= pattern.length) {
+        machine.work(at - p);
+        throw machine.error("malformed pattern (missing ']')");
+      }
+      machine.heartbeat.count(1);
       at += pattern[at] === '%' ? 2 : 1;
     } while (pattern[at] !== ']');
     machine.step(at - p);
@@ -256,6 +262,7 @@ export class Pattern {
     const last = end - 1;
     this.machine.step(last - from);
     for (let p = from + (isNegated ? 2 : 1); p < last; p++) {
+      this.machine.heartbeat.count(1);
       if (pattern[p] === '%') {
         if (isInClass(code, pattern[++p]!)) return !isNegated;
       } else if (pattern[p + 1] === '-' && p + 2 < last) {

@@ -1,12 +1,11 @@
-import { HEAP } from '../limits.ts';
+import { HEAP, SLICE_LENGTH } from '../limits.ts';
 import type { Memory } from '../runtime/memory.ts';
 import { flatCopy } from './flat-copy.ts';
 
 const PARTS_PER_CHUNK = 1024;
-const SLICE_LENGTH = 16 * 1024;
 
 /** Builds a string from many short parts with little memory. With `+=` or one list of all parts, each
- *  part would take many times its length. */
+ *  part would take many times its length. The node can send heartbeats after each chunk. */
 export class TextBuilder {
   /** The length of all parts so far. */
   length = 0;
@@ -31,6 +30,7 @@ export class TextBuilder {
     this.reserved = this.length;
     this.chunks.push(this.parts.join(''));
     this.parts = [];
+    this.memory.heartbeat.now();
   }
 
   /** Converts a text slice by slice, and appends the results. Slices limit the memory, because the result
