@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '../base/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
 import { NOBODY, type NodeId, nodeId } from '../base/ids.ts';
 
 /** One member of the cluster: `name=host:port[@peerport]` on the command line. */
@@ -38,7 +39,6 @@ export interface Configuration {
 
 const FIRST_VERSION = 1;
 const VERSION_WITH_ROLES = 2;
-export const CLUSTER_ID_BYTES = 16;
 export const VOTERS_MAX = 7;
 /** The most members that a configuration may have, including learners and outgoing voters. */
 export const MEMBERS_MAX = 2 * VOTERS_MAX;

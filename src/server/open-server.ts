@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { byteString, readU32 } from '../base/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
 import type { NodeId } from '../base/ids.ts';
 import { defaultLimits, type Limits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
@@ -18,7 +19,7 @@ import type { TlsPolicy } from '../host/tls/policy.ts';
 import type { Log } from '../platform/log.ts';
 import type { Address, Network } from '../platform/network.ts';
 import { NONCE_BYTES, type PeerAuth } from '../protocol/peer/peer-proof.ts';
-import { CLUSTER_ID_BYTES, type Member, type Place } from '../raft/configuration.ts';
+import type { Member, Place } from '../raft/configuration.ts';
 import { defaultTiming } from '../raft/timing.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { NodeView } from '../replica/node-view.ts';

@@ -1,6 +1,7 @@
+import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
 import type { Prng } from '../base/prng.ts';
 import { START_ID_BYTES } from '../base/start-history.ts';
-import { CLUSTER_ID_BYTES, type Place } from '../raft/configuration.ts';
+import type { Place } from '../raft/configuration.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { Replica } from '../replica/replica.ts';
 import { openNode } from '../service/open-node.ts';

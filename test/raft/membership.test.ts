@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { hex } from '../../src/base/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../../src/base/cluster-id.ts';
 import { index, type NodeId, nodeId } from '../../src/base/ids.ts';
 import {
-  CLUSTER_ID_BYTES,
   type Configuration,
   decodeConfiguration,
   encodeConfiguration,

@@ -17,7 +17,7 @@ const meta = {
   index: index(700),
   term: term(9),
   id: 12_345,
-  configuration: bytesOf('three others'),
+  configuration: Uint8Array.of(1, ...clusterId, ...bytesOf('three others')),
 };
 const stream = [bytesOf('x'.repeat(2000))];
 const startId = bytesOf('start-id');

@@ -1,18 +1,14 @@
+import { CLUSTER_ID_BYTES, isKnown } from '../../base/cluster-id.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { native } from '../../base/native.ts';
 import { formatAddress } from '../../platform/network.ts';
-import {
-  CLUSTER_ID_BYTES,
-  decodeConfiguration,
-  encodeConfiguration,
-  type Member,
-} from '../../raft/configuration.ts';
+import { decodeConfiguration, encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import type { Binding } from '../../storage/state/hard-state.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Failure } from '../failure.ts';
 import type { NodeView } from '../node-view.ts';
 import { startConfiguration } from '../start/start-configuration.ts';
-import { type IdentityStore, isKnown, type SelfIdentity } from './identity.ts';
+import type { IdentityStore, SelfIdentity } from './identity.ts';
 
 /** Encodes the cluster's initial member list. A new data directory stores the result, and nodes compare
  *  it while the cluster has no id. */

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { bytesEqual } from '../../base/bytes.ts';
+import { isKnown } from '../../base/cluster-id.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Incarnation, NodeId } from '../../base/ids.ts';
 import { startAgo } from '../../base/start-history.ts';
@@ -251,11 +252,6 @@ const replacing = (name: string): string =>
 
 function refusal(code: RefusalCode, text: string): Refusal {
   return { code, text };
-}
-
-/** A cluster's id is 16 random bytes, and never all zeros. */
-export function isKnown(clusterId: Uint8Array): boolean {
-  return clusterId.some((byte) => byte !== 0);
 }
 
 /** Binds names to data directories. A binding counts as soon as it is being written to disk.

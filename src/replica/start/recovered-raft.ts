@@ -1,3 +1,4 @@
+import { isKnown } from '../../base/cluster-id.ts';
 import type { LevelRise } from '../../base/feature-level.ts';
 import { decodeConfiguration, encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membershipOf } from '../../raft/membership.ts';
@@ -5,7 +6,6 @@ import { Raft } from '../../raft/raft.ts';
 import type { Trace } from '../../raft/trace.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { featureLevelOf, type ReplicaOptions } from '../options.ts';
-import { isKnown } from '../peers/identity.ts';
 import { DIALED_WITHIN_MS } from '../peers/peer-dialer.ts';
 import { configurationsOf } from './start-configuration.ts';
 

@@ -1,4 +1,5 @@
 import { bytesOf } from '../../base/bytes.ts';
+import { isKnown } from '../../base/cluster-id.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import { sha256 } from '../../base/sha256.ts';
@@ -8,7 +9,6 @@ import { encodeOperation } from '../../kv/commands/transaction.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { decodeConfiguration } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { isKnown } from '../../replica/peers/identity.ts';
 import type { Turns } from '../../replica/turns.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { NodeOptions } from '../options.ts';

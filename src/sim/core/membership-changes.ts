@@ -1,8 +1,8 @@
+import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { nodeId } from '../../base/ids.ts';
 import { Prng } from '../../base/prng.ts';
 import {
-  CLUSTER_ID_BYTES,
   type Configuration,
   encodeConfiguration,
   type Member,

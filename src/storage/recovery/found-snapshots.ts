@@ -1,4 +1,5 @@
-import type { Index } from '../../base/ids.ts';
+import { bytesEqual, hex } from '../../base/bytes.ts';
+import { clusterIdIn, isKnown } from '../../base/cluster-id.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { LogOutline } from '../log/log-outline.ts';
 import { isSnapshotLeftover, snapshotIndexOf, snapshotName } from '../snapshot/snapshot-file.ts';
@@ -8,8 +9,9 @@ import {
   readSnapshotSync,
 } from '../snapshot/snapshot-reader.ts';
 import type { OnBlock } from '../snapshot/snapshot-verifier.ts';
+import type { DurableState } from '../state/hard-state.ts';
 import { CorruptCopies } from './corrupt-copies.ts';
-import { isRefusal, type Refusal, refusal } from './refusal.ts';
+import { FOREIGN_SNAPSHOT_REMEDY, isRefusal, type Refusal, refusal } from './refusal.ts';
 
 /** A corrupt snapshot file. */
 export interface CorruptSnapshot {
@@ -60,13 +62,12 @@ export interface SnapshotSink {
 }
 
 /**
- * Reads all snapshots, and changes nothing.
- * @param distrustedFrom snapshots of this entry and later ones count as corrupt; 0: none do
+ * Reads all snapshots, and changes nothing. Those that the hard state distrusts count as corrupt.
  * @throws DiskError
  */
 export function findSnapshots(
   disk: Disk,
-  distrustedFrom: Index,
+  { clusterId, distrustedFrom }: DurableState,
   sink: SnapshotSink | null = null,
 ): FoundSnapshots | Refusal {
   const files = disk.list().filter((name) => snapshotIndexOf(name) > 0);
@@ -90,7 +91,21 @@ export function findSnapshots(
     } else if (read.snapshot.index === snapshotIndexOf(file)) good.unshift(read);
     else corrupt.push({ file, what: `it is the snapshot of entry ${read.snapshot.index}` });
   }
-  return { good, corrupt };
+  return findForeign(good, clusterId) ?? { good, corrupt };
+}
+
+/** Refuses a snapshot that was copied here from another cluster. It would pass for one from the leader,
+ *  and replace the log. */
+function findForeign(snapshots: readonly ReadSnapshotFile[], own: Uint8Array): Refusal | null {
+  if (!isKnown(own)) return null;
+  for (const { snapshot } of snapshots) {
+    const id = clusterIdIn(snapshot.configuration);
+    if (bytesEqual(id, own)) continue;
+    const what = `the snapshot belongs to cluster ${hex(id)}, but this directory to cluster ${hex(own)}`;
+    const file = snapshotName(snapshot.index);
+    return { ...refusal('state', file, 0, what), remedy: FOREIGN_SNAPSHOT_REMEDY };
+  }
+  return null;
 }
 
 /** Syncs the snapshots and their names. DKVS did that when it wrote them, but the operator may have

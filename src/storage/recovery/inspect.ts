@@ -61,7 +61,7 @@ export function* inspect(disk: Disk, sink: SnapshotSink | null = null): Generato
   if (isRefusal(slots)) return yield { kind: 'refusal', refusal: slots };
   const { image } = slots;
   const unfit = findUnfit(disk, image);
-  const snapshots = findSnapshots(disk, image.state.distrustedFrom, sink);
+  const snapshots = findSnapshots(disk, image.state, sink);
   if (isRefusal(snapshots)) return yield { kind: 'refusal', refusal: unfit ?? snapshots };
   yield* snapshotItems(disk, snapshots, sink);
   const found = new Items();

@@ -75,7 +75,7 @@ export function recover(disk: Disk, options: RecoverOptions): Recovery | Refusal
     const unfit = findUnfit(disk, slots.image);
     if (unfit !== null) return unfit;
     hadWrongState = slots.image.state.distrustedFrom > 0;
-    const snapshots = findSnapshots(disk, slots.image.state.distrustedFrom, options.sink);
+    const snapshots = findSnapshots(disk, slots.image.state, options.sink);
     if (isRefusal(snapshots)) return snapshots;
     const found = recoverLog(disk, slots, snapshots, options);
     if (found === 'installed') {

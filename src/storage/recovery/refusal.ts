@@ -5,7 +5,7 @@ import type { DiskError } from '../../platform/disk.ts';
  *
  * - `not-empty`: it isn't a data directory, and has other files in it
  * - `missing`: a required file is missing
- * - `state`: both slots of the hard state are corrupt, or they contradict the log
+ * - `state`: both slots of the hard state are corrupt, or they contradict the log or a snapshot
  * - `rot`: the log is corrupt, and recovery can't repair it
  * - `stale`: it is an old copy: other members know a later state of the directory
  * - `version`: a newer version of DKVS wrote it
@@ -48,6 +48,10 @@ export const UNLOADABLE_REMEDY =
   'The directory is unchanged; delete nothing in it. If other members still run, leave them running: their ' +
   'snapshots may have the same fault. Delete the key that "dkvs wal verify" names, and start this node with --join, ' +
   '--replace and a new directory. If no member starts, save the other keys with "dkvs recover".';
+
+export const FOREIGN_SNAPSHOT_REMEDY =
+  'The directory is unchanged. Move that file out of it, then start again. To use the data in the file, ' +
+  'give it to "dkvs restore" or "dkvs export --from".';
 
 /** Advice for the operator, by the error code of the operating system. */
 const ERROR_REMEDIES: Partial<Record<string, string>> = {

@@ -7,6 +7,7 @@ import {
   readU32,
   writeU32,
 } from '../../base/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import {
   INDEX_ZERO,
   type Incarnation,
@@ -97,7 +98,6 @@ export const NEW_STATE_NAME = 'state.new';
 export const MEMBERS_IMAGE_BYTES_MAX = 2048;
 export const BINDINGS_MAX = 16;
 export const NAME_BYTES_MAX = 255;
-const CLUSTER_ID_BYTES = 16;
 const MAGIC = 'DKVSHARD';
 const VERSION = 1;
 const FLAG_ADMITTED = 1;
