@@ -33,3 +33,28 @@ test('no read in a pipeline returns an older value than the one before it, whate
     }
   }
 });
+
+test('a read after WATCH is never older than the watched revision, so EXEC loses no update', () => {
+  const world = new World(2, 3);
+  world.follower = 'proxy';
+  world.startAll();
+  const writer = world.client(world.elect());
+  world.upgraded();
+  const follower = world.followers[0]!;
+  for (const [level, reading] of [
+    ['STALE', ['GET', 'n']],
+    ['LOG', ['READS', 'STALE', 'GET', 'n']],
+  ] as const) {
+    const client = world.client(follower);
+    client.ask('READS', level);
+    for (let round = 0; round < 20; round++) {
+      writer.send('INCR', 'n');
+      client.ask('WATCH', 'n');
+      const read = Number(/\d+/.exec(client.ask(...reading)));
+      client.ask('MULTI');
+      client.ask('INCR', 'n');
+      const sum = /\d+/.exec(client.ask('EXEC'));
+      if (sum !== null) assert.equal(Number(sum), read + 1);
+    }
+  }
+});

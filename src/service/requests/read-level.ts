@@ -26,5 +26,8 @@ export function readLevelOf(
   // The read follows commands that are on their way to the log, so it must go through the log too.
   if (client.counts.entries > 0) return 'log';
   const { phase, role } = services.view;
-  return role === 'leader' || phase === 'running' ? usualLevelOf(client, services, asked) : 'log';
+  if (role !== 'leader' && phase !== 'running') return 'log';
+  const level = usualLevelOf(client, services, asked);
+  // WATCH has taken the leader's revisions. EXEC wouldn't notice that the client has read an older value.
+  return level === 'stale' && client.transaction.isGuarded ? 'index' : level;
 }
