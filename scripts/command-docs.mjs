@@ -51,9 +51,10 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 
 ### Blocking commands
 
-\`BLPOP\`, \`BZPOPMIN\`, \`XREAD BLOCK\` and the others work as in Redis: the client that has waited longest gets the first element. Only three things differ:
+\`BLPOP\`, \`BZPOPMIN\`, \`XREAD BLOCK\` and the others work as in Redis: the client that has waited longest gets the first element. Only four things differ:
 
 - Another command may take an element before a waiting client gets it. The client then keeps its place.
+- If a waiting client closes its connection, the wait ends as at a timeout, and the commands that it had sent after it still run.
 - Each node serves its own clients in their order. That matters only with \`--follower proxy\`.
 - If another node becomes the leader, a waiting client gets \`MOVED\`, and cluster clients send the command there. With \`--follower proxy\`, it goes on
   waiting.

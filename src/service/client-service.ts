@@ -31,6 +31,8 @@ export class ClientService implements Service {
   private readonly connections: Clients;
   private readonly openClusterNotice: OpenClusterNotice;
   private readonly lostPermissionsNotice: LostPermissionsNotice;
+  /** The value of `Users.changes` when the permissions of all connections were last checked. */
+  private usersChanges = 0;
 
   constructor(replica: ReplicaContext, options: NodeOptions) {
     const { machine, storage, turns, view } = replica;
@@ -177,6 +179,7 @@ export class ClientService implements Service {
       firstAdministrator.hasCommands();
       this.router.applied(entry.record, reply);
     }
+    this.reviewUsers(false);
     const receivers = subscriptions.applied(entry.index);
     const isCounted = receivers > 0 && isPublish(entry.record);
     if (traces.isActive) traces.applied(entry);
@@ -189,6 +192,16 @@ export class ClientService implements Service {
     firstAdministrator.hasCommands();
     this.proposals.jumped(info);
     subscriptions.disconnectAll();
+    this.reviewUsers(true);
+  }
+
+  /** Disconnects the clients that a change of the users concerns, even if they send nothing. */
+  private reviewUsers(hasSkipped: boolean): void {
+    const { machine, subscriptions } = this.context;
+    if (machine.users.changes === this.usersChanges) return;
+    this.usersChanges = machine.users.changes;
+    this.connections.reviewLogins(hasSkipped);
+    subscriptions.dropForbidden();
   }
 
   // The replica calls these methods when the node shuts down.

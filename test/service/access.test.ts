@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Node, type SimClient, World } from '../replica/world.ts';
+import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
+
+const limits = { ...smallLimits, snapshotLogBytesMin: 128 * 1024, snapshotLogFactor: 0 };
 
 /** A cluster with these users, each as the words after ACL SETUSER. */
 function worldWith(seed: number, ...users: readonly string[]): { world: World; leader: Node } {
-  const world = new World(seed, 3);
+  const world = new World(seed, 3, limits);
   world.startAll();
   const leader = world.elect();
   world.upgraded();
@@ -18,6 +20,7 @@ const told = (client: SimClient, line: string): string => client.ask(...line.spl
 function loggedIn(world: World, node: Node, name: string): SimClient {
   const client = world.client(node);
   assert.equal(told(client, `AUTH ${name} pw`), '+OK');
+  client.replies.length = 0;
   return client;
 }
 
@@ -187,6 +190,67 @@ describe('The rights of a user', () => {
     assert.equal(told(again, 'GET a:1'), '(closed)');
   });
 
+  test('end with `off`, also for connections that are silent until the user is on again', () => {
+    const { world, leader } = worldWith(24, ANN, 'bob on >pw +@all');
+    const follower = world.followers[0]!;
+    const [idle, far, popper, reader, own] = [leader, follower, leader, follower, leader].map(
+      (node) => loggedIn(world, node, 'ann'),
+    );
+    const bob = loggedIn(world, leader, 'bob');
+    popper!.send('BLPOP', 'a:list', '0');
+    reader!.send(...'CHANGES a: FROM NOW BLOCK 0'.split(' '));
+    world.run(100);
+    const admin = world.client(leader);
+    assert.equal(told(own!, 'ACL SETUSER ann off'), '+OK');
+    told(admin, 'ACL SETUSER ann on resetpass >new');
+    told(admin, 'RPUSH a:list x');
+    assert.ok(world.until(() => [idle, far, popper, reader, own].every((each) => each!.closed)));
+    assert.deepEqual([...popper!.replies, ...reader!.replies], []);
+    assert.equal(told(admin, 'LLEN a:list'), ':1');
+    assert.equal(told(bob, 'PING'), '+PONG');
+  });
+
+  test('end with an `off` that a node has skipped by installing a snapshot', () => {
+    const { world, leader } = worldWith(25, ANN, 'bob on >pw +@all');
+    const follower = world.followers[0]!;
+    const admin = world.client(leader);
+    const [ann, bob] = [loggedIn(world, follower, 'ann'), loggedIn(world, follower, 'bob')];
+    told(admin, 'ACL SETUSER bob -del');
+    world.run(100);
+    const others = world.nodes.filter((node) => node !== follower);
+    for (const { member } of others) world.network.cut(follower.member.host, member.host);
+    told(admin, 'ACL SETUSER ann off');
+    told(admin, 'ACL SETUSER ann on resetpass >new');
+    for (let i = 0; i < 200; i++) admin.ask('SET', 'k', 'v'.repeat(8000));
+    world.run(2000);
+    for (let i = 0; i < 200; i++) admin.ask('SET', 'k', 'v'.repeat(8000));
+    world.network.healAll();
+    assert.ok(world.until(() => ann.closed, 20_000));
+    assert.ok(follower.logs.some(({ event }) => event === 'snapshot-installed'));
+    assert.equal(told(bob, 'PING'), '+PONG');
+  });
+
+  test('apply to a CHANGES that already waits', () => {
+    const { world, leader } = worldWith(26, ANN);
+    const readers = [leader, world.followers[0]!].map((node) => loggedIn(world, node, 'ann'));
+    for (const reader of readers) reader.send(...'CHANGES a: FROM NOW BLOCK 0'.split(' '));
+    world.run(100);
+    told(world.client(leader), 'TRANSACTION 4 ACL SETUSER ann -changes 3 SET a:1 secret');
+    assert.ok(world.until(() => readers.every(({ replies }) => replies.length === 1)));
+    for (const { replies } of readers) assert.match(show(replies[0]!), /^-NOPERM .*'changes'/);
+  });
+
+  test('include what an earlier command of the same pipeline has granted', () => {
+    const { world, leader } = worldWith(27, ANN);
+    const ann = loggedIn(world, leader, 'ann');
+    for (const line of ['ACL SETUSER ann ~b:*', 'SET b:1 v', 'SET c:1 v', 'GET b:1']) {
+      ann.send(...line.split(' '));
+    }
+    assert.ok(world.until(() => ann.replies.length === 4));
+    const refusal = '-NOPERM No permissions to access a key';
+    assert.deepEqual(ann.replies.map(show), ['+OK', '+OK', refusal, '$v']);
+  });
+
   test('are not those of the next user with the same name', () => {
     const { world, leader } = worldWith(23, ANN);
     const admin = world.client(leader);
@@ -211,7 +275,7 @@ describe('The rights of a user', () => {
     assert.equal(told(ann, 'SCAN 0'), '[$0 [$a:1]]');
     assert.match(told(ann, 'CHANGES  FROM 0'), /^\[:3 \[\[:2 \$set \$a:1 \$v\]\]\]$/);
     world.run(100);
-    assert.equal(listener.replies.length, 4, 'AUTH, PSUBSCRIBE and two events of a:1');
+    assert.equal(listener.replies.length, 3, 'PSUBSCRIBE and two events of a:1');
   });
 
   test('include the replies of their sessions', () => {
@@ -264,6 +328,16 @@ describe('A follower that forwards', () => {
     assert.equal(told(ann, 'GET a:1'), '$wx');
     assert.match(told(ann, 'AS default GET z'), /^-NOPERM only members/);
     assert.match(told(ann, 'FORWARD nonce proof'), /^-NOPERM only members/);
+  });
+
+  test('needs no permission for the commands that it sends in place of WATCH and EXEC', () => {
+    const { world, leader } = proxies(13, new Uint8Array(32).fill(7));
+    told(world.client(leader), 'ACL SETUSER ann on >pw ~a:* +watch +multi +exec +set');
+    const far = loggedIn(world, world.followers[0]!, 'ann');
+    for (const line of ['WATCH a:1', 'MULTI']) assert.equal(told(far, line), '+OK');
+    told(far, 'SET a:1 w');
+    assert.equal(told(far, 'EXEC'), '[+OK]');
+    for (const line of ['KEYREV a:1', 'WATCH z']) assert.match(told(far, line), /^-NOPERM /);
   });
 
   test('redirects users if it has no secret to prove itself with', () => {

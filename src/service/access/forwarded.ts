@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes.ts';
 import { blob, error, OK } from '../../base/reply.ts';
-import { resolveCommand } from '../../protocol/commands/command-table.ts';
+import { findCommand, resolveCommand } from '../../protocol/commands/command-table.ts';
 import { forwardProofs, provesMember } from '../../protocol/forwarding.ts';
 import type { ConnectionHandler, RequestHandler } from '../clients/client.ts';
 import { explain } from '../timing/explain.ts';
@@ -9,6 +9,7 @@ import { once } from '../transactions/once.ts';
 const notAMember = error('NOPERM only members of the cluster can forward commands');
 const notForwarded = error('ERR only replicated commands can be forwarded');
 const userGone = error('NOPERM the user was deleted or turned off');
+const WATCH = bytesOf('watch');
 
 /** FORWARD nonce [proof [proof]]: what a follower sends first (protocol/forwarding.ts). */
 export const forward: ConnectionHandler<'peerAuth'> = ({ identity }, { peerAuth, view }, args) => {
@@ -40,7 +41,10 @@ export const as: RequestHandler<'random' | 'traces'> = (connection, services, ar
   identity.logIn(account);
   try {
     const refusal = identity.refusalTo(spec, command);
-    if (refusal !== null) return refusal;
+    // A follower sends KEYREV in place of WATCH, so the permission for either is enough.
+    const isWatch =
+      spec.name === 'keyrev' && identity.refusalTo(findCommand(WATCH)!, command) === null;
+    if (refusal !== null && !isWatch) return refusal;
     if (spec.name === 'once') return once(connection, services, command);
     if (spec.name === 'explain') return explain(connection, services, command);
     if (spec.where === 'connection') return notForwarded;

@@ -27,7 +27,8 @@ export class Identity {
   challenge: Uint8Array | null = null;
   private readonly machine: StateMachine;
   private readonly firstAdministrator: FirstAdministrator;
-  /** The account as it was at the login; null: there was no login, so the user is `default`. */
+  /** The account as it was at the login or the last `review`; null: there was no login, so the user is
+   *  `default`. */
   private login: Account | null = null;
   /** The cached account, which is valid while `Users.changes` equals `seen`; null if the client has to
    *  log in. */
@@ -66,9 +67,18 @@ export class Identity {
     return isSame && account.rights.user.isOn ? account : null;
   }
 
-  /** The user of the login was deleted or turned off, so the connection has to end. */
-  get isGone(): boolean {
-    return this.login !== null && this.account === null;
+  /**
+   * Checks the login after a change of the users.
+   * @param hasSkipped a snapshot has replaced the users. If this one has changed, it may have been off
+   *   in between.
+   * @returns false if the user was deleted or turned off, so that the connection has to end
+   */
+  review(hasSkipped: boolean): boolean {
+    const { account, login } = this;
+    if (login === null) return true;
+    if (account === null || (hasSkipped && account.version !== login.version)) return false;
+    this.login = account;
+    return true;
   }
 
   get name(): string {

@@ -1,9 +1,11 @@
+import { bytesOf } from '../../base/bytes.ts';
 import { array, bulk, type ErrorReply, integer, NULL, type Reply } from '../../base/reply.ts';
-import type { Rights } from '../../kv/access/rights.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Change } from '../../kv/changes/history.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { notLoggedIn, tooOldRevision } from '../../protocol/errors.ts';
+import { findCommand } from '../../protocol/commands/command-table.ts';
+import { tooOldRevision } from '../../protocol/errors.ts';
+import type { Identity } from '../access/identity.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import type { ChangeReaders } from './change-readers.ts';
 
@@ -14,11 +16,11 @@ const REPLY_BYTES_MAX = 1024 * 1024;
 export const SLICE_BYTES = 256 * 1024;
 /** The size of a reply, and of each change in it, without keys and values. */
 const OVERHEAD_BYTES = 64;
+const NAME = bytesOf('changes');
 
 /** The client connection that waits for the reply to CHANGES. */
 interface Reader {
-  /** The permissions of the client's user; null if the client has to log in. */
-  readonly rights: Rights | null;
+  readonly identity: Identity;
   /** Continues the client's deferred reply. @returns true if it was written, or the client is gone */
   proceed(nowMs: number): boolean;
 }
@@ -62,17 +64,20 @@ export class ChangeWait implements Deferred {
 
   proceed(nowMs: number): Reply | null {
     const { countMax, from, isAtEnd: isSearched, machine, prefix } = this;
+    // The user may have lost the permission during the wait.
+    const { identity } = this.connection;
+    const refusal = identity.refusalTo(findCommand(NAME)!, [NAME, prefix]);
+    if (refusal !== null) return refusal;
     const found = machine.changesFrom(prefix, from, countMax, REPLY_BYTES_MAX, SLICE_BYTES);
     if ('begin' in found) return tooOldRevision(found.begin);
-    const { rights } = this.connection;
-    if (rights === null) return notLoggedIn;
+    const rights = identity.rights!;
     const isVisible = ({ key }: Change) => key === '' || rights.mayAccess(key, READ);
     const { next } = found;
     const changes = rights.areFull ? found.changes : found.changes.filter(isVisible);
     this.from = next;
     this.isAtEnd = next > machine.revision;
     this.lastBytes = isSearched ? OVERHEAD_BYTES : SLICE_BYTES;
-    for (const change of changes) this.lastBytes += bytesOf(change);
+    for (const change of changes) this.lastBytes += sizeOf(change);
     const isOver = changes.length > 0 || (this.isAtEnd && nowMs >= this.wakeAtMs);
     if (!isOver) return null;
     if (changes.length === 0 && this.instead !== null) return this.instead;
@@ -94,7 +99,7 @@ export class ChangeWait implements Deferred {
   }
 }
 
-const bytesOf = ({ key, value }: Change): number =>
+const sizeOf = ({ key, value }: Change): number =>
   OVERHEAD_BYTES + key.length + (value?.length ?? 0);
 
 const replyOf = ({ revision, kind, key, value, type }: Change): Reply => {

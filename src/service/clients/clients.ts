@@ -172,6 +172,16 @@ export class Clients implements NodeParts {
     this.otherNodes?.close();
   }
 
+  /** Ends the connections of users who were deleted or turned off (`Identity.review`). The client that
+   *  has made the change still gets its reply. */
+  reviewLogins(hasSkipped: boolean): void {
+    for (const connection of this.connections) {
+      if (connection.identity.review(hasSkipped)) continue;
+      if (connection.deferred === null) connection.finish();
+      else connection.shed();
+    }
+  }
+
   // The methods that run in each turn, which is one pass of the node's event loop.
 
   /** Begins a turn with a new budget of commands. Input left over from the last turn is processed

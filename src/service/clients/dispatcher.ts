@@ -85,7 +85,7 @@ export class Dispatcher implements RequestEntrance {
 
   /**
    * Finds the command and checks that the client may use it.
-   * @returns null if the command was rejected
+   * @returns null if the command was rejected or held
    */
   private check(args: Args): CommandSpec | null {
     const { connection } = this;
@@ -97,9 +97,10 @@ export class Dispatcher implements RequestEntrance {
     }
     const forbidden = connection.identity.refusalTo(spec, args);
     if (forbidden !== null) {
+      // An earlier command may still grant the permission.
+      if (this.hold(args)) return null;
       this.clients.stats.commands.rejected(spec);
-      if (connection.identity.isGone) connection.shed();
-      else this.rejectRequest(args, forbidden);
+      this.rejectRequest(args, forbidden);
       return null;
     }
     const refusal = refusalInSubscribedMode(connection, spec);

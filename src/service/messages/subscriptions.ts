@@ -43,8 +43,6 @@ interface Audience {
 export class Subscriptions {
   readonly start: DeliveryStart = new DeliveryStart();
   private readonly machine: StateMachine;
-  /** The value of `Users.changes` when the permissions of all subscribers were last checked. */
-  private checkedAt = 0;
   /** The channels on which only this node publishes. */
   private reserved: ReadonlySet<string> = new Set();
   /** The subscribers of each channel or pattern. No entry is empty. */
@@ -104,7 +102,7 @@ export class Subscriptions {
    * Called when users have changed. As in Redis, a client that has lost the permission for one of
    * its channels is disconnected.
    */
-  private dropForbidden(): void {
+  dropForbidden(): void {
     for (const subscriber of this.all()) {
       const { rights, subscribed } = subscriber;
       const channels = [...subscribed.names('channel'), ...subscribed.names('shard')];
@@ -136,11 +134,7 @@ export class Subscriptions {
    * @returns how many clients got its first message
    */
   applied(index: Index): number {
-    const { publications, users } = this.machine;
-    if (users.changes !== this.checkedAt) {
-      this.checkedAt = users.changes;
-      this.dropForbidden();
-    }
+    const { publications } = this.machine;
     if (publications.count === 0) return 0;
     const messages = publications.take();
     if (!this.start.isBefore(index)) return 0;
