@@ -59,12 +59,12 @@ test('a connection that gets no share of several turns in a row is not forgotten
   assert.equal(waiting.waits, 1);
   // The next turns come, and other clients have taken their whole share again.
   for (let turn = 2; turn <= 4; turn++) {
-    connection.process();
+    connection.resume();
     assert.equal(waiting.waits, turn);
     assert.equal(waiting.isPaused, true);
   }
   waiting.share = 10;
-  connection.process();
+  connection.resume();
   assert.equal(connection.commands, 1);
   assert.equal(waiting.isPaused, false);
   assert.equal(waiting.waits, 4);

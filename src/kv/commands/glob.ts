@@ -1,3 +1,5 @@
+import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+
 /**
  * Redis's glob-style patterns over byte strings: `*`, `?`, `[a-c]`, `[^x]`, and `\` before a byte
  * that stands for itself. Compiled once, then matched without recursion: a failed match goes back
@@ -10,18 +12,17 @@
 export class Glob {
   /** The fixed text with which every match begins. */
   readonly prefix: string;
-  private readonly tokens: readonly Token[];
+  private readonly tokens: Int32Array;
+  private readonly sets: Uint8Array;
   /** How many comparisons all matches of this pattern have taken so far. */
   steps = 0;
 
   constructor(pattern: string) {
-    this.tokens = compile(pattern);
-    let prefix = '';
-    for (const token of this.tokens) {
-      if (typeof token !== 'number' || token < 0) break;
-      prefix += String.fromCharCode(token);
-    }
-    this.prefix = prefix;
+    const { sets, tokens } = compile(pattern);
+    this.tokens = tokens;
+    this.sets = sets;
+    const literals = tokens.findIndex((token) => token < 0);
+    this.prefix = byteString(new Uint8Array(tokens.slice(0, literals)));
   }
 
   /**
@@ -29,7 +30,7 @@ export class Glob {
    * @param stepsMax how many comparisons this glob may take, including those of earlier calls
    */
   matches(text: string, stepsMax: number): boolean | 'too costly' {
-    const { tokens } = this;
+    const { sets, tokens } = this;
     let token = 0;
     let at = 0;
     /** Where to continue after a mismatch: after the last star, one byte further each time. */
@@ -37,12 +38,12 @@ export class Glob {
     let starAt = 0;
     while (at < text.length) {
       if (++this.steps > stepsMax) return 'too costly';
-      const current = tokens[token];
+      const current = tokens[token]!;
       if (current === STAR) {
         starToken = ++token;
         starAt = at;
-        if (token === tokens.length) return true;
-      } else if (current !== undefined && matchesByte(current, text.charCodeAt(at))) {
+        if (tokens[token] === END) return true;
+      } else if (matchesByte(current, sets, text.charCodeAt(at))) {
         token++;
         at++;
       } else if (starToken >= 0) {
@@ -51,66 +52,91 @@ export class Glob {
       } else return false;
     }
     while (tokens[token] === STAR) token++;
-    return token === tokens.length;
+    return tokens[token] === END;
   }
 }
 
-/** One element of a pattern: a literal byte, `*`, `?`, or a set of bytes. */
-type Token = number | ByteSet;
+/*
+ * A token is a literal byte, or one of the negative numbers below. Tokens and sets are kept in two typed
+ * arrays, because an object for each would let one long pattern fill the heap.
+ */
 const STAR = -1;
 const ANY = -2;
+const END = -3;
+/** The first set in brackets has this token, and each later one the next lower number. */
+const FIRST_SET = -4;
+/** A set of bytes takes 256 bits. */
+const SET_BYTES = 32;
 
-/** A set of bytes, as 256 bits. */
-type ByteSet = Uint8Array;
-
-function matchesByte(token: Token, byte: number): boolean {
-  if (typeof token === 'number') return token === byte || token === ANY;
-  return (token[byte >> 3]! & (1 << (byte & 7))) !== 0;
+interface Compiled {
+  /** The last one is END. */
+  readonly tokens: Int32Array;
+  readonly sets: Uint8Array;
 }
 
-function compile(pattern: string): Token[] {
-  const tokens: Token[] = [];
+function matchesByte(token: number, sets: Uint8Array, byte: number): boolean {
+  if (token > FIRST_SET) return token === byte || token === ANY;
+  return (sets[(FIRST_SET - token) * SET_BYTES + (byte >> 3)]! & (1 << (byte & 7))) !== 0;
+}
+
+function compile(pattern: string): Compiled {
+  const tokens = new Int32Array(pattern.length + 1);
+  let sets = EMPTY_BYTES;
+  let count = 0;
+  let setCount = 0;
   for (let at = 0; at < pattern.length; at++) {
     const char = pattern[at]!;
     if (char === '*') {
-      if (tokens.at(-1) !== STAR) tokens.push(STAR);
-    } else if (char === '?') tokens.push(ANY);
+      if (count === 0 || tokens[count - 1] !== STAR) tokens[count++] = STAR;
+    } else if (char === '?') tokens[count++] = ANY;
     else if (char === '[') {
-      const { set, end } = compileSet(pattern, at + 1);
-      tokens.push(set);
-      at = end;
+      // A set has at least two characters, unless it ends the pattern.
+      if (setCount === 0)
+        sets = new Uint8Array(SET_BYTES * Math.min(bracketsIn(pattern), tokens.length >> 1));
+      at = compileSet(pattern, at + 1, sets, setCount * SET_BYTES);
+      tokens[count++] = FIRST_SET - setCount++;
     } else {
       // A backslash at the very end stands for itself.
       if (char === '\\' && at + 1 < pattern.length) at++;
-      tokens.push(pattern.charCodeAt(at));
+      tokens[count++] = pattern.charCodeAt(at);
     }
   }
-  return tokens;
+  tokens[count] = END;
+  return { tokens, sets };
+}
+
+function bracketsIn(pattern: string): number {
+  let count = 0;
+  for (let at = pattern.indexOf('['); at >= 0; at = pattern.indexOf('[', at + 1)) count++;
+  return count;
 }
 
 /**
  * Compiles a set in brackets. Odd ones are read as in Redis: an unclosed set ends with the pattern; the
  * end of a range can be any byte, even the closing bracket; a backward range is reversed.
- * @returns `end`: the position of the closing bracket.
+ * @param base where its bits begin in `sets`
+ * @returns the position of the closing bracket.
  */
-function compileSet(pattern: string, from: number): { set: ByteSet; end: number } {
-  const set = new Uint8Array(32);
-  const add = (byte: number) => {
-    set[byte >> 3]! |= 1 << (byte & 7);
-  };
+function compileSet(pattern: string, from: number, sets: Uint8Array, base: number): number {
   let at = from;
   const negated = pattern[at] === '^';
   if (negated) at++;
   for (; at < pattern.length && pattern[at] !== ']'; at++) {
-    if (pattern[at] === '\\' && at + 1 < pattern.length) {
-      at++;
-      add(pattern.charCodeAt(at));
-    } else if (pattern[at + 1] === '-' && at + 2 < pattern.length) {
-      const [a, b] = [pattern.charCodeAt(at), pattern.charCodeAt(at + 2)];
-      for (let byte = Math.min(a, b); byte <= Math.max(a, b); byte++) add(byte);
-      at += 2;
-    } else add(pattern.charCodeAt(at));
+    const isEscaped = pattern[at] === '\\' && at + 1 < pattern.length;
+    if (isEscaped) at++;
+    const first = pattern.charCodeAt(at);
+    if (!isEscaped && pattern[at + 1] === '-' && at + 2 < pattern.length) at += 2;
+    const last = pattern.charCodeAt(at);
+    addRange(sets, base, Math.min(first, last), Math.max(first, last));
   }
-  if (negated) for (let i = 0; i < set.length; i++) set[i] = ~set[i]!;
-  return { set, end: at };
+  if (negated) for (let i = base; i < base + SET_BYTES; i++) sets[i] = ~sets[i]!;
+  return at;
+}
+
+/** Sets the bits from `low` to `high`, eight at a time. */
+function addRange(sets: Uint8Array, base: number, low: number, high: number): void {
+  for (let bit = low; bit <= high; bit = (bit | 7) + 1) {
+    const count = Math.min(high, bit | 7) - bit + 1;
+    sets[base + (bit >> 3)]! |= ((1 << count) - 1) << (bit & 7);
+  }
 }

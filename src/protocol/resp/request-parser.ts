@@ -103,6 +103,11 @@ export class RespParser {
     return this.input.heldBytes;
   }
 
+  /** How many arguments of an incomplete command have arrived. */
+  get argumentsRead(): number {
+    return this.offsets.length / 2;
+  }
+
   /** Takes the next chunk of input, at any time. The caller must not change the chunk afterwards. */
   feed(chunk: Uint8Array): void {
     if (this.failed === null) this.input.feed(chunk);

@@ -31,6 +31,7 @@ import { ClientOutput } from './client-output.ts';
 import type { Clients } from './clients.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 import { Dispatcher } from './dispatcher.ts';
+import { HEAP } from './heap-use.ts';
 import { RejectedModes } from './rejected-modes.ts';
 import { ReplyQueue } from './reply-queue.ts';
 
@@ -88,6 +89,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private readonly clients: Clients;
   private readonly parser: RespParser;
   private chargedBytes = 0;
+  private chargedHeapBytes = 0;
   private state: 'open' | 'ending' | 'closed' = 'open';
   private paused = false;
   private flushing = false;
@@ -185,6 +187,11 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   }
 
   onDrain(): void {
+    this.resume();
+  }
+
+  /** Continues with the input that has waited. */
+  resume(): void {
     this.process();
     this.account();
   }
@@ -196,7 +203,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   }
 
   /** Runs the commands that have arrived, as far as the limits allow. */
-  process(): void {
+  private process(): void {
     this.waitingForTurn = false;
     while (this.state === 'open' && !this.isFull() && !this.isBlocked) {
       if (!this.clients.spend(1)) {
@@ -414,15 +421,25 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** Charges the memory that this connection uses against the limit for all clients, unless it uses very
    *  little. */
-  private account(): void {
+  account(): void {
     if (this.state === 'closed') return;
     const waitingBytes = (this.dispatcher.postponed?.bytes ?? 0) + (this.deferred?.bytes ?? 0);
     const commandBytes = this.parser.heldBytes + waitingBytes + this.transaction.heldBytes;
     const bytes = commandBytes + this.subscribed.bytes + this.unsentBytes;
     const charged = this.hasSpoken && bytes < CHARGED_BYTES_MIN ? 0 : bytes;
-    if (charged === this.chargedBytes) return;
+    const { heapBytes } = this;
+    const chargedHeap = heapBytes < CHARGED_BYTES_MIN ? 0 : heapBytes;
+    if (charged === this.chargedBytes && chargedHeap === this.chargedHeapBytes) return;
     this.chargedBytes = charged;
-    this.clients.charge(this, charged);
+    this.chargedHeapBytes = chargedHeap;
+    this.clients.charge(this, charged, chargedHeap);
+  }
+
+  /** What the objects that this connection keeps take of the JavaScript heap (heap-use.ts). */
+  private get heapBytes(): number {
+    const { dispatcher, parser, subscribed, transaction } = this;
+    const commandBytes = parser.argumentsRead * HEAP.offsets + dispatcher.heapBytes;
+    return commandBytes + transaction.heapBytes + subscribed.heapBytes;
   }
 
   private writeReady(): void {

@@ -1,6 +1,17 @@
 import type { Limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
+import type { Log } from '../../platform/log.ts';
+import type { NodeOptions } from '../options.ts';
 import type { ClientConnection } from './client-connection.ts';
+import { CLIENTS_HEAP_SHARE } from './heap-use.ts';
+import { MemoryAccount } from './memory-account.ts';
+
+const TOO_MUCH = {
+  buffers: 'The incomplete commands and unread replies of all clients exceeded clientsBytesMax',
+  heap:
+    'The open transactions, watched keys, waiting commands and subscriptions of all clients filled their ' +
+    'part of the JavaScript heap. Use fewer, or raise --max-old-space-size in NODE_OPTIONS',
+} as const;
 
 /** A connection that this node has ended, and that the client has not closed yet. */
 interface Ending {
@@ -22,19 +33,25 @@ interface Ending {
 export class ClientLimits {
   private readonly limits: Limits;
   private readonly clock: Clock;
+  private readonly log: Log;
   /** The connections that have sent no command yet, oldest first, each with the time when it was
    *  accepted. */
   private readonly strangers = new Map<ClientConnection, number>();
   private readonly endings = new Map<ClientConnection, Ending>();
-  /** Bytes in memory for each connection, as last reported to `charge`. */
-  private readonly held = new Map<ClientConnection, number>();
-  private heldBytes = 0;
-  private strangersBytes = 0;
+  private readonly ofAll: MemoryAccount<ClientConnection>;
+  private readonly ofStrangers: MemoryAccount<ClientConnection>;
+  private readonly heap: MemoryAccount<ClientConnection>;
   private timer: Timer | null = null;
 
-  constructor(limits: Limits, clock: Clock) {
+  constructor({ clock, host, limits, log }: NodeOptions) {
     this.limits = limits;
     this.clock = clock;
+    this.log = log;
+    this.ofAll = new MemoryAccount(limits.clientsBytesMax);
+    this.ofStrangers = new MemoryAccount(limits.clientStrangersBytesMax);
+    this.heap = new MemoryAccount(
+      CLIENTS_HEAP_SHARE * (host?.heapBytesMax ?? Number.POSITIVE_INFINITY),
+    );
   }
 
   /** Whether one more connection may be accepted just to tell the client that there is no room. */
@@ -61,8 +78,7 @@ export class ClientLimits {
 
   /** Called when the connection has sent its first command. */
   spoke(connection: ClientConnection): void {
-    if (!this.strangers.delete(connection)) return;
-    this.strangersBytes -= this.held.get(connection) ?? 0;
+    if (this.strangers.delete(connection)) this.ofStrangers.set(connection, 0);
   }
 
   /** Called when this node has ended the connection. */
@@ -74,25 +90,27 @@ export class ClientLimits {
     this.lookLater();
   }
 
-  /** Records the memory that the connection uses: for incomplete commands, and for replies that the
-   *  client hasn't read. May disconnect any connection, including this one. */
-  charge(connection: ClientConnection, bytes: number): void {
-    const before = this.held.get(connection) ?? 0;
-    if (bytes === before) return;
-    if (bytes === 0) this.held.delete(connection);
-    else this.held.set(connection, bytes);
-    this.heldBytes += bytes - before;
-    if (this.strangers.has(connection)) {
-      this.strangersBytes += bytes - before;
-      while (this.strangersBytes > this.limits.clientStrangersBytesMax) this.shedGreediest(true);
-    }
-    while (this.heldBytes > this.limits.clientsBytesMax) {
-      this.shedGreediest(this.strangersBytes > 0);
-    }
+  /**
+   * Records the memory that the connection uses. May disconnect any connection, including this one.
+   * @param bytes its incomplete and waiting commands, and the replies that the client hasn't read
+   * @param heapBytes the objects that it keeps on the JavaScript heap (heap-use.ts)
+   */
+  charge(connection: ClientConnection, bytes: number, heapBytes: number): void {
+    const { heap, ofAll, ofStrangers } = this;
+    this.record(connection, bytes, heapBytes);
+    while (ofStrangers.isExceeded) ofStrangers.greediest!.shed();
+    while (ofAll.isExceeded) this.shed(ofStrangers.greediest ?? ofAll.greediest!, 'buffers');
+    while (heap.isExceeded) this.shed(heap.greediest!, 'heap');
+  }
+
+  private record(connection: ClientConnection, bytes: number, heapBytes: number): void {
+    this.ofAll.set(connection, bytes);
+    if (this.strangers.has(connection)) this.ofStrangers.set(connection, bytes);
+    this.heap.set(connection, heapBytes);
   }
 
   left(connection: ClientConnection): void {
-    this.charge(connection, 0);
+    this.record(connection, 0, 0);
     this.strangers.delete(connection);
     this.endings.delete(connection);
   }
@@ -101,15 +119,16 @@ export class ClientLimits {
     this.timer?.cancel();
   }
 
-  private shedGreediest(isStranger: boolean): void {
-    let greediest: ClientConnection | null = null;
-    let most = 0;
-    for (const [connection, bytes] of this.held) {
-      if (bytes <= most || (isStranger && !this.strangers.has(connection))) continue;
-      greediest = connection;
-      most = bytes;
-    }
-    greediest!.shed();
+  private shed(connection: ClientConnection, memory: keyof typeof TOO_MUCH): void {
+    const { id, remote } = connection;
+    this.log({
+      level: 'warn',
+      event: 'client-memory',
+      message: `Disconnected client ${id} at ${remote.host}, which used the most memory. ${TOO_MUCH[memory]}`,
+      fields: { client: id, memory },
+      news: { about: 'client-memory', state: memory },
+    });
+    connection.shed();
   }
 
   /** Schedules the next check. One coarse timer serves all connections, and runs only while needed. */

@@ -94,6 +94,9 @@ export interface Client {
 export interface ConnectedClient extends Client, Subscriber {
   /** The client's output, whose settings determine how the next replies are written. */
   readonly output: ClientOutput;
+  readonly isClosed: boolean;
+  /** Charges the connection's memory against the limits for all clients. May disconnect the client. */
+  account(): void;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;
 }

@@ -121,7 +121,7 @@ export class Clients implements NodeParts {
     this.nowMs = options.clock.now();
     const { snapshotChunkBytesMax } = options.limits;
     this.backups = new Backups(storage.snapshots, view, snapshotChunkBytesMax, turns);
-    this.memory = new ClientLimits(options.limits, options.clock);
+    this.memory = new ClientLimits(options);
   }
 
   /** The limits that apply at the cluster's feature level. */
@@ -195,7 +195,7 @@ export class Clients implements NodeParts {
     if (this.toProcess.length === 0) return;
     const waiting = this.toProcess;
     this.toProcess = [];
-    for (const connection of waiting) connection.process();
+    for (const connection of waiting) connection.resume();
   }
 
   /** Whether a deferred reply is pending. Any event may complete it, so every event must cause a turn. */
@@ -304,8 +304,8 @@ export class Clients implements NodeParts {
   }
 
   /** Records the memory that the connection uses. May disconnect it. */
-  charge(connection: ClientConnection, bytes: number): void {
-    this.memory.charge(connection, bytes);
+  charge(connection: ClientConnection, bytes: number, heapBytes: number): void {
+    this.memory.charge(connection, bytes, heapBytes);
   }
 
   /** Called when this node has ended the connection after its last reply. */

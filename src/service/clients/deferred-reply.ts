@@ -30,6 +30,8 @@ export interface Deferred {
   endInput?(): void;
   /** The memory that the command uses until it is answered. */
   readonly bytes?: number;
+  /** What the command keeps on the JavaScript heap besides its arguments (heap-use.ts). */
+  readonly heapBytes?: number;
   /** Whether CLIENT UNBLOCK can end the wait. */
   readonly isBlocking?: boolean;
   /** Whether a blocking command's first attempt is still pending, so it may not have to block at all. */

@@ -17,6 +17,7 @@ import type { ClientConnection } from './client-connection.ts';
 import type { Clients } from './clients.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
+import { HEAP } from './heap-use.ts';
 
 /** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
  *  takes about a hundred microseconds, and most commands take one. */
@@ -52,10 +53,22 @@ export class Dispatcher implements RequestEntrance {
   /** The latest unanswered command without a key that this follower has forwarded to the leader; null if
    *  there is none. */
   private keyless: Request | null = null;
+  /** The number of arguments of the command that was dispatched last. */
+  private lastArguments = 0;
+  /** The sum of `heapBytes` of the unanswered requests. */
+  private requestsHeapBytes = 0;
 
   constructor(connection: ClientConnection, clients: Clients) {
     this.connection = connection;
     this.clients = clients;
+  }
+
+  /** What the unanswered commands keep on the JavaScript heap. Only the last one can be postponed or
+   *  deferred, and then it may keep its arguments. */
+  get heapBytes(): number {
+    const { deferred } = this.connection;
+    if (deferred === null && this.postponed === null) return this.requestsHeapBytes;
+    return this.requestsHeapBytes + this.lastArguments * HEAP.argument + (deferred?.heapBytes ?? 0);
   }
 
   /**
@@ -65,6 +78,7 @@ export class Dispatcher implements RequestEntrance {
    */
   dispatch(args: Args, inline: boolean): void {
     this.current = args;
+    this.lastArguments = args.length;
     const spec = this.check(args);
     if (spec !== null && this.order(spec, args) && this.prepare(spec, args)) {
       this.route(spec, args, inline);
@@ -300,6 +314,7 @@ export class Dispatcher implements RequestEntrance {
     const sent = connection.lastCommand;
     request.countedAs = sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec;
     if (request.route === 'keyless') this.keyless = request;
+    this.requestsHeapBytes += request.heapBytes;
     connection.expect(request);
     this.clients.router.submit(request, spec, args);
   }
@@ -307,6 +322,7 @@ export class Dispatcher implements RequestEntrance {
   /** Called when a request has its reply. */
   answered(request: Request): void {
     if (this.keyless === request) this.keyless = null;
+    this.requestsHeapBytes -= request.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
     if (countedAs !== null) this.clients.stats.commands.answered(countedAs, reply!, arrivedMs);
   }

@@ -27,13 +27,17 @@ const subscribing =
   (connection, services, args) => {
     const { router, subscriptions } = services;
     const names = args.slice(1).map((name) => byteString(name));
-    const subscribe = () =>
-      push(
-        names.map((name) => {
-          subscriptions.subscribe(connection, kind, name);
-          return [bulk(word), bulk(name), countOf(connection, kind)];
-        }),
-      );
+    const subscribe = () => {
+      const replies: Reply[][] = [];
+      for (const name of names) {
+        subscriptions.subscribe(connection, kind, name);
+        replies.push([bulk(word), bulk(name), countOf(connection, kind)]);
+        // One command can have enough names to fill the heap.
+        connection.account();
+        if (connection.isClosed) break;
+      }
+      return push(replies);
+    };
     const { start } = subscriptions;
     if (start.isKnown) return subscribe();
     const kept = args.map((arg) => arg.slice()); // the input buffer will be reused

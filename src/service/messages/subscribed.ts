@@ -1,8 +1,16 @@
+import { HEAP } from '../clients/heap-use.ts';
+
 /** What SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE subscribe to. */
 export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 
-/** The memory that a subscription uses besides its name: two set entries, and often a map entry. */
-const OVERHEAD_BYTES = 256;
+/** The most bytes that a compiled pattern takes for each of its characters (kv/commands/glob.ts). */
+const COMPILED_BYTES = 20;
+
+const heapBytesOf = (kind: SubscriptionKind, name: string): number =>
+  kind === 'pattern' ? HEAP.pattern + 2 * name.length : HEAP.channel + name.length;
+
+const bytesOf = (kind: SubscriptionKind, name: string): number =>
+  kind === 'pattern' ? COMPILED_BYTES * name.length : name.length;
 
 /** The subscriptions of one client. Only `Subscriptions` changes them. */
 export class Subscribed {
@@ -11,8 +19,10 @@ export class Subscribed {
     pattern: new Set(),
     shard: new Set(),
   };
-  /** The memory that these subscriptions use. */
+  /** The memory that the names and compiled patterns use. */
   bytes = 0;
+  /** What these subscriptions take of the JavaScript heap. */
+  heapBytes = 0;
 
   /**
    * Adds a subscription.
@@ -21,7 +31,8 @@ export class Subscribed {
   add(kind: SubscriptionKind, name: string): boolean {
     if (this.sets[kind].has(name)) return false;
     this.sets[kind].add(name);
-    this.bytes += OVERHEAD_BYTES + name.length;
+    this.bytes += bytesOf(kind, name);
+    this.heapBytes += heapBytesOf(kind, name);
     return true;
   }
 
@@ -31,7 +42,8 @@ export class Subscribed {
    */
   delete(kind: SubscriptionKind, name: string): boolean {
     if (!this.sets[kind].delete(name)) return false;
-    this.bytes -= OVERHEAD_BYTES + name.length;
+    this.bytes -= bytesOf(kind, name);
+    this.heapBytes -= heapBytesOf(kind, name);
     return true;
   }
 
@@ -44,6 +56,6 @@ export class Subscribed {
   }
 
   get isEmpty(): boolean {
-    return this.bytes === 0;
+    return this.heapBytes === 0;
   }
 }

@@ -134,6 +134,8 @@ export class Request implements PipelinedCommand {
   trace: CommandTrace | null = null;
   /** Converts the command's reply to the one that the client expects; null if no conversion is needed. */
   convert: ((reply: Reply) => Reply) | null = null;
+  /** What `convert` keeps on the JavaScript heap (clients/heap-use.ts). */
+  heapBytes = 0;
   /** The reply; null until the request is answered. */
   reply: Reply | null = null;
   private isAnswered = false;

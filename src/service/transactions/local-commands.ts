@@ -17,6 +17,7 @@ const LOCAL_PER_TURN = 16;
  * queue.
  */
 export class LocalCommands implements Deferred {
+  readonly heapBytes: number;
   private readonly connection: RequestingClient;
   private readonly queue: readonly Queued[];
   /** The request for the replicated commands; null if there are none. */
@@ -26,7 +27,13 @@ export class LocalCommands implements Deferred {
   /** The running command, if its reply takes several turns; otherwise null. */
   private current: Deferred | null = null;
 
-  constructor(connection: RequestingClient, queue: readonly Queued[], request: Request | null) {
+  constructor(
+    connection: RequestingClient,
+    queue: readonly Queued[],
+    heapBytes: number,
+    request: Request | null,
+  ) {
+    this.heapBytes = heapBytes;
     this.connection = connection;
     this.queue = queue;
     this.request = request;

@@ -1,4 +1,3 @@
-import { byteString } from '../../base/bytes.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../base/reply.ts';
 import { type CommandSession, encodeCommand } from '../../kv/commands/command.ts';
@@ -7,7 +6,6 @@ import { outOfMemory, tooManyKeys } from '../../kv/commands/errors.ts';
 import { outcome } from '../../kv/commands/once.ts';
 import {
   transaction as command,
-  type Guard,
   guardsMaxOf,
   keyrev,
   transactionArguments,
@@ -30,6 +28,7 @@ import type {
   Services,
 } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
+import { HEAP } from '../clients/heap-use.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
 import { type RedirectForm, Request, type Routing } from '../requests/request.ts';
 import { routeOf, routingOf } from '../requests/route.ts';
@@ -143,20 +142,16 @@ export const watch: RequestHandler = (connection, services, args) => {
       }
       if (!isCurrent) return OK;
       transaction.openWatches--;
-      for (const [i, key] of keys.entries()) addGuard(guards, key, reply.items[i]!);
+      for (const [i, revision] of reply.items.entries()) {
+        transaction.watch(keys[i]!, revision.kind === 'integer' ? Number(revision.value) : 0);
+      }
       return OK;
     },
   );
+  request.heapBytes = 2 * keys.length * HEAP.argument; // the arguments, and their copies
   connection.dispatcher.submit(request, keyrev, args);
   return null;
 };
-
-/** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
-function addGuard(guards: Map<string, Guard>, key: Uint8Array, revision: Reply): void {
-  const name = byteString(key);
-  if (guards.has(name)) return;
-  guards.set(name, { key, revision: revision.kind === 'integer' ? Number(revision.value) : 0 });
-}
 
 const isRedirect = (reply: Reply): boolean =>
   reply.kind === 'error' && ['MOVED', 'REDIRECT'].includes(errorCode(reply.text));
@@ -190,7 +185,7 @@ export function execute(
     transaction.end();
     return transactionRefused(forbidden);
   }
-  const { queue } = transaction;
+  const { heapBytes, queue } = transaction;
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
   const guards = [...transaction.guards.values()];
   transaction.end();
@@ -202,7 +197,9 @@ export function execute(
   if (session !== null && queue.some((queued) => !('operation' in queued))) return onlyReplicated;
   const operations = queue.filter((queued) => 'operation' in queued);
   if (operations.length === 0 && guards.length === 0 && session === null) {
-    return hasLocal ? new LocalCommands(connection, queue, null) : array(queue as Reply[]);
+    return hasLocal
+      ? new LocalCommands(connection, queue, heapBytes, null)
+      : array(queue as Reply[]);
   }
   const fields = { guards, operations: operations.map(({ operation }) => operation) };
   const wrong = transactionError(fields, services.limits);
@@ -223,11 +220,12 @@ export function execute(
   );
   request.hashSlot = slot ?? 0;
   if (!hasLocal) {
+    request.heapBytes = heapBytes;
     connection.dispatcher.submit(request, command, args);
     return null;
   }
   services.router.submit(request, command, args);
-  return new LocalCommands(connection, queue, request);
+  return new LocalCommands(connection, queue, heapBytes, request);
 }
 
 /** Submits a query for the outcome of a transaction that can't run now. An earlier copy may have been

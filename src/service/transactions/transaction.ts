@@ -1,3 +1,4 @@
+import { byteString } from '../../base/bytes.ts';
 import { error, type Reply, simple } from '../../base/reply.ts';
 import { definitionOf } from '../../kv/commands/definitions.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
@@ -18,13 +19,11 @@ import { isExecOnce } from '../../protocol/commands/once.ts';
 import { type ErrorReply, tooManyArguments, transactionRefused } from '../../protocol/errors.ts';
 import type { Identity } from '../access/identity.ts';
 import type { Services } from '../clients/client.ts';
+import { HEAP } from '../clients/heap-use.ts';
 import { needsUpgrade } from '../requests/refusals.ts';
 
 const QUEUED = simple('QUEUED');
 const notAllowed = error('ERR Command not allowed inside a transaction');
-
-/** About how much heap a queued argument takes besides its bytes. */
-const ARGUMENT_HEAP_BYTES = 200;
 
 /** The commands that end a transaction. */
 const ENDING: ReadonlySet<string> = new Set(['exec', 'discard', 'quit', 'reset']);
@@ -65,6 +64,8 @@ export class Transaction {
   isQueueing = false;
   /** Watched keys with their revisions, by the keys' byte strings. */
   guards: Map<string, Guard> = new Map();
+  /** The lengths of the watched keys together. */
+  private watchedBytes = 0;
   /** The number of WATCH commands that are unanswered or were refused. While there are any, the
    *  transaction must not run, because their keys are not watched. */
   openWatches = 0;
@@ -83,9 +84,15 @@ export class Transaction {
    *  node leads, or no command with a key has arrived. */
   elsewhere: ErrorReply | null = null;
 
-  /** The memory that the queue takes. */
+  /** The bytes of the queued commands and the watched keys. */
   get heldBytes(): number {
-    return this.isAborted ? 0 : this.queuedBytes + this.queuedArguments * ARGUMENT_HEAP_BYTES;
+    return this.queuedBytes + this.watchedBytes;
+  }
+
+  /** What the queue and the watched keys take of the JavaScript heap. */
+  get heapBytes(): number {
+    const queued = this.isAborted ? 0 : this.queuedArguments * HEAP.argument;
+    return queued + this.guards.size * HEAP.watchedKey + this.watchedBytes;
   }
 
   /** Ends the transaction and unwatches all keys, as EXEC, DISCARD and RESET do. */
@@ -103,6 +110,15 @@ export class Transaction {
     this.guards = new Map();
     this.openWatches = 0;
     this.redirectedWatches = 0;
+    this.watchedBytes = 0;
+  }
+
+  /** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
+  watch(key: Uint8Array, revision: number): void {
+    const name = byteString(key);
+    if (this.guards.has(name)) return;
+    this.guards.set(name, { key, revision });
+    this.watchedBytes += key.length;
   }
 
   /**

@@ -10,6 +10,7 @@ import type { ErrorReply } from '../../protocol/errors.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
+import { HEAP } from '../clients/heap-use.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { readLevelOf } from '../requests/read-level.ts';
 import type { Request, Requester } from '../requests/request.ts';
@@ -70,6 +71,10 @@ function lastIdsFound(reply: Reply): ReadonlyMap<string, string> {
   return ids;
 }
 
+/** The queue of a consumer group has the group's name twice. */
+const heapBytesOf = ([key, want]: Demand['wants'][number]): number =>
+  HEAP.awaitedKey + key.length + ('group' in want ? HEAP.awaitedKey + 2 * want.group.length : 0);
+
 /**
  * - `untried`: no attempt has found the keys empty yet, so a timeout can't be answered with "nothing".
  * - `blocked`: an attempt has found nothing.
@@ -87,6 +92,8 @@ export class WaitingCommand implements Deferred, Requester {
   readonly isWork = false;
   readonly isBlocking = true;
   readonly wakeAtMs = Number.POSITIVE_INFINITY;
+  readonly bytes: number;
+  readonly heapBytes: number;
   readonly client: RequestingClient;
   command: BlockingCommand;
   /** The wait queues that this command has joined. `WaitingCommands` sets them. */
@@ -118,10 +125,8 @@ export class WaitingCommand implements Deferred, Requester {
     this.others = others;
     this.command = command;
     this.lastIds = lastIdsIn(command);
-  }
-
-  get bytes(): number {
-    return this.command.args.reduce((sum, { length }) => sum + length, 0);
+    this.bytes = command.args.reduce((sum, { length }) => sum + length, 0);
+    this.heapBytes = command.demand.wants.reduce((sum, want) => sum + heapBytesOf(want), 0);
   }
 
   get isTrying(): boolean {
