@@ -331,7 +331,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
    * that its entry is committed, so that they run it at the same time. They may need longer, so they send
    * heartbeats too.
    */
-  private showLife(): void {
+  showLife(): void {
     const nowMs = this.clock.now();
     if (nowMs < this.busyHeartbeatMs + BUSY_HEARTBEAT_MS) return;
     this.busyHeartbeatMs = nowMs;

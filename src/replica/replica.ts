@@ -179,6 +179,11 @@ export class Replica {
     });
   }
 
+  /** Sends heartbeats out of turn, from which followers learn the commit index. */
+  showLife(): void {
+    this.driver?.showLife();
+  }
+
   /** Hands over the leadership, answers what is pending, and closes everything. Calls back once. */
   stop(done: () => void): void {
     // A node that was removed from the cluster may be stopping already. Then `done` is called when that

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Limits } from '../../src/base/limits.ts';
+import { NodeHost } from '../../src/host/process-figures.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 const KIB = 1024;
@@ -250,20 +251,15 @@ describe('a subscription', () => {
   });
 
   it('uses memory that is limited for all clients together', () => {
-    const clientsBytesMax = 4000 * KIB;
-    const world = cluster(1, {
-      ...smallLimits,
-      clientsBytesMax,
-      clientStrangersBytesMax: 400 * KIB,
-      clientOutputBytesMax: 2000 * KIB,
-      subscriberOutputBytesMax: 200 * KIB,
-    });
-    const client = world.client(world.leader!);
+    const world = new World(1, 1);
+    world.nodes[0]!.host = Object.assign(new NodeHost(), { heapBytesMax: 16_000 * KIB });
+    world.startAll();
+    const client = world.client(world.elect());
     let count = 0;
     for (; count < 100_000 && !client.closed; count += 100) {
       client.send('SUBSCRIBE', ...Array.from({ length: 100 }, (_, i) => `channel ${count + i}`));
       world.run(5);
     }
-    assert.ok(client.closed, `${count} channels`);
+    assert.ok(client.closed && count > 5000, `${count} channels`);
   });
 });

@@ -246,7 +246,8 @@ describe('clients that wait for one key', () => {
       const second = waiting(world, leader, 'BLPOP', 'k', '0');
       other.ask('ACL', ...loss.split(' '));
       other.ask('RPUSH', 'k', 'x');
-      assert.match(replies(world, first)[0]!, /^-(NOPERM|NOAUTH) /, loss);
+      if (loss === 'DELUSER ann') assert.ok(world.until(() => first.closed));
+      else assert.match(replies(world, first)[0]!, /^-NOPERM /);
       assert.deepEqual(replies(world, second), ['[$k $x]'], loss);
     }
   });

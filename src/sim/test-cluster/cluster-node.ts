@@ -116,10 +116,9 @@ export class ClusterNode {
     replica.start(() => {});
   }
 
-  /** Makes the node send heartbeats out of turn, if it leads. Real nodes do that only during a slow
-   *  command, so the method for it is private. */
+  /** Makes the node send heartbeats out of turn, if it leads. */
   sendHeartbeats(): void {
-    if (this.term >= 0 && !this.isFrozen) this.replica?.['driver']?.['showLife']();
+    if (this.term >= 0 && !this.isFrozen) this.replica?.showLife();
   }
 
   /** Ends the node's process at once, like `kill -9`. */
