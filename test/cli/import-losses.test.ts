@@ -137,13 +137,24 @@ describe('the temporary key of a large collection', () => {
       for (const tellsLimits of [true, false]) {
         const answer = withValueBytesMax(newKv(), 10_000);
         const temporary = await temporaryKeyOf('app:'.padEnd(length, 'k'), (args) =>
-          args[0] === 'CONFIG' && !tellsLimits ? '-NOPERM no\r\n' : answer(args),
+          ['CONFIG', 'STATUS'].includes(args[0]!) && !tellsLimits ? '-NOPERM no\r\n' : answer(args),
         );
         assert.match(temporary, /^app:k+:[0-9a-f]{12}:unfinished-import$/);
         assert.ok(temporary.length <= defaultLimits.keyBytesMax);
       }
     }
   });
+});
+
+it('a small collection needs no temporary key on DKVS, even if the user may not ask about nodes', async () => {
+  const answer = answerOf(newKv());
+  const keys: string[] = [];
+  const limited: Answer = (args) => {
+    if (args[0] === 'EVAL') keys.push(args[3]!);
+    return ['CONFIG', 'STATUS'].includes(args[0]!) ? '-NOPERM no\r\n' : answer(args);
+  };
+  const { code } = await importThrough(limited, lines({ key: 'k', list: ['a'] }));
+  assert.deepEqual([code, keys], [0, ['k']]);
 });
 
 it('an import stores a score of -0 as 0, as ZADD does', async () => {

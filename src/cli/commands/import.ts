@@ -17,6 +17,7 @@ import { foundOnServer } from '../import/redis/found-on-server.ts';
 import { serverAddressOf, serverOptions } from '../import/redis/server-address.ts';
 import { runImport, summaryOf } from '../import/run-import.ts';
 import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../import/size-limits.ts';
+import { undoesScripts } from '../import/undoes-scripts.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
 
@@ -75,6 +76,8 @@ export const command: CliCommand = {
       const options = {
         limits: limits ?? UNKNOWN_LIMITS,
         now,
+        // Only DKVS reports these limits.
+        undoesScripts: limits !== null || (await undoesScripts(client)),
         keepsExisting: settings.flag('nx'),
         skips: settings.flag('skip'),
       };
@@ -91,7 +94,7 @@ export const command: CliCommand = {
  */
 async function dryRun(file: string | undefined, settings: Settings, io: Io): Promise<ExitCode> {
   const limits = await dryRunLimits(settings, io);
-  const options = { limits, now: Date.now, keepsExisting: false, skips: true };
+  const options = { limits, now: Date.now, undoesScripts: true, keepsExisting: false, skips: true };
   const counts = await importInto(new DryRun(limits), file, options, settings, io);
   const { set, expired, refused } = counts;
   const summary = `${counted(set, 'key')} can be imported${expired > 0 ? `, ${expired} expired` : ''}`;

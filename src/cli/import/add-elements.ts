@@ -6,8 +6,11 @@ import type { Collection } from '../backup/json-lines.ts';
 
 /*
  * The scripts that build a collection. Each compares the length of the collection with the number of
- * elements that the source has, so an element that is lost on its way ends the import. DKVS undoes a
- * script that fails. All scripts may be retried.
+ * elements that the source has, so an element that is lost on its way ends the import. All scripts may
+ * be retried.
+ *
+ * DKVS undoes a script that fails, but Redis doesn't. So on Redis, every collection is built under a
+ * temporary key, and only the last command of `FINISH` changes the real key.
  */
 
 /** The commands that add elements and count them, by the type in an export. */
@@ -99,8 +102,12 @@ if keeps and redis.call('EXISTS', key) == 1 then
   redis.call('DEL', unfinished)
   return false
 end
-redis.call('RENAME', unfinished, key)
-if expiresAt ~= '' then redis.call('PEXPIREAT', key, expiresAt) end
+if expiresAt ~= '' then redis.call('PEXPIREAT', unfinished, expiresAt) end
+if redis.call('EXISTS', unfinished) == 1 then
+  redis.call('RENAME', unfinished, key)
+else
+  redis.call('DEL', key)
+end
 return 1`;
 
 /** The range in which the length of a collection must be. The two ends differ if fields can expire
@@ -150,7 +157,7 @@ export function partsOf({ type, elements, deadlines }: Collection): readonly Col
 }
 
 /**
- * Creates the temporary key under which a large collection is built. It has a random part, because any
+ * Creates the temporary key under which a collection is built. It has a random part, because any
  * predictable name could be a key of the source or the target, or be in use by another import. A long key
  * is shortened at its end, because permissions depend on the start of a key.
  * @param keyBytesMax infinite if the limit is unknown

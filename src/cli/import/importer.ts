@@ -26,6 +26,8 @@ const WINDOW_BYTES = 4 * 1024 * 1024;
 const ATTEMPTS_MAX = 10;
 /** Matches the end of a script's error, which says where in the script the error happened. */
 const PLACE_IN_SCRIPT = / script: [0-9a-f]{40}, on .*$/;
+/** Matches the error of Redis and Valkey for a command in a script that they don't have. */
+const UNKNOWN_IN_SCRIPT = /Unknown (\w+ )?command called from/;
 
 /** Runs the commands of an import: a cluster, or `DryRun`. */
 export interface Target {
@@ -38,6 +40,9 @@ export interface Target {
 export interface ImportOptions {
   readonly limits: SizeLimits;
   readonly keepsExisting: boolean;
+  /** Whether the target undoes a script that fails. Only then may a script build a collection under its
+   *  real key. */
+  readonly undoesScripts: boolean;
   /** Whether to report what can't be imported and continue, instead of stopping there. */
   readonly skips: boolean;
   /** Returns the current time on the cluster's clock. */
@@ -164,12 +169,10 @@ export class Importer {
     open.state = 'ignored';
   }
 
-  private async failed({ place }: FoundKey, name: string, error: unknown): Promise<void> {
+  private async failed({ key, place }: FoundKey, name: string, error: unknown): Promise<void> {
     if (error instanceof ReplyError) {
       const [wrongLength] = WRONG_LENGTH.exec(error.message) ?? [];
-      const why = error.message.includes('too many results to unpack')
-        ? 'an entry has thousands of fields, which is more than a script can add'
-        : error.message.replace(PLACE_IN_SCRIPT, '');
+      const why = whyRefused(key, error);
       if (wrongLength === undefined && this.options.skips && isAboutValue(error)) {
         this.leaveOut(place, why);
         return await this.discard(this.open.get(name));
@@ -184,7 +187,7 @@ export class Importer {
   }
 
   private async store({ key: line }: FoundKey, name: string): Promise<void> {
-    const { keepsExisting, now } = this.options;
+    const { keepsExisting, now, undoesScripts } = this.options;
     const { key, content, expiresAtMs } = line;
     let open = this.open.get(name);
     if (open === undefined && expiresAtMs !== null && expiresAtMs <= now()) {
@@ -199,7 +202,7 @@ export class Importer {
       return;
     }
     const parts = partsOf(content);
-    if (open === undefined && !content.hasMore && parts.length === 1) {
+    if (undoesScripts && open === undefined && !content.hasMore && parts.length === 1) {
       const options = { keepsExisting, expiresAtMs, length: lengthAfter(EMPTY, content) };
       this.count(await this.add(addCommand(key, content, true, options)));
       return;
@@ -223,7 +226,7 @@ export class Importer {
     return open;
   }
 
-  /** Adds elements to a large collection under its temporary key. */
+  /** Adds elements to a collection under its temporary key. */
   private async grow(open: OpenCollection, part: Collection): Promise<void> {
     const isFirst = open.state === 'new';
     open.state = 'growing';
@@ -281,6 +284,17 @@ export class Importer {
 
 const integerIn = (reply: RespValue): number | null =>
   reply.kind === 'integer' ? Number(reply.value) : null;
+
+/** Explains why the target has refused a key. */
+function whyRefused({ content }: ExportedKey, { message }: ReplyError): string {
+  if (message.includes('too many results to unpack')) {
+    return 'an entry has thousands of fields, which is more than a script can add';
+  }
+  const hasFieldTtls = content.type !== 'string' && content.deadlines.length > 0;
+  return hasFieldTtls && UNKNOWN_IN_SCRIPT.test(message)
+    ? 'TTLs of hash fields need Redis 7.4 or newer, and this server has no HPEXPIREAT'
+    : message.replace(PLACE_IN_SCRIPT, '');
+}
 
 /** Whether an error concerns only this value, so that the import can continue with other keys. A lack of
  *  memory or of permissions has another error code. */
