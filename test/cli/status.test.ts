@@ -76,6 +76,7 @@ describe('dkvs status', () => {
     assert.deepEqual(objects[1], {
       name: 'n2',
       address: servers[1]!.address,
+      answersAt: null,
       role: 'leader',
       term: 4,
       commitIndex: 120,
@@ -97,6 +98,7 @@ describe('dkvs status', () => {
     assert.deepEqual(objects[2], {
       name: 'n3',
       address: dead,
+      answersAt: null,
       role: 'unreachable',
       term: null,
       diskSpeed: null,
@@ -126,6 +128,22 @@ describe('dkvs status', () => {
     );
     assert.ok(err.endsWith(`--address ${n1}@17009 --join ${n2},${dead},${n10}\n`), err);
     assert.equal((await status('--json')).err, '');
+  });
+
+  it('asks a node at the address that it reports, if that is not where it has answered', async (t) => {
+    for (const [address, health, ...nodes] of [
+      [servers[0]!.address, 'ok'],
+      [servers[1]!.address, 'address unreachable'],
+      [dead, 'address unreachable'],
+      [dead, 'address unreachable', dead],
+    ] as const) {
+      const own = { name: 'n1', address, role: 'leader', members: [{ name: 'n1', address }] };
+      const alias = await FakeServer.listen(() => bulk(JSON.stringify(own)));
+      t.after(() => alias.close());
+      const { code, out } = await status('--connect', [alias.address, ...nodes].join(','));
+      assert.equal(code, 0);
+      assert.match(out, new RegExp(`^n1 +${address} +leader .* ${health}$`, 'm'));
+    }
   });
 
   it('names the right that the user lacks', async () => {

@@ -5,9 +5,11 @@ import { ReplyError } from '../../client/errors.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { isAccessError, START_NODES } from '../client-errors.ts';
 import {
+  ASK_MS,
   askAll,
   leaderAmong,
   type MemberStatus,
+  reachedAt,
   refusalIn,
   whyNoLeader,
 } from '../monitor/node-status.ts';
@@ -32,8 +34,9 @@ export async function acknowledgedPoint(
     const refusal = refusalIn(reports);
     if (refusal !== null) throw refusal;
     const leader = leaderAmong(reports);
-    const leftMs = untilMs - performance.now();
-    const point = leader === null || leftMs <= 0 ? null : await pointAt(client, leader, leftMs);
+    // Silent addresses may have used up the time, which is no reason not to ask a leader that answers.
+    const leftMs = Math.max(untilMs - performance.now(), Math.min(deadlineMs, ASK_MS));
+    const point = leader === null ? null : await pointAt(client, leader, leftMs);
     if (point !== null) return point;
     if (performance.now() + PAUSE_MS >= untilMs) {
       throw new CliError(
@@ -52,10 +55,10 @@ export async function acknowledgedPoint(
  *  leader or doesn't answer. */
 async function pointAt(
   client: Client,
-  { address }: MemberStatus,
+  leader: MemberStatus,
   deadlineMs: number,
 ): Promise<number | null> {
-  const session = new NodeSession(client, parseAddress(address)!);
+  const session = new NodeSession(client, parseAddress(reachedAt(leader))!);
   try {
     const [read, point] = await Promise.all([
       session.ask(['DBSIZE'], deadlineMs),

@@ -7,7 +7,13 @@ import { CliError, ExitCode } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { isAccessError } from '../client-errors.ts';
-import { askAll, askStatus, type MemberStatus, whyNoMember } from '../monitor/node-status.ts';
+import {
+  askAll,
+  askStatus,
+  type MemberStatus,
+  reachedAt,
+  whyNoMember,
+} from '../monitor/node-status.ts';
 import type { Interruption } from '../output/interruption.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
 import { NodeGone, NodeSession } from './node-session.ts';
@@ -128,11 +134,11 @@ export class BackupFetcher {
 
   private async fetchFrom(node: MemberStatus, point: number): Promise<WholeSnapshot> {
     const { client, interruption, progress, sink } = this.options;
-    const session = new NodeSession(client, parseAddress(node.address)!);
+    const session = new NodeSession(client, parseAddress(reachedAt(node))!);
     const close = () => session.close();
     interruption.signal.addEventListener('abort', close);
     try {
-      const announced = await this.begin(session, node.address, point);
+      const announced = await this.begin(session, reachedAt(node), point);
       const stream = new SnapshotStream({ onItem: (item) => sink.item?.(item) });
       while (!stream.isWhole) {
         this.checkStopped();

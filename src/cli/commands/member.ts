@@ -18,6 +18,7 @@ import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { effectLines, effectOf } from '../member/effect.ts';
 import { followChange } from '../member/follow-change.ts';
 import { changeOf, type MemberChange } from '../member/member-change.ts';
+import { moveWarning } from '../member/moved-member.ts';
 import { refusedChange } from '../member/refused-change.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption, table } from '../output/reply-format.ts';
@@ -34,6 +35,7 @@ export const command: CliCommand = {
     '"dkvs serve --join": that adds it as well, so "add" and "replace" are rarely needed.',
     'The command waits until the change is complete, and shows its progress. Ctrl-C only ends the wait,',
     'with exit code 1.',
+    '"move" warns if the member does not answer at its new address yet.',
     '--dry-run shows what a change would do, or why it would be refused, and changes nothing.',
     '--json prints one object per member and line: id, name, address, and role ("voter", "learner" while',
     'it has no vote yet, or "leaving").',
@@ -80,6 +82,12 @@ export const command: CliCommand = {
       const changed = await followChange(client, change, io);
       if (changed === null) throw new CliError(ExitCode.Other, ...interrupted(change));
       print(changed, settings, io);
+      if (change.moves !== null) {
+        const timeoutMs = settings.duration('timeout', 1);
+        io.stderr.write(
+          linesText(await moveWarning(client, change.moves.place, members, timeoutMs)),
+        );
+      }
       return ExitCode.Ok;
     });
   },

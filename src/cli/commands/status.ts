@@ -5,6 +5,7 @@ import { checkNoArguments } from '../arguments/positionals.ts';
 import { accessHint, accessProblem, START_NODES } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
+import { addressHints } from '../monitor/address-hint.ts';
 import { joinHints } from '../monitor/join-hint.ts';
 import {
   askAll,
@@ -32,6 +33,7 @@ export const command: CliCommand = {
     '--json prints one object per member and line. Unknown values are null. The fields are:',
     '  name, address, version, term, leader, phase, storage, commitIndex, lastApplied, lastIndex',
     '  role             "leader", "follower", "candidate" or "unreachable"',
+    "  answersAt        where it has answered, if it doesn't answer at its address",
     '  vote             false until a new member has the data',
     '  suspect          true while its corrupt log is being repaired; it has no vote meanwhile',
     '  differs          true if its data differs from that of the other members',
@@ -73,7 +75,10 @@ export const command: CliCommand = {
         io.stdout.write(linesText(linesOf({ reports })));
       }
       if (!settings.flag('json')) {
-        io.stderr.write(linesText([...slownessHints(reports), ...joinHints(reports)]));
+        const hints = [addressHints, slownessHints, joinHints].flatMap((hintsOf) =>
+          hintsOf(reports),
+        );
+        io.stderr.write(linesText(hints));
       }
       if (leaderAmong(reports) !== null) return ExitCode.Ok;
       const refusal = refusalIn(reports);

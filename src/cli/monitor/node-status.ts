@@ -13,6 +13,7 @@ export const ASK_MS = 500;
 /** A member as `dkvs status` shows it. Unknown values are null. */
 export interface MemberStatus {
   readonly name: string | null;
+  /** The address to which the cluster sends clients. */
   readonly address: string;
   readonly role: 'leader' | 'follower' | 'candidate' | 'unreachable';
   readonly term: number | null;
@@ -45,6 +46,8 @@ export interface MemberStatus {
   readonly diskCheckedAtMs: number | null;
   /** The version of DKVS. For builds before 0.8.0, it is derived from their feature level. */
   readonly version: string | null;
+  /** Where the member has answered, if it doesn't answer at `address`; otherwise null. */
+  readonly answersAt: string | null;
 }
 
 /** More facts about a member. Unknown values are null. */
@@ -122,6 +125,7 @@ export async function askAll(
 ): Promise<readonly MemberReport[]> {
   const asked = new Map<string, MemberReport>();
   const members = new Map<string, NamedMember>();
+  const startMs = performance.now();
   let next: readonly string[] = seeds;
   while (next.length > 0) {
     const replies = await askEach(client, next, timeoutMs);
@@ -135,8 +139,34 @@ export async function askAll(
     });
     next = [...members.keys()].filter((address) => !isKnown(asked, address));
   }
+  // A distant node needs about as long again as it has needed for its first answer.
+  const checkMs = Math.max(ASK_MS, timeoutMs / 2, 2 * (performance.now() - startMs));
+  await checkAddresses(client, asked, Math.ceil(Math.min(timeoutMs, checkMs)));
   return orderly(asked, latestMembers(asked) ?? members);
 }
+
+/**
+ * A node reports the address that the cluster has for it, which can differ from where it was asked: it
+ * may be another name of the same place, or wrong. So each such node is also asked at that address, and
+ * its report gets `answersAt` unless it answers there.
+ */
+async function checkAddresses(
+  client: Client,
+  asked: Map<string, MemberReport>,
+  deadlineMs: number,
+): Promise<void> {
+  const checks = [...asked].map(async ([answersAt, report]) => {
+    const { address, name } = report.status;
+    if (address === answersAt) return;
+    const there = asked.get(address) ?? (await ask(client, address, deadlineMs));
+    if (typeof there !== 'string' && there.facts !== null && there.status.name === name) return;
+    asked.set(answersAt, { ...report, status: { ...report.status, answersAt } });
+  });
+  await Promise.all(checks);
+}
+
+/** The address at which a member has answered. */
+export const reachedAt = ({ address, answersAt }: MemberStatus): string => answersAt ?? address;
 
 /**
  * Asks all nodes in parallel, at first with half of the timeout. A node that is down can't be told from a
@@ -267,6 +297,7 @@ function orderly(
 ): readonly MemberReport[] {
   const byAddress = new Map<string, MemberReport>();
   for (const { status, facts, trouble = null } of asked.values()) {
+    if (status.role === 'unreachable' && byAddress.has(status.address)) continue;
     const member = members.get(status.address);
     if (member === undefined && members.size > 0 && status.role === 'unreachable') continue;
     const name = status.name ?? member?.name ?? null;
@@ -304,6 +335,7 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       dataBytesMax: count('dataBytesMax'),
       diskCheckedAtMs: count('diskCheckedAtMs'),
       version: fields.text('version') ?? `0.${count('featureLevel') ?? 1}.0`,
+      answersAt: null,
     },
     facts: {
       keys: count('keys'),

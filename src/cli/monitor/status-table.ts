@@ -106,6 +106,7 @@ function healthOf({ facts, status, trouble }: MemberReport): string {
   const { differs, diskSpeed, role, phase, storage, suspect, vote } = status;
   if (role === 'unreachable') return accessProblem(trouble ?? 'no answer');
   if (differs === true) return 'other data';
+  if (status.answersAt !== null) return 'address unreachable';
   if (suspect === true) return 'suspect';
   if (storage === 'full') return 'disk full';
   if (diskSpeed === 'stalled') return 'disk stalled';

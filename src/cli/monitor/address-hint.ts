@@ -1,0 +1,12 @@
+import type { MemberReport } from './node-status.ts';
+
+/** Tells the operator about each member that runs, but doesn't answer at its address. */
+export function addressHints(reports: readonly MemberReport[]): readonly string[] {
+  return reports.flatMap(({ status: { address, answersAt, name } }) => {
+    if (answersAt === null) return [];
+    return [
+      `${name ?? 'A node'} answers at ${answersAt}, but not at its address ${address}, to which the cluster ` +
+        'sends clients. Start it at that address, or correct the address with "dkvs member move".',
+    ];
+  });
+}
