@@ -37,6 +37,11 @@ export interface CommandArguments {
   readonly allCommands: () => Promise<readonly CliCommand[]>;
 }
 
+/** Whether the command's syntax has a FILE or a DIR other than as the value of a flag. */
+export function takesPaths({ group, usage }: CliCommand): boolean {
+  return group !== 'data' && /(?<!--[a-z-]+ )\b(FILE|DIR)\b/.test(usage);
+}
+
 /** The argument syntax of a command that the cluster runs; empty for any other command. */
 export function dataSyntax({ group, name, usage }: CliCommand): string {
   return group === 'data' && name !== 'prompt' ? usage : '';

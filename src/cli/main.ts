@@ -5,10 +5,10 @@ import { quote } from '../host/quoting.ts';
 import { hasOtherSettings } from '../host/settings/environment.ts';
 import type { OptionSpec } from '../host/settings/options.ts';
 import { exactArguments } from '../host/settings/process-text.ts';
-import { commonOptions, resolveSettings } from '../host/settings/settings.ts';
+import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
 import { argumentText, parseArguments, takesNextArgument } from './arguments/arguments.ts';
 import { asCliError } from './client-errors.ts';
-import { type CliCommand, type CommandArguments, dataSyntax } from './command.ts';
+import { type CliCommand, type CommandArguments, dataSyntax, takesPaths } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
 import { commandHelp, dataOverview, overview } from './help.ts';
 import { refusedPasswordFlag } from './login/password-flag.ts';
@@ -91,6 +91,7 @@ async function callOf(
   const known = mayNameOthers(specs, flags, io.env) ? allOptions(await table.all()) : specs;
   const settings = resolveSettings(specs, known, flags, io.env);
   const positionals = words.map(argumentText);
+  if (takesPaths(command)) checkPaths(positionals, 'an argument', 'a file or directory');
   const args = { settings, words, positionals, allCommands: () => table.all() };
   return { command, args, isJson: flags.has('json') };
 }

@@ -202,7 +202,7 @@ describe('dkvs backup', () => {
       () => reads.length === 6,
       () => 'six reads',
     );
-    assert.equal(existsSync(`${path}.part`), true);
+    assert.equal(leftovers().length, 1);
     io.signal('SIGINT');
     assert.equal(await running, 1);
     assert.equal(io.listeners, 0);

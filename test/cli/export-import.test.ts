@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { integer, type Reply } from '../../src/base/reply.ts';
 import {
@@ -93,7 +93,8 @@ describe('dkvs export', () => {
     assert.match(err, /is not an intact backup: block 0 is corrupt/);
     const file = join(root, 'none');
     assert.equal((await dkvs(['export', file, '--from', bad])).code, 1);
-    assert.deepEqual([existsSync(file), existsSync(`${file}.part`)], [false, false]);
+    const fragments = readdirSync(dirname(file)).filter((name) => name.endsWith('.part'));
+    assert.deepEqual([existsSync(file), fragments], [false, []]);
   });
 });
 

@@ -148,10 +148,10 @@ describe('dkvs recover', () => {
     const wrong: readonly (readonly [readonly string[], number, RegExp])[] = [
       [['--to', to], 2, /name the data directories that are left/],
       [[directory], 2, /--to is missing/],
-      [[directory, '--to', directory], 2, /n3 already exists/],
+      [[directory, '--to', directory], 2, /n3 is a directory/],
       [[join(parent, 'absent'), '--to', to], 2, /absent doesn't exist/],
       [[parent, '--to', to], 2, /is not the data directory of a node/],
-      [[directory, '--to', join(to, 'file')], 1, /^dkvs: can't write .*never\/file: ENOENT/],
+      [[directory, '--to', join(to, 'file')], 1, /^dkvs: can't write .*never\/file: no such file/],
     ];
     for (const [argv, expectedCode, expected] of wrong) {
       const { code, err } = await run('recover', ...argv);

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { restoredCluster, restoreMember } from '../../src/cli/backup/restore.ts';
+import { restoredCluster, restoreMembers } from '../../src/cli/backup/restore.ts';
 import { readSnapshotFile } from '../../src/cli/backup/snapshot-files.ts';
 import { main } from '../../src/cli/main.ts';
 import { numberedMembers, parseMembers } from '../../src/server/settings/member-addresses.ts';
@@ -237,14 +237,15 @@ describe('dkvs restore', () => {
     assert.equal(existsSync(data), false);
   });
 
-  it('leaves no usable directory if the backup changes meanwhile', async () => {
+  it('leaves no directory if the backup changes meanwhile', async () => {
     const members = numberedMembers(parseMembers(CLUSTER));
     const verified = await readSnapshotFile(backup);
     const cluster = restoredCluster(verified, members, '');
     const [data, other] = [newPath(), fileOf(backupOf(pairs, { id: 4712 }))];
-    const restoring = restoreMember(other, data, members[0]!, cluster, verified);
+    const restored = [{ member: members[0]!, directory: data }];
+    const restoring = restoreMembers(other, restored, cluster, verified);
     await assert.rejects(restoring, /has changed while it was being restored/);
-    assert.equal(existsSync(join(data, 'state.0')), false);
+    assert.equal(existsSync(data), false);
   });
 
   it('never changes a directory that contains files', async () => {

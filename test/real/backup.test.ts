@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
@@ -185,7 +185,7 @@ describe('a backup of a running cluster', () => {
         assert.deepEqual([verified.verdict, verified.id], ['ok', backup.snapshot.id]);
         assert.equal(verified.keys, KEYS + 1);
       });
-      assert.equal(existsSync(`${file}.part`), false);
+      assert.deepEqual(readdirSync(directory), ['b']);
     } finally {
       part.discard();
       rmSync(directory, { recursive: true, force: true });

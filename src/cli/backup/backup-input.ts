@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { closeSync, fstatSync, openSync, readSync, unlinkSync, writeFileSync } from 'node:fs';
+import { closeSync, fstatSync, open, openSync, read, unlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { systemText } from '../../host/system-error.ts';
 import type { Chunks } from '../arguments/compressed-input.ts';
@@ -12,6 +13,10 @@ export const STANDARD_INPUT = 'standard input';
 
 /** The size of one read from a backup file. No piece of a snapshot is larger. */
 export const READ_BYTES = 1024 * 1024;
+
+// Opening and reading are asynchronous, so that signals are handled while a pipe is silent.
+const openAsync = promisify(open);
+const readAsync = promisify(read);
 
 /** A backup that can be read several times: once to verify it, and again to use it. */
 export interface BackupInput {
@@ -33,7 +38,7 @@ export async function withBackup<T>(
   const name = path === '-' ? STANDARD_INPUT : path;
   const opened: number[] = [];
   try {
-    if (path !== '-') opened.push(openFile(path));
+    if (path !== '-') opened.push(await openFile(path));
     const [given] = opened;
     if (given === undefined || !fstatSync(given).isFile()) {
       const chunks = given === undefined ? io.input.chunks() : chunksOf(given, name);
@@ -72,7 +77,8 @@ export async function* chunksOf(descriptor: number, name: string): AsyncGenerato
     const isFile = fstatSync(descriptor).isFile();
     for (let offset = 0; ; ) {
       const buffer = Buffer.allocUnsafe(READ_BYTES);
-      const length = readSync(descriptor, buffer, 0, READ_BYTES, isFile ? offset : null);
+      const position = isFile ? offset : null;
+      const { bytesRead: length } = await readAsync(descriptor, buffer, 0, READ_BYTES, position);
       if (length === 0) return;
       offset += length;
       yield new Uint8Array(buffer.buffer, buffer.byteOffset, length);
@@ -83,9 +89,9 @@ export async function* chunksOf(descriptor: number, name: string): AsyncGenerato
 }
 
 /** Opens a file for reading, and returns its descriptor. @throws CliError */
-export function openFile(path: string): number {
+export async function openFile(path: string): Promise<number> {
   try {
-    return openSync(path, 'r');
+    return await openAsync(path, 'r');
   } catch (error) {
     throw unreadable(path, error);
   }

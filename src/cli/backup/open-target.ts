@@ -7,6 +7,7 @@ import {
   readdirSync,
   readFileSync,
   readlinkSync,
+  realpathSync,
   type Stats,
   statSync,
 } from 'node:fs';
@@ -17,9 +18,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { systemText } from '../../host/system-error.ts';
+import { linesText } from '../../host/texts.ts';
 import { CheckedStream, writeWhole } from '../output/checked-stream.ts';
 import type { Io } from '../output/io.ts';
-import { PartFile } from './part-file.ts';
+import { oldFragmentOf, PartFile } from './part-file.ts';
+import { checkIsNoInput } from './protect-inputs.ts';
 import { StreamTarget, type Target } from './target.ts';
 
 const STDOUT = 1;
@@ -32,6 +35,8 @@ export interface TargetOptions {
   readonly force: boolean;
   /** Whether the data is binary, and so must not be written to a terminal. */
   readonly isBinary: boolean;
+  /** The files and data directories that the command reads. Even `force` doesn't overwrite them. */
+  readonly inputs: readonly string[];
 }
 
 /** True for paths that name standard output: `-`, `/dev/stdout`, `/dev/fd/1`. */
@@ -47,18 +52,25 @@ export function isStandardOutput(path: string): boolean {
  */
 export async function openTarget(
   path: string,
-  { force, isBinary }: TargetOptions,
+  { force, inputs, isBinary }: TargetOptions,
   io: Io,
 ): Promise<Target> {
   if (isStandardOutput(path)) {
+    checkIsNoInput(STDOUT, inputs);
     if (isBinary && io.stdout.isTty) throw notForTerminals();
     return new StreamTarget('standard output', io.stdout);
   }
   const file = behindLinks(path);
   const inherited = descriptorOf(file);
+  checkIsNoInput(inherited ?? file, inputs);
   if (inherited !== null) return targetOn(path, inherited, isBinary);
   const found = statSync(file, { throwIfNoEntry: false });
-  if (found === undefined || found.isFile()) return new PartFile(file, force, path);
+  if (found === undefined || found.isFile()) {
+    checkIsNoInput(oldFragmentOf(file), inputs);
+    const target = new PartFile(file, force, path);
+    io.stderr.write(linesText(target.notes));
+    return target;
+  }
   if (found.isDirectory()) throw usageError(`${path} is a directory`, 'name a file in it');
   if (found.isBlockDevice() && !force) {
     throw usageError(`${path} is a disk`, 'to overwrite its contents, add --force');
@@ -82,7 +94,7 @@ function behindLinks(path: string): string {
   for (let links = 0; descriptorOf(at) === null; links++) {
     if (lstatSync(at, { throwIfNoEntry: false })?.isSymbolicLink() !== true) break;
     if (links === LINKS_MAX) throw usageError(`${path} is a symbolic link to itself`);
-    at = resolve(dirname(at), readlinkSync(at));
+    at = resolve(realpathSync.native(dirname(at)), readlinkSync(at));
   }
   return at;
 }

@@ -1,106 +1,88 @@
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  ftruncateSync,
-  openSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, rmSync } from 'node:fs';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { PendingFile } from '../../host/pending-file.ts';
+import { systemText } from '../../host/system-error.ts';
+import { guaranteed } from '../output/clean-up.ts';
 import type { Target } from './target.ts';
 
+/** The name under which earlier versions write a file until it is complete. */
+export const oldFragmentOf = (path: string): string => `${path}.part`;
+
+const busyText = (fragment: string): string =>
+  `${fragment} exists: another run is writing it, or was killed`;
+
 /**
- * A file that gets its name only when it is complete and durable. Until then it is named
- * `FILE.part`. Only its owner can read it, because it contains all data.
+ * A backup or an export in a regular file, which gets its name only when it is complete and durable
+ * (host/pending-file.ts). Only its owner can read it, because it contains all data.
  */
 export class PartFile implements Target {
   readonly name: string;
+  /** Lines for the user about the fragments of other runs in the same directory. */
+  readonly notes: readonly string[];
+  readonly discard: () => void;
   private readonly path: string;
-  private readonly partPath: string;
   private readonly force: boolean;
-  private descriptor: number;
-  private length = 0;
-  private isOpen = true;
+  private readonly file: PendingFile;
 
   /**
-   * @param force whether to replace an existing file, and the `.part` file of another run.
+   * @param force whether to replace an existing file, and to start although another run writes it.
    * @param name the file's name as the user typed it, for messages.
    * @throws CliError
    */
   constructor(path: string, force: boolean, name: string = path) {
     this.name = name;
     this.path = path;
-    this.partPath = `${path}.part`;
     this.force = force;
-    this.checkTarget();
-    if (!force && existsSync(this.partPath)) {
-      throw usageError(
-        `${this.partPath} exists: another run is writing it, or was killed`,
-        'if no other run is active, remove it or add --force',
-      );
+    if (!force && existsSync(path)) throw this.existsError();
+    this.discard = guaranteed(() => this.file?.discard());
+    try {
+      this.file = this.attempt(() => new PendingFile(path));
+      if (force) this.attempt(() => rmSync(oldFragmentOf(path), { force: true }));
+      else this.checkIsOnlyRun();
+    } catch (error) {
+      this.discard();
+      throw error;
     }
-    this.descriptor = this.attempt(() => {
-      if (force) rmSync(this.partPath, { force: true });
-      return openSync(this.partPath, 'wx', 0o600);
-    });
+    this.notes = this.file.others.map((other) =>
+      other.wasRemoved
+        ? `removed ${other.path}, which a killed run had left`
+        : `warning: ${busyText(other.path)}`,
+    );
   }
 
   write(bytes: Uint8Array): void {
-    this.attempt(() => {
-      for (let at = 0; at < bytes.length; ) {
-        at += writeSync(this.descriptor, bytes, at, bytes.length - at, this.length + at);
-      }
-    });
-    this.length += bytes.length;
+    this.attempt(() => this.file.write(bytes));
   }
 
   async flushed(): Promise<void> {}
 
   restart(): void {
-    this.attempt(() => ftruncateSync(this.descriptor, 0));
-    this.length = 0;
+    this.attempt(() => this.file.truncate());
   }
 
-  /** Makes the contents durable, then renames the file, then makes the name durable. */
   async publish(): Promise<void> {
-    this.checkTarget();
-    this.attempt(() => {
-      fsyncSync(this.descriptor);
-      this.close();
-      renameSync(this.partPath, this.path);
-      const directory = openSync(dirname(this.path), 'r');
-      fsyncSync(directory);
-      closeSync(directory);
-    });
+    const isPublished = this.attempt(() => this.file.publish(this.force ? 'replace' : 'keep'));
+    if (!isPublished) throw this.existsError();
   }
 
-  discard(): void {
-    if (!this.isOpen) return;
-    this.close();
-    rmSync(this.partPath, { force: true });
+  private checkIsOnlyRun(): void {
+    const rival = this.file.others.find((other) => other.isOfSameFile && !other.wasRemoved);
+    const fragment = rival?.path ?? oldFragmentOf(this.path);
+    if (!existsSync(fragment)) return;
+    throw usageError(busyText(fragment), 'if no other run is active, remove it or add --force');
   }
 
-  private checkTarget(): void {
-    if (this.force || !existsSync(this.path)) return;
-    throw usageError(
-      `${this.path} already exists`,
-      'name another file, or add --force to replace it',
-    );
-  }
-
-  private close(): void {
-    this.isOpen = false;
-    closeSync(this.descriptor);
+  private existsError(): CliError {
+    const hint = 'name another file, or add --force to replace it';
+    return usageError(`${this.path} already exists`, hint);
   }
 
   private attempt<T>(work: () => T): T {
     try {
       return work();
     } catch (error) {
-      throw new CliError(ExitCode.Other, `can't write ${this.path}: ${(error as Error).message}`);
+      const why = systemText(error as NodeJS.ErrnoException);
+      throw new CliError(ExitCode.Other, `can't write ${this.path}: ${why}`);
     }
   }
 }

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync } from 'node:fs';
 import { ByteWriter, readU32 } from '../../base/bytes.ts';
 import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import type { Revision } from '../../base/ids.ts';
@@ -8,7 +7,6 @@ import { sha256 } from '../../base/sha256.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { acquireDirectoryLock } from '../../host/lock.ts';
 import { RaisedState, raisedRevision } from '../../kv/snapshot/raised-state.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { encodeConfiguration, type Member } from '../../raft/configuration.ts';
@@ -23,6 +21,7 @@ import {
 import { createDirectoryFromSnapshot } from '../../storage/state/create-directory.ts';
 import { isMemberDirectory, memberDirectoriesBelow } from '../wal/directory.ts';
 import type { BackupInput } from './backup-input.ts';
+import { isLockFile, NewDirectories } from './new-directories.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';
 import type { WholeSnapshot } from './snapshot-stream.ts';
@@ -81,7 +80,7 @@ export function restoredCluster(
  */
 export function checkIsFree(directory: string): void {
   if (!existsSync(directory)) return;
-  const [file] = filesIn(directory).filter((name) => !name.startsWith('lock.'));
+  const [file] = filesIn(directory).filter((name) => !isLockFile(name));
   if (file === undefined) return;
   throw usageError(`${directory} is not empty: it contains ${file}`, OTHER_DIRECTORY);
 }
@@ -94,10 +93,10 @@ export function checkHasNoMembers(directory: string): void {
 }
 
 const OTHER_DIRECTORY =
-  'restore never replaces data: name a new directory, or delete this one if it is left from an ' +
-  'interrupted restore';
+  'restore never replaces data: name a new directory, or delete this one if it is left from a ' +
+  'restore that was killed';
 
-const INCOMPLETE_DIRECTORY = 'the directory is incomplete: delete it and restore again';
+const NOT_RESTORED = 'no member was restored';
 
 function filesIn(directory: string): readonly string[] {
   try {
@@ -111,25 +110,44 @@ function filesIn(directory: string): readonly string[] {
   }
 }
 
+/** A member to restore, and its data directory. */
+export interface RestoredMember {
+  readonly member: Member;
+  readonly directory: string;
+}
+
+/** Creates the data directories of all these members, or of none. @throws CliError */
+export async function restoreMembers(
+  file: string | BackupInput,
+  restored: readonly RestoredMember[],
+  cluster: RestoredCluster,
+  backup: WholeSnapshot,
+): Promise<void> {
+  const directories = new NewDirectories();
+  try {
+    for (const one of restored) await restoreMember(file, one, directories, cluster, backup);
+    directories.keep();
+  } finally {
+    directories.close();
+  }
+}
+
 /**
  * Creates the data directory of one member: first the snapshot, then an empty log that continues
- * after it, and last the hard state. No node starts without the hard state, so an interrupted
- * restore can't be used by accident.
+ * after it, and last the hard state. No node starts without the hard state, so a restore that was
+ * killed can't be used by accident.
  * @throws CliError
  */
-export async function restoreMember(
+async function restoreMember(
   file: string | BackupInput,
-  directory: string,
-  member: Member,
+  { directory, member }: RestoredMember,
+  directories: NewDirectories,
   cluster: RestoredCluster,
   backup: WholeSnapshot,
 ): Promise<void> {
   const { clusterId, members, meta } = cluster;
-  makeDirectory(directory);
-  const lock = await acquireDirectoryLock(directory);
-  if ('heldBy' in lock) throw new CliError(ExitCode.Other, `${lock.heldBy}: stop it first`);
-  const disk = new NodeDisk(directory);
   try {
+    const disk = await directories.open(directory);
     checkIsFree(directory);
     await writeSnapshot(file, disk, cluster, backup);
     const identity = {
@@ -142,14 +160,7 @@ export async function restoreMember(
     markAsRestored(disk);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    throw new CliError(
-      ExitCode.Other,
-      `can't write ${directory}: ${error.message}`,
-      INCOMPLETE_DIRECTORY,
-    );
-  } finally {
-    disk.close();
-    lock.release();
+    throw new CliError(ExitCode.Other, `can't write ${directory}: ${error.message}`, NOT_RESTORED);
   }
 }
 
@@ -175,7 +186,7 @@ async function writeSnapshot(
     throw new CliError(
       ExitCode.Other,
       `${typeof file === 'string' ? file : file.name} has changed while it was being restored`,
-      INCOMPLETE_DIRECTORY,
+      NOT_RESTORED,
     );
   }
   encoder.write(raised.end);
@@ -184,17 +195,4 @@ async function writeSnapshot(
   output.close();
   disk.rename(SNAPSHOT_NEXT_NAME, snapshotName(meta.index));
   disk.syncDirectorySync();
-}
-
-/** Creates the directory, and makes its name durable. */
-function makeDirectory(directory: string): void {
-  try {
-    const first = mkdirSync(directory, { recursive: true });
-    if (first === undefined) return;
-    const parent = openSync(dirname(first), 'r');
-    fsyncSync(parent);
-    closeSync(parent);
-  } catch (error) {
-    throw usageError(`can't create ${directory}: ${(error as Error).message}`);
-  }
 }

@@ -57,7 +57,7 @@ export async function readSnapshotFile(
   pause: () => Promise<void> = async () => {},
 ): Promise<WholeSnapshot> {
   if (typeof source === 'string') {
-    const descriptor = openFile(source);
+    const descriptor = await openFile(source);
     const input = { name: source, chunks: () => chunksOf(descriptor, source) };
     return await readSnapshotFile(input, listener, pause).finally(() => closeSync(descriptor));
   }
@@ -101,7 +101,7 @@ export interface SnapshotOutline {
  * @throws CorruptSnapshot if one of them is corrupt; CliError if the file can't be read.
  */
 export async function outlineOf(path: string): Promise<SnapshotOutline> {
-  const descriptor = openFile(path);
+  const descriptor = await openFile(path);
   try {
     const start = new Uint8Array(READ_BYTES);
     const length = readSync(descriptor, start, 0, READ_BYTES, 0);

@@ -43,7 +43,7 @@ export const command: CliCommand = {
     }
     installNodeNative();
     const startedMs = performance.now();
-    const options = { force: settings.flag('force'), isBinary: true };
+    const options = { force: settings.flag('force'), isBinary: true, inputs: settings.paths() };
     const target = await openTarget(file, options, io);
     try {
       const backup = await readState(target, settings, io);

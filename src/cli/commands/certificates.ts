@@ -15,6 +15,7 @@ import {
 import { ADMINISTRATOR } from '../../server/settings/admin-password.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
+import { guaranteed } from '../output/clean-up.ts';
 import { table } from '../output/reply-format.ts';
 
 /** Matches a host name: letters, digits and hyphens between dots. The first part may be `*`. */
@@ -71,12 +72,16 @@ export const command: CliCommand = {
     }
     const days = settings.count('days', 1, 36_500);
     let isNew: boolean;
+    // The writing is synchronous and short. While a clean-up is registered, no signal can cut it off.
+    const allowSignals = guaranteed(() => {});
     try {
       isNew = writeCertificates(directory, { hosts, days });
       createSecrets(directory);
     } catch (error) {
       const reason = (error as Error).message;
       throw new CliError(ExitCode.Other, `can't create certificates in ${directory}: ${reason}`);
+    } finally {
+      allowSignals();
     }
     const { authority, node, client } = certificateFiles(directory);
     const { peerSecret, adminPassword } = secretFiles(directory);

@@ -66,7 +66,7 @@ export const command: CliCommand = {
       throw usageError("--from and --data can't be combined");
     }
     installNodeNative();
-    const options = { force: settings.flag('force'), isBinary: false };
+    const options = { force: settings.flag('force'), isBinary: false, inputs: settings.paths() };
     const target = await openTarget(file, options, io);
     try {
       const lines = new LineSink(target);

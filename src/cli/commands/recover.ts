@@ -8,7 +8,7 @@ import { option } from '../../host/settings/options.ts';
 import { counted } from '../../host/texts.ts';
 import { newDirectory } from '../../server/directory/new-directory.ts';
 import { formatEndpoint } from '../../server/settings/member-addresses.ts';
-import { PartFile } from '../backup/part-file.ts';
+import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import type { CliCommand } from '../command.ts';
 import type { Choice } from '../stopped/choose.ts';
 import type { MemberData } from '../stopped/member-data.ts';
@@ -61,7 +61,14 @@ export const command: CliCommand = {
     const file = settings.text('to');
     const skipped = settings.texts('skip').map(parseIndex);
     installNodeNative();
-    const target = new PartFile(file, settings.flag('force'));
+    // Standard output has the report, so `-` is the name of a file here.
+    const path = file === '-' ? './-' : file;
+    if (isStandardOutput(path)) {
+      throw usageError('the report and the backup would both go to standard output');
+    }
+    const inputs = [...positionals, ...settings.paths(['to'])];
+    const options = { force: settings.flag('force'), isBinary: true, inputs };
+    const target = await openTarget(path, options, io);
     try {
       const directories = positionals.map((path) => resolve(path));
       for (const directory of directories) await checkIsFree(directory);

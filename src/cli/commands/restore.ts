@@ -19,8 +19,9 @@ import { type BackupInput, withBackup } from '../backup/backup-input.ts';
 import {
   checkHasNoMembers,
   checkIsFree,
+  type RestoredMember,
   restoredCluster,
-  restoreMember,
+  restoreMembers,
 } from '../backup/restore.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import type { CliCommand } from '../command.ts';
@@ -107,9 +108,7 @@ async function restoreAll(input: BackupInput, plan: RestorePlan) {
   try {
     const backup = await readSnapshotFile(input);
     const cluster = restoredCluster(backup, plan.members, plan.token, plan.above);
-    for (const { member, directory } of plan.restored) {
-      await restoreMember(input, directory, member, cluster, backup);
-    }
+    await restoreMembers(input, plan.restored, cluster, backup);
     return { backup, cluster };
   } catch (error) {
     throw corruptError(input.name, error);
@@ -124,7 +123,7 @@ interface RestorePlan {
   readonly members: readonly Member[];
   readonly token: string;
   readonly above: number;
-  readonly restored: readonly { readonly member: Member; readonly directory: string }[];
+  readonly restored: readonly RestoredMember[];
 }
 
 function planOf(settings: Settings): RestorePlan {

@@ -1,7 +1,8 @@
 import { shellQuoted } from '../../host/quoting.ts';
+import { isPath } from '../../host/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
-import { completedCommands, FILE_PLACEHOLDERS, promptFlags } from './completed-commands.ts';
+import { completedCommands, promptFlags } from './completed-commands.ts';
 
 /** Generates the completion script for bash 3.2 and newer. It doesn't need the bash-completion
  *  package. */
@@ -9,11 +10,7 @@ export function bashScript(commands: readonly CliCommand[]): string {
   const known = completedCommands(commands);
   const flags = known.flatMap((command) => command.flags);
   const withValue = new Set(flags.filter(takesNextArgument).map(({ name }) => `--${name}`));
-  const withFile = new Set(
-    flags
-      .filter(({ placeholder }) => FILE_PLACEHOLDERS.has(placeholder))
-      .map(({ name }) => `--${name}`),
-  );
+  const withFile = new Set(flags.filter(isPath).map(({ name }) => `--${name}`));
   const first = [
     ...known.map(({ name }) => name),
     ...promptFlags(known).map(({ name }) => `--${name}`),

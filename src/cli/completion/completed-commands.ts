@@ -10,9 +10,6 @@ export interface CompletedCommand {
   readonly words: readonly string[];
 }
 
-/** The placeholders of flags that name a file or a directory. */
-export const FILE_PLACEHOLDERS: ReadonlySet<string> = new Set(['FILE', 'DIR']);
-
 export function completedCommands(commands: readonly CliCommand[]): readonly CompletedCommand[] {
   const names = commands.map(({ name }) => name);
   const known = commands.map((command) => ({

@@ -1,12 +1,7 @@
-import type { OptionSpec } from '../../host/settings/options.ts';
+import { isPath, type OptionSpec } from '../../host/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
-import {
-  type CompletedCommand,
-  completedCommands,
-  FILE_PLACEHOLDERS,
-  promptFlags,
-} from './completed-commands.ts';
+import { type CompletedCommand, completedCommands, promptFlags } from './completed-commands.ts';
 
 /** Generates the completion script for fish 3. */
 export function fishScript(commands: readonly CliCommand[]): string {
@@ -35,7 +30,7 @@ function flagLines({ name, flags, words }: CompletedCommand): readonly string[] 
 }
 
 function flagLine(start: string, flag: OptionSpec): string {
-  const hasFile = FILE_PLACEHOLDERS.has(flag.placeholder);
+  const hasFile = isPath(flag);
   const value = !takesNextArgument(flag) ? '' : hasFile ? ' -r -F' : ' -x';
   return `${start}${value} -l ${flag.name} -d ${quoted(flag.summary)}`;
 }

@@ -1,12 +1,11 @@
 import { shellQuoted } from '../../host/quoting.ts';
-import { hasOptionalValue, type OptionSpec } from '../../host/settings/options.ts';
+import { hasOptionalValue, isPath, type OptionSpec } from '../../host/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
 import {
   allFlags,
   type CompletedCommand,
   completedCommands,
-  FILE_PLACEHOLDERS,
   promptFlags,
 } from './completed-commands.ts';
 
@@ -56,6 +55,6 @@ function flagSpec(flag: OptionSpec): string {
   // word, which an optional value needs.
   if (!takesNextArgument(flag))
     return hasOptionalValue(flag) ? `--${name}=-[${text}]:: : ` : `--${name}[${text}]`;
-  const action = FILE_PLACEHOLDERS.has(placeholder) ? '_files' : ' ';
+  const action = isPath(flag) ? '_files' : ' ';
   return `${repeats ? '*' : ''}--${name}=[${text}]:${placeholder.replaceAll(':', '\\:')}:${action}`;
 }

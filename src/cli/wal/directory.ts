@@ -2,7 +2,8 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeDisk } from '../../host/disk.ts';
 import { type CliError, usageError } from '../../host/exit.ts';
-import { segmentIdOf } from '../../storage/log/segment.ts';
+import { SPARE_NAME, segmentIdOf } from '../../storage/log/segment.ts';
+import { snapshotIndexOf } from '../../storage/snapshot/snapshot-file.ts';
 
 /**
  * Opens a data directory for reading.
@@ -28,6 +29,17 @@ export function memberDirectoriesBelow(directory: string): readonly string[] {
   return namesIn(directory)
     .map((name) => join(directory, name))
     .filter(isMemberDirectory);
+}
+
+/** The paths of the hard state, the log and the snapshots in a data directory, or in those below it. */
+export function nodeFilesIn(directory: string): readonly string[] {
+  const isOfNode = (name: string) =>
+    isOfDataDirectory(name) || name === SPARE_NAME || snapshotIndexOf(name) > 0;
+  return [directory, ...memberDirectoriesBelow(directory)].flatMap((member) =>
+    namesIn(member)
+      .filter(isOfNode)
+      .map((name) => join(member, name)),
+  );
 }
 
 export function isMemberDirectory(path: string): boolean {

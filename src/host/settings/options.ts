@@ -42,6 +42,22 @@ export const flag = (name: string, summary: string): OptionSpec => ({
   summary,
 });
 
+/** Whether the value of a setting names a file or a directory. */
+export const isPath = ({ placeholder }: OptionSpec): boolean =>
+  placeholder === 'FILE' || placeholder === 'DIR';
+
+/** The paths whose empty value means "none", so that it can override the environment or a configuration
+ *  file. Any other empty path is an error: it usually comes from a shell variable that isn't set. */
+export const NONE_IF_EMPTY: ReadonlySet<string> = new Set([
+  'admin-password-file',
+  'history-file',
+  'old-peer-secret-file',
+  'password-file',
+  'tls-ca',
+  'tls-cert',
+  'tls-key',
+]);
+
 /** Whether the flag can have a value, but only after an equals sign. */
 export const hasOptionalValue = ({ kind }: OptionSpec): boolean => {
   return kind === 'every' || kind === 'mode';

@@ -7,7 +7,7 @@ import {
   settingInEnvironment,
   unquoted,
 } from './environment.ts';
-import { flag, type OptionSpec, option } from './options.ts';
+import { flag, isPath, NONE_IF_EMPTY, type OptionSpec, option } from './options.ts';
 import { didYouMean } from './suggest.ts';
 
 export const commonOptions: readonly OptionSpec[] = [
@@ -19,7 +19,7 @@ export class Settings {
   private readonly values: ReadonlyMap<string, Value>;
   private readonly specs: readonly OptionSpec[];
 
-  /** @param specs the definitions of the settings, which only `flagsWithout` needs */
+  /** @param specs the definitions of the settings, which only `paths` and `flagsWithout` need */
   constructor(values: ReadonlyMap<string, Value>, specs: readonly OptionSpec[] = []) {
     this.values = values;
     this.specs = specs;
@@ -52,6 +52,14 @@ export class Settings {
   texts(name: string): readonly string[] {
     const value = this.values.get(name);
     return value === undefined ? [] : (value.texts ?? [value.text]);
+  }
+
+  /** The files and directories that the settings name, except for the settings in `omitted`. */
+  paths(omitted: readonly string[] = []): readonly string[] {
+    return [...this.specs, ...commonOptions]
+      .filter((spec) => isPath(spec) && !omitted.includes(spec.name))
+      .flatMap(({ name }) => this.texts(name))
+      .filter((path) => path !== '');
   }
 
   flag(name: string): boolean {
@@ -143,8 +151,8 @@ export interface Value {
 /**
  * Collects the settings of a command from flags, environment, configuration file and defaults.
  * @param known the settings of all commands, which can share one file and environment.
- * @throws CliError for an unknown key in the file, or a variable that looks like a misspelled
- *   setting.
+ * @throws CliError for an unknown key in the file, a variable that looks like a misspelled
+ *   setting, or an empty path.
  */
 export function resolveSettings(
   specs: readonly OptionSpec[],
@@ -155,9 +163,11 @@ export function resolveSettings(
   const names = known.map((spec) => spec.name);
   checkEnvironment(env, names);
   const file = flags.get('config')?.map(unquoted).at(-1) ?? settingInEnvironment(env, 'config');
-  const config = file === undefined ? new Map<string, Texts>() : readConfig(file, names);
+  const config =
+    file === undefined || file === '' ? new Map<string, Texts>() : readConfig(file, names);
   const values = new Map<string, Value>();
-  for (const { name, fallback, repeats = false, flagOnly = false } of specs) {
+  for (const spec of specs) {
+    const { name, fallback, repeats = false, flagOnly = false } = spec;
     const isGiven = flags.has(name);
     const inEnvironment = flagOnly || isGiven ? undefined : settingInEnvironment(env, name);
     const inConfig = flagOnly ? undefined : config.get(name);
@@ -172,10 +182,23 @@ export function resolveSettings(
     if (found === undefined) continue;
     const [texts, source] = found;
     const text = texts!.at(-1)!;
+    if (isPath(spec) && !NONE_IF_EMPTY.has(name)) {
+      checkPaths(
+        repeats ? texts! : [text],
+        source,
+        spec.placeholder === 'DIR' ? 'a directory' : 'a file',
+      );
+    }
     values.set(name, repeats ? { text, texts: texts!, source } : { text, source });
   }
   const own = specs.filter((spec) => !commonOptions.includes(spec));
   return new Settings(values, own);
+}
+
+/** Checks that no path is empty, which Node.js would often take for the working directory.
+ *  @throws CliError */
+export function checkPaths(paths: readonly string[], source: string, wanted: string): void {
+  if (paths.includes('')) throw usageError(`${source} must name ${wanted}, but is empty`);
 }
 
 /** Splits a list at commas and line ends. Ignores spaces around items, and empty items. */

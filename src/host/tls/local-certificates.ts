@@ -1,15 +1,20 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { PendingFile } from '../pending-file.ts';
 import { createAuthority, type Issued, issueCertificate } from './issue.ts';
 import type { ClientTls } from './settings.ts';
 
 const DAY_MS = 86_400_000;
+const CERTIFICATE_MODE = 0o644;
+const KEY_MODE = 0o600;
 const AUTHORITY_DAYS = 3650;
 export const LOCAL_HOSTS: readonly string[] = ['localhost', '127.0.0.1', '::1'];
 export const LOCAL_DAYS = 825;
 /** Certificates are backdated by this much, because the clocks of machines may differ. */
 const EARLIER_MS = DAY_MS;
+/** Writing certificates takes milliseconds, so a run that has been idle for this long was killed. */
+const ACTIVE_MS = 60_000;
 
 export interface LocalCertificates {
   /** Names and addresses of the nodes. */
@@ -42,12 +47,14 @@ export function createSecrets(directory: string): void {
 
 /** Writes a random secret, readable only by its owner, unless the file exists. */
 export function createSecret(file: string): void {
+  if (existsSync(file)) return;
+  const pending = new PendingFile(file);
   try {
     // The secret has no characters that a shell or a URL would change.
-    const text = `${randomBytes(32).toString('base64url')}\n`;
-    writeFileSync(file, text, { mode: 0o600, flag: 'wx' });
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    pending.write(Buffer.from(`${randomBytes(32).toString('base64url')}\n`));
+    pending.publish('keep');
+  } finally {
+    pending.discard();
   }
 }
 
@@ -62,48 +69,68 @@ export function hostsIn(directory: string): readonly string[] {
 
 /**
  * Writes certificates for nodes and clients. Uses the authority in the directory, or creates one.
+ * Each file is replaced atomically, because a running node may read it at any time, and only after all
+ * have been written.
  * @returns whether the authority is new
- * @throws Error also if a part of the authority is missing
+ * @throws Error also if a part of the authority is missing, or if another run writes certificates
  */
-export function writeCertificates(directory: string, { hosts, days }: LocalCertificates): boolean {
+export function writeCertificates(directory: string, wanted: LocalCertificates): boolean {
   const files = certificateFiles(directory);
   mkdirSync(directory, { recursive: true });
-  const [isNew, isWithoutKey] = Object.values(files.authority).map((file) => !existsSync(file));
-  if (isNew !== isWithoutKey) {
-    const missing = isNew ? files.authority.cert : files.authority.key;
-    throw new Error(`${missing} is missing. Put it back: the nodes trust only this authority`);
+  // Two simultaneous runs could leave the key of one next to the certificate of the other. So the nodes'
+  // certificate is begun first and published last, and its fragment keeps other runs away.
+  const first = new PendingFile(files.node.cert, CERTIFICATE_MODE);
+  const pending = [first];
+  try {
+    const rival = first.others.find(
+      ({ idleMs, isOfSameFile, wasRemoved }) => isOfSameFile && !wasRemoved && idleMs < ACTIVE_MS,
+    );
+    if (rival !== undefined) throw new Error(`another run is writing ${rival.path}. Try again`);
+    const existing = authorityIn(files.authority);
+    const { authority, client, node } = issueAll(existing, wanted);
+    const add = (path: string, text: string, mode: number) => {
+      pending.push(new PendingFile(path, mode));
+      pending.at(-1)!.write(Buffer.from(text));
+    };
+    const addPair = (paths: Issued, { cert, key }: Issued) => {
+      add(paths.cert, cert, CERTIFICATE_MODE);
+      add(paths.key, key, KEY_MODE);
+    };
+    first.write(Buffer.from(node.cert));
+    add(files.node.key, node.key, KEY_MODE);
+    addPair(files.client, client);
+    if (existing === null) addPair(files.authority, authority);
+    for (const file of pending) file.seal();
+    for (const file of pending.toReversed()) file.publish('replace');
+    return existing === null;
+  } finally {
+    for (const file of pending) file.discard();
   }
-  const fromMs = Date.now() - EARLIER_MS;
-  if (isNew) {
-    const untilMs = Date.now() + AUTHORITY_DAYS * DAY_MS;
-    // The name is unique, so that certificates of two such authorities aren't confused.
-    const name = `DKVS local authority ${new Date().toISOString()}`;
-    write(files.authority, createAuthority({ name, fromMs, untilMs }));
+}
+
+/** Reads an authority; null if both of its files are missing. @throws Error if one is */
+function authorityIn({ cert, key }: Issued): Issued | null {
+  const missing = [cert, key].filter((file) => !existsSync(file));
+  if (missing.length === 2) return null;
+  if (missing.length === 1) {
+    throw new Error(`${missing[0]} is missing. Put it back: the nodes trust only this authority`);
   }
-  const authority = {
-    cert: readFileSync(files.authority.cert, 'latin1'),
-    key: readFileSync(files.authority.key, 'latin1'),
+  return { cert: readFileSync(cert, 'latin1'), key: readFileSync(key, 'latin1') };
+}
+
+function issueAll(existing: Issued | null, { hosts, days }: LocalCertificates) {
+  const validFor = (count: number) => ({
+    fromMs: Date.now() - EARLIER_MS,
+    untilMs: Date.now() + count * DAY_MS,
+  });
+  // The name is unique, so that certificates of two such authorities aren't confused.
+  const name = `DKVS local authority ${new Date().toISOString()}`;
+  const authority = existing ?? createAuthority({ name, ...validFor(AUTHORITY_DAYS) });
+  return {
+    authority,
+    node: issueCertificate(authority, { name: 'DKVS node', hosts, ...validFor(days) }),
+    client: issueCertificate(authority, { name: 'DKVS client', hosts: [], ...validFor(days) }),
   };
-  const untilMs = Date.now() + days * DAY_MS;
-  const issue = (name: string, its: readonly string[]) =>
-    issueCertificate(authority, { name, hosts: its, fromMs, untilMs });
-  write(files.node, issue('DKVS node', hosts));
-  write(files.client, issue('DKVS client', []));
-  return isNew === true;
-}
-
-/** Writes a certificate and its key. Each file is replaced atomically, because a running node may read it
- *  at any time. */
-function write(files: Issued, { cert, key }: Issued): void {
-  replaceFile(files.key, key, 0o600);
-  replaceFile(files.cert, cert, 0o644);
-}
-
-function replaceFile(path: string, text: string, mode: number): void {
-  const temporary = `${path}.new`;
-  writeFileSync(temporary, text, { mode });
-  chmodSync(temporary, mode);
-  renameSync(temporary, path);
 }
 
 /** How a local cluster uses TLS. */
