@@ -7,8 +7,8 @@ import { bootId, processNamespace } from './lock/process-identity.ts';
 /*
  * Writes a file that gets its name only when it is complete and durable.
  *
- * Until then it is a *fragment* next to its destination, named `FILE.dkvs-MACHINE-PID-RANDOM.part`. No two
- * runs use the same name, so a run can publish only what it wrote itself.
+ * Until then it is a *fragment* next to its destination, named `FILE.dkvs-MACHINE-PID-RANDOM.part`. No
+ * two runs use the same name, so a run can publish only what it wrote itself.
  *
  * A killed run leaves its fragment behind, so every run first sweeps its directory. It removes the
  * fragments of processes that have ended. It can't see the processes of other machines and containers, so
