@@ -96,7 +96,7 @@ export interface Limits extends CommandLimits {
   /** The most work of one command or transaction (kv/work.ts): about ten million elements, or up to a
    *  minute. */
   readonly entryWorkMax: number;
-  /** The total size of the elements that one command returns. Clients with more unread bytes are
+  /** The longest reply of a command, script or transaction. Clients with more unread bytes are
    *  disconnected anyway. */
   readonly replyBytesMax: number;
   /** The size of the history of changes that CHANGES reads. It is replicated, so it is the same on all
@@ -142,7 +142,8 @@ export interface Limits extends CommandLimits {
   readonly clientStrangerGraceMs: number;
   /** The time that a client has to close its side of a connection that the node has ended. */
   readonly clientLingerMs: number;
-  /** The most arguments in one command or transaction. Parsing them is the longest step of a parser. */
+  /** The most arguments in one request or transaction. Parsing them is the longest step of a parser. A
+   *  command on the elements of one key, such as SADD or HSET, has at most 65,536. */
   readonly argumentsMax: number;
   /** A client with more than this many bytes of unread replies is disconnected. */
   readonly clientOutputBytesMax: number;

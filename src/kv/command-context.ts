@@ -12,7 +12,8 @@ import type { BlockAge } from './collections/block-age.ts';
 import { Fields } from './collections/fields.ts';
 import { type Stored, SUMMARY_BYTES, summaryOf } from './collections/stored.ts';
 import { typeName, ValueType } from './collections/value-type.ts';
-import { outOfMemory, ReplyTooLong, tooMuchWork } from './commands/errors.ts';
+import { outOfMemory, ReplyTooLong, replyTooLong, tooMuchWork } from './commands/errors.ts';
+import { isLongerThan } from './commands/resp-size.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { KeptItem } from './memory/keyspace.ts';
@@ -50,6 +51,8 @@ export interface ElementCount {
 export class CommandContext extends ReplicatedState {
   /** The user of the current command, if it has limited permissions; null: everything is allowed. */
   actor: Account | null = null;
+  /** The longest reply of the current command. In a transaction, it is the rest of the limit. */
+  replyRoom: number = this.limits.replyBytesMax;
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;
@@ -183,15 +186,19 @@ export class CommandContext extends ReplicatedState {
    * Every command runs within this method, also in a script or transaction. If the command replies with
    * an error or exceeds a limit, its changes to collections are rolled back, so it has changed nothing.
    * It can't fail after it has written a key, because limits don't apply from then on.
+   * @param replyRoom the longest reply that the command may have
    */
-  allOrNothing(command: () => Reply): Reply {
-    const { publications, work } = this;
+  allOrNothing(command: () => Reply, replyRoom: number = this.limits.replyBytesMax): Reply {
+    const { publications, replyRoom: outerRoom, work } = this;
     work.settle();
     if (work.isExhausted) return tooMuchWork;
     const { count } = publications;
     this.stage = 'preparing';
     work.mayStop();
-    const reply = withinLimits(command);
+    this.replyRoom = replyRoom;
+    let reply = withinLimits(command);
+    if (this.mayFail && this.isTooLong(reply)) reply = replyTooLong(this.limits.replyBytesMax);
+    this.replyRoom = outerRoom;
     work.mustFinish();
     work.settle();
     this.blockAge.rollBack();
@@ -208,6 +215,12 @@ export class CommandContext extends ReplicatedState {
     if (this.stage === 'preparing') this.publications.truncate(published);
     const isUndone = this.isWithinLimit && reply === outOfMemory;
     assert(this.stage !== 'writing' || isUndone, () => `a command wrote, then said: ${reply.text}`);
+  }
+
+  /** Whether a reply exceeds `replyRoom`. Older builds limit only the elements of lists (`ReplyList`). */
+  isTooLong(reply: Reply): boolean {
+    if (this.featureLevel < LEVEL_WITH.limitOnAllReplies) return false;
+    return isLongerThan(reply, this.replyRoom, this.work);
   }
 
   /** Whether the current command has changed no key yet, so that a limit may end it. */

@@ -87,12 +87,15 @@ describe('TRANSACTION … ATOMIC', () => {
     assert.match(String(filled().plain('TRANSACTION 2 SCRIPT FLUSH ATOMIC')), /can't be undone/);
   });
 
-  it('runs no further script once the replies are too long, as the plain form', () => {
+  it('fails at the script whose reply no longer fits, as the plain form', () => {
     const script = ['EVAL', "return string.rep('x', 1e6)", '0'];
     const words = wordsOf(Array.from({ length: 70 }, () => script));
     const reply = atLevel(8).runWords(words);
     assert.ok(reply.kind === 'array' && reply.items.at(-1)!.kind === 'error');
-    assert.match(String(plain(atLevel(8).runWords([...words, 'ATOMIC']))), /^EXECABORT .* not run/);
+    assert.match(
+      String(plain(atLevel(8).runWords([...words, 'ATOMIC']))),
+      /^EXECABORT command 63 .* the reply would be longer than/,
+    );
   });
 
   it('needs feature level 8, also in a script', () => {

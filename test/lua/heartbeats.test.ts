@@ -112,7 +112,7 @@ describe('an operation that works in slices', () => {
         local border = math.ceil(2 ^ 18 / #wanted)
         for at = border - 3, border + 3 do
           local text = ('a'):rep(at) .. wanted
-          if text:find(wanted, 1, true) ~= at + 1 or text:find(wanted, 3, true) ~= at + 1 then return at end
+          for from = 1, 3 do if text:find(wanted, from, true) ~= at + 1 then return at end end
           if text:find(wanted, at + 2, true) then return -at end
         end
       end

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import type { ErrorReply } from '../../base/reply.ts';
@@ -73,9 +74,15 @@ export function keysError(
   return bytes > limits.entryBytesMax ? tooLong('command', bytes, limits.entryBytesMax) : null;
 }
 
-/** The most elements in one command. Each takes about a microsecond, and a command blocks all other
- *  clients. */
+/** The most arguments of a command on one collection, with its name. It is lower than `argumentsMax`,
+ *  because the leader parses each element, such as a score or an ID, and sends no heartbeat meanwhile. */
 const ELEMENTS_MAX = 65_536;
+
+/** The error above ELEMENTS_MAX. A script can store it, so its text depends on the feature level. */
+function tooManyElements(count: number, { level = FEATURE_LEVEL }: CommandLimits): ErrorReply {
+  const scope = ' for a command on the elements of one key: send them in several commands';
+  return tooManyArguments(count, ELEMENTS_MAX, level < LEVEL_WITH.largerCommands ? '' : scope);
+}
 
 /** Checks the key of a collection, its elements, and that the command fits into one entry.
  *  @param args all arguments: the name, the key, and then elements, names or options */
@@ -85,7 +92,7 @@ export function elementsError(
 ): ErrorReply | null {
   const wrong = keyError(args[1]!, limits);
   if (wrong !== null) return wrong;
-  if (args.length > ELEMENTS_MAX) return tooManyArguments(args.length, ELEMENTS_MAX);
+  if (args.length > ELEMENTS_MAX) return tooManyElements(args.length, limits);
   let bytes = COMMAND_OVERHEAD;
   for (let i = 1; i < args.length; i++) {
     const wrongValue = i === 1 ? null : valueError('value', args[i]!, limits);

@@ -65,12 +65,17 @@ interface OneKey {
 }
 
 /** Applies a command of this definition. */
-export function run<T>(definition: Operation<string, T>, state: CommandContext, command: T): Reply {
+export function run<T>(
+  definition: Operation<string, T>,
+  state: CommandContext,
+  command: T,
+  replyRoom?: number,
+): Reply {
   state.eventNames = definition.events ?? PLAIN_EVENTS;
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;
-  return state.allOrNothing(() => definition.apply(state, command));
+  return state.allOrNothing(() => definition.apply(state, command), replyRoom);
 }
 
 /** Everything about one replicated command that clients can send: its description, how its arguments are

@@ -57,8 +57,8 @@ export const emptyKey = (bytesMax: number): ErrorReply =>
 export const tooManyKeys = (keys: number, keysMax: number): ErrorReply =>
   refusal(`ERR too many keys: ${keys}; the limit is ${keysMax}`);
 
-export const tooManyArguments = (count: number, countMax: number): ErrorReply =>
-  refusal(`ERR too many arguments: ${count}; the limit is ${countMax}`);
+export const tooManyArguments = (count: number, countMax: number, scope = ''): ErrorReply =>
+  refusal(`ERR too many arguments: ${count}; the limit is ${countMax}${scope}`);
 
 /**
  * The error for an argument or a command that exceeds a size limit.
@@ -73,6 +73,9 @@ export const tooMuchWork = error(
     'handle fewer elements in one command or transaction',
 );
 
+export const replyTooLong = (bytesMax: number): ErrorReply =>
+  error(`ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`);
+
 /** Ends a command whose reply would be longer than `bytesMax`. */
 export class ReplyTooLong extends Error {
   override readonly name = 'ReplyTooLong';
@@ -80,8 +83,6 @@ export class ReplyTooLong extends Error {
 
   constructor(bytesMax: number) {
     super();
-    this.reply = error(
-      `ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`,
-    );
+    this.reply = replyTooLong(bytesMax);
   }
 }

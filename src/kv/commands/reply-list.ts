@@ -53,7 +53,7 @@ export class ReplyList {
   /** The buffer of the packed items; null while the items are still kept as objects. */
   private writer: ByteWriter | null = null;
 
-  constructor(state: CommandContext, kind: ListKind, bytesMax = state.limits.replyBytesMax) {
+  constructor(state: CommandContext, kind: ListKind, bytesMax = state.replyRoom) {
     this.state = state;
     this.kind = kind;
     this.bytesMax = bytesMax;
@@ -143,13 +143,16 @@ export class ReplyList {
     this.bytes += bytes;
   }
 
+  /** @throws ReplyTooLong if the list is too long in RESP, where numbers take more than ITEM_BYTES */
   finish(): Reply {
     const { kind, writer } = this;
     if (writer === null) return listOf(kind, this.items);
     const bytes = writer.view();
     writer.clear();
     writeHead(writer, kind, this.length / widthOf(kind));
-    return { kind: 'packed', bytes };
+    const reply: Reply = { kind: 'packed', bytes };
+    if (this.state.mayFail && this.state.isTooLong(reply)) throw this.tooLong();
+    return reply;
   }
 
   /**
@@ -167,7 +170,11 @@ export class ReplyList {
   }
 
   private check(bytes: number): void {
-    if (bytes > this.bytesMax && this.state.mayFail) throw new ReplyTooLong(this.bytesMax);
+    if (bytes > this.bytesMax && this.state.mayFail) throw this.tooLong();
+  }
+
+  private tooLong(): ReplyTooLong {
+    return new ReplyTooLong(Math.max(this.bytesMax, this.state.limits.replyBytesMax));
   }
 
   private pack(capacity: number): ByteWriter {

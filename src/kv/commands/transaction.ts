@@ -29,6 +29,7 @@ import {
   replicatedCommand,
 } from './registry.ts';
 import { REPLY_BYTES_MAX, replyBytes, textBytes } from './reply-size.ts';
+import { respBytes } from './resp-size.ts';
 import { parseRevision } from './strings/conditions.ts';
 
 /** Transactions, and the revisions that guard them. */
@@ -245,18 +246,23 @@ const undone = (place: number, { text }: ErrorReply): ErrorReply =>
  *  lists don't become millions of objects. */
 const UNPACKED_BYTES_MAX = 256 * 1024;
 
+/** A command in a transaction may always have a reply of this length. So none fails that has changed
+ *  something besides keys, such as a setting, which a failed command wouldn't take back. */
+const REPLY_ROOM_MIN = 64 * 1024;
+
 function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Generator<Reply> {
   state.spend(commands.length);
   const sizeOf = state.featureLevel < LEVEL_WITH.transactionReplySizes ? textBytes : replyBytes;
   const isBounded = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
-  const bytesMax = isBounded ? state.limits.replyBytesMax : Number.POSITIVE_INFINITY;
+  const bytesMax = isBounded ? state.replyRoom : Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const command of commands) {
     // Once the replies exceed REPLY_BYTES_MAX, commands that return values are refused. Once they exceed
-    // `bytesMax`, all commands are refused.
+    // `bytesMax`, all commands are refused. Before that, a command fails if its own reply doesn't fit.
     const isRefused = bytes > bytesMax || (bytes > REPLY_BYTES_MAX && returnsValues(command));
-    const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command);
-    bytes += sizeOf(reply);
+    const room = Math.min(Math.max(bytesMax - bytes, REPLY_ROOM_MIN), state.replyRoom);
+    const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command, room);
+    bytes += isBounded ? respBytes(reply, state.work) : sizeOf(reply);
     yield bytes > UNPACKED_BYTES_MAX && state.featureLevel >= LEVEL_WITH.transactionReplySizes
       ? pack(reply)
       : reply;

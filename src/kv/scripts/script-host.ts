@@ -13,7 +13,7 @@ import { refusalOf } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
 import { arityFits, hasTooMany } from '../commands/command-info.ts';
 import { run } from '../commands/definition.ts';
-import { outOfMemory, wrongArity } from '../commands/errors.ts';
+import { outOfMemory, replyTooLong, wrongArity } from '../commands/errors.ts';
 import {
   type AnyCommand,
   isError,
@@ -146,8 +146,9 @@ export class ScriptHost implements ScriptEngine {
     state.attempt(() => {
       const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: state.heldBytes });
       state.spend(result.steps / STEPS_PER_UNIT);
-      reply = result.reply;
-      return result.hasReturned;
+      const isTooLong = state.isTooLong(result.reply);
+      reply = isTooLong ? replyTooLong(state.limits.replyBytesMax) : result.reply;
+      return result.hasReturned && !isTooLong;
     });
     this.isRunning = wasRunning;
     return reply;
