@@ -2,7 +2,7 @@ import { byteString, bytesOf, EMPTY_BYTES } from '../../../base/bytes.ts';
 import type { Entry } from '../entry.ts';
 import { join, keyOf, PartReader } from './parts.ts';
 import { Kind, nextKey } from './record-keys.ts';
-import type { Records } from './records.ts';
+import type { Range, Records } from './records.ts';
 import { ID_MAX, type StreamId } from './stream-id.ts';
 
 export interface Consumer {
@@ -27,6 +27,9 @@ export interface Pending {
 /** A consumer number that no consumer has. The records stored under it form an index of all pending
  *  entries by idle time. */
 const BY_IDLE_TIME = 0;
+
+/** Reading this many records in order takes about as long as counting a range of them. */
+const ENTRIES_PER_SEARCH = 16;
 
 /** Consumers that share the entries of a stream: each entry goes to one of them. */
 export class Group {
@@ -158,6 +161,41 @@ export class Group {
     }
   }
 
+  /** The ranks of the pending entries between two IDs. */
+  pendingRange(first: StreamId, last: StreamId): Range {
+    const { records, number } = this;
+    const end =
+      last >= ID_MAX ? nextKey(Kind.Pending, number) : keyOf(Kind.Pending, number, last + 1n);
+    const to = records.rankOf(end);
+    return { from: first > last ? to : records.rankOf(keyOf(Kind.Pending, number, first)), to };
+  }
+
+  /**
+   * The pending entries with these ranks. It is faster than `pendingFrom`, but the stream must not change.
+   * @param accepts selects entries by the time of their delivery, before their IDs are decoded
+   */
+  *pendingIn(
+    { from, to }: Range,
+    accepts?: (deliveredMs: number) => boolean,
+  ): Generator<Pending, void> {
+    for (const entry of this.records.entries(from, to)) {
+      if (accepts === undefined || accepts(deliveredMsIn(entry))) yield pendingIn(entry);
+    }
+  }
+
+  /** Returns a function that counts the pending entries of a consumer. If most consumers have few, one
+   *  pass over all entries is faster than two searches for each consumer. */
+  pendingCounter(): (consumer: number) => number {
+    const { from, to } = this.ranks(Kind.Pending);
+    if (to - from + this.consumersCreated > ENTRIES_PER_SEARCH * this.consumerCount) {
+      return (consumer) => this.pendingCount(consumer);
+    }
+    const counts = new Uint32Array(this.consumersCreated + 1);
+    for (const { bytes, valueFrom } of this.records.entries(from, to))
+      counts[new PartReader(bytes, valueFrom).number()]!++;
+    return (consumer) => counts[consumer]!;
+  }
+
   /** Gives an entry to a consumer, which has to acknowledge it. */
   deliver(pending: Pending): void {
     const { id, consumer, deliveredMs, deliveries } = pending;
@@ -250,6 +288,12 @@ function pendingIn({ bytes, keyFrom, valueFrom }: Entry): Pending {
   const value = new PartReader(bytes, valueFrom);
   const id = key.id();
   return { id, consumer: value.number(), deliveredMs: value.number(), deliveries: value.number() };
+}
+
+function deliveredMsIn({ bytes, valueFrom }: Entry): number {
+  const value = new PartReader(bytes, valueFrom);
+  value.number();
+  return value.number();
 }
 
 function heldId({ bytes, keyFrom }: Entry): StreamId {

@@ -4,6 +4,12 @@ import { Elements } from '../elements.ts';
 import { type Entry, entryHash } from '../entry.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from '../stored.ts';
 
+/** The ranks [from, to) of consecutive records. */
+export interface Range {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** The sorted map from keys to values in which a stream stores everything. Changes are made in place
  *  where possible, as in `Fields`. */
 export class Records extends Elements {

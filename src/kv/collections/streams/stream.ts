@@ -6,19 +6,13 @@ import type { Stored } from '../stored.ts';
 import { Group } from './group.ts';
 import { join, keyOf, PartReader } from './parts.ts';
 import { Kind, nextKey } from './record-keys.ts';
-import { Records } from './records.ts';
+import { type Range, Records } from './records.ts';
 import { ID_MAX, type StreamId } from './stream-id.ts';
 
 const HEADER = keyOf(Kind.Header);
 const GROUPS = keyOf(Kind.Group);
 const AFTER_GROUPS = nextKey(Kind.Group);
 const ENTRIES = keyOf(Kind.Entry);
-
-/** Ranks [from, to) of entries among the records. */
-export interface Range {
-  readonly from: number;
-  readonly to: number;
-}
 
 /**
  * Entries in the order of their IDs, with groups of consumers that share them. All of it is in one tree

@@ -109,18 +109,6 @@ export function parseReferences(word: Uint8Array): References | null {
 
 export const KEEPREF: References = { removesPending: false, onlyAcknowledged: false };
 
-/** Whether some group has not yet received the entry, or not yet acknowledged it. */
-export function isNeeded(stream: Stream, id: StreamId): boolean {
-  for (const group of stream.groups())
-    if (group.lastId < id || group.pending(id) !== undefined) return true;
-  return false;
-}
-
-/** Makes an entry no longer pending for any group. */
-export function acknowledgeInAll(stream: Stream, id: StreamId): void {
-  for (const group of stream.groups()) group.acknowledge(id);
-}
-
 /** The trimming options of XADD and XTRIM, which say how many of the oldest entries are removed. */
 export interface Trimming extends References {
   /** MAXLEN: how many entries may stay; -1 means no limit. */

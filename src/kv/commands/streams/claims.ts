@@ -54,7 +54,7 @@ const noGroup = (key: Uint8Array, group: Uint8Array): ErrorReply =>
 const badNumber = (what: string, command: string): ErrorReply =>
   error(`ERR Invalid ${what} argument for ${command}`);
 
-const idleMs = (state: CommandContext, { deliveredMs }: Pending): number =>
+const idleMs = (state: CommandContext, deliveredMs: number): number =>
   Math.max(0, state.timeMs - deliveredMs);
 
 export const xpending = defineCommand({
@@ -98,27 +98,43 @@ export const xpending = defineCommand({
     const countMax = safe(parseInt64(byteString(count)) ?? 0);
     const consumer = consumerName && group.consumer(consumerName);
     if (countMax <= 0 || (consumerName && !consumer)) return array([]);
-    const pending = group.pendingFrom(ids.start, consumer?.number);
-    const found = pendingReplies(state, group, pending, { idMax: ids.end, idleMinMs, countMax });
+    const isIdle = (deliveredMs: number): boolean => {
+      state.spend(PASSED_UNITS);
+      return idleMs(state, deliveredMs) >= idleMinMs;
+    };
+    const pending = consumer
+      ? heldBy(group, consumer.number, ids.start, ids.end, isIdle)
+      : group.pendingIn(group.pendingRange(ids.start, ids.end), isIdle);
+    const found = pendingReplies(state, group, pending, countMax);
     return new ReplyList(state, 'array').addAll(found, (item) => item).finish();
   },
 });
+
+/** The pending entries of one consumer between two IDs. */
+function* heldBy(
+  group: Group,
+  consumer: number,
+  first: StreamId,
+  last: StreamId,
+  accepts: (deliveredMs: number) => boolean,
+): Iterable<Pending> {
+  for (const entry of group.pendingFrom(first, consumer)) {
+    if (entry.id > last) break;
+    if (accepts(entry.deliveredMs)) yield entry;
+  }
+}
 
 function* pendingReplies(
   state: CommandContext,
   group: Group,
   pending: Iterable<Pending>,
-  { idMax, idleMinMs, countMax }: { idMax: StreamId; idleMinMs: number; countMax: number },
+  countMax: number,
 ): Iterable<Reply> {
   let left = countMax;
-  for (const entry of pending) {
-    if (entry.id > idMax || left === 0) break;
-    state.spend(PASSED_UNITS);
-    const idle = idleMs(state, entry);
-    if (idle < idleMinMs) continue;
-    const holder = bulk(group.nameOf(entry.consumer));
-    yield array([bulk(formatId(entry.id)), holder, integer(idle), integer(entry.deliveries)]);
-    left--;
+  for (const { consumer, deliveredMs, deliveries, id } of pending) {
+    const idle = integer(idleMs(state, deliveredMs));
+    yield array([bulk(formatId(id)), bulk(group.nameOf(consumer)), idle, integer(deliveries)]);
+    if (--left === 0) break;
   }
 }
 
@@ -127,8 +143,9 @@ function summaryOf(state: CommandContext, group: Group): Reply {
   const count = group.pendingCount();
   if (count === 0) return array([integer(0), NULL, NULL, NULL_ARRAY]);
   const holders = ReplyList.limitedFromLevel8(state, 'array');
+  const countOf = group.pendingCounter();
   for (const { name, number } of group.consumers()) {
-    const held = group.pendingCount(number);
+    const held = countOf(number);
     if (held > 0) holders.add(array([bulk(name), bulk(`${held}`)]));
   }
   const ends = group.pendingEnds.map((id) => bulk(formatId(id)));

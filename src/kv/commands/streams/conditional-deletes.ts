@@ -12,9 +12,7 @@ import { fields } from '../encoding.ts';
 import { syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import {
-  acknowledgeInAll,
   invalidId,
-  isNeeded,
   KEEPREF,
   openStream,
   parseIds,
@@ -24,10 +22,11 @@ import {
   storeStream,
   streamCommand,
 } from './arguments.ts';
+import { acknowledgeInAll, groupsChargedForEachId, unneeded } from './references.ts';
 
 /** XDELEX and XACKDEL, which take consumer groups into account when they delete stream entries. */
 
-const GROUP_UNITS = 2;
+const ID_UNITS = 2;
 
 // The replies for each ID.
 const MISSING = integer(-1);
@@ -66,12 +65,24 @@ function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
   return { ...(references ?? KEEPREF), ids };
 }
 
-/** Deletes an entry if the options allow it. */
-function deleteIf(stream: Stream, id: StreamId, options: References): Reply {
-  if (options.removesPending) acknowledgeInAll(stream, id);
-  // As in Redis, the reply says that a group still needs the entry even if the entry doesn't exist.
-  if (options.onlyAcknowledged && isNeeded(stream, id)) return STILL_NEEDED;
-  return stream.delete(id) ? DELETED : MISSING;
+function spendOnIds(state: CommandContext, stream: Stream, ids: readonly StreamId[]): void {
+  state.spend(ID_UNITS * ids.length * (1 + groupsChargedForEachId(state, stream.groupCount)));
+}
+
+/** Deletes entries if the options allow it. @returns the reply for each ID */
+function deleteIf(
+  state: CommandContext,
+  stream: Stream,
+  ids: readonly StreamId[],
+  options: References,
+): Reply[] {
+  if (options.removesPending) acknowledgeInAll(state, stream, ids);
+  const removable = options.onlyAcknowledged ? unneeded(state, stream, ids) : null;
+  return ids.map((id) => {
+    // As in Redis, the reply says that a group still needs the entry even if the entry doesn't exist.
+    if (removable?.has(id) === false) return STILL_NEEDED;
+    return stream.delete(id) ? DELETED : MISSING;
+  });
 }
 
 /** Stores the stream, and publishes `xdel` if it has lost entries. */
@@ -90,7 +101,8 @@ const deleting = {
   flags: ['write', 'fast'],
   access: WRITE,
   needsMemory: false,
-  complexity: 'O(N G log M) for N IDs, G groups and M entries.',
+  complexity:
+    'O((N + G + P) log M) for N IDs, G groups, P pending entries among the IDs and M entries.',
   events: OWN_EVENTS,
 } as const;
 
@@ -113,9 +125,9 @@ export const xdelex = defineCommand({
     if (ids === null) return invalidId;
     if (!state.keyspace.has(key)) return array(ids.map(() => MISSING));
     const stream = openStream(state, key);
-    const { groupCount, length } = stream;
-    state.spend(GROUP_UNITS * ids.length * (1 + groupCount));
-    const replies = ids.map((id) => deleteIf(stream, id, options));
+    const { length } = stream;
+    spendOnIds(state, stream, ids);
+    const replies = deleteIf(state, stream, ids, options);
     storeAfter(state, key, stream, length);
     return array(replies);
   },
@@ -142,13 +154,19 @@ export const xackdel = defineCommand({
     const stream = openStream(state, key);
     const group = stream.group(name);
     if (group === undefined) return array(ids.map(() => MISSING));
-    const { groupCount, length } = stream;
-    state.spend(GROUP_UNITS * ids.length * (1 + groupCount));
-    const replies = ids.map((id) => {
-      if (!group.acknowledge(id)) return MISSING;
+    const { length } = stream;
+    spendOnIds(state, stream, ids);
+    const werePending = ids.map((id) => group.acknowledge(id));
+    const outcomes = deleteIf(
+      state,
+      stream,
+      ids.filter((_, i) => werePending[i]),
+      options,
+    ).values();
+    const replies = werePending.map((wasPending) => {
+      if (!wasPending) return MISSING;
       // An entry that is gone counts as deleted.
-      const reply = deleteIf(stream, id, options);
-      return reply === MISSING ? DELETED : reply;
+      return outcomes.next().value === STILL_NEEDED ? STILL_NEEDED : DELETED;
     });
     storeAfter(state, key, stream, length);
     return array(replies);

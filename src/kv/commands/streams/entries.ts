@@ -11,7 +11,8 @@ import {
   type Reply,
 } from '../../../base/reply.ts';
 import { METADATA, READ, WRITE } from '../../access/user.ts';
-import type { Range, Stream } from '../../collections/streams/stream.ts';
+import type { Range } from '../../collections/streams/records.ts';
+import type { Stream } from '../../collections/streams/stream.ts';
 import {
   formatId,
   HALF_MAX,
@@ -31,9 +32,7 @@ import { unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
 import {
-  acknowledgeInAll,
   invalidId,
-  isNeeded,
   isSign,
   openStream,
   parseIds,
@@ -47,6 +46,7 @@ import {
   trimmingFields,
 } from './arguments.ts';
 import { entriesReply } from './entries-reply.ts';
+import { acknowledgeInAll, batchesOf, groupsChargedForEachId, unneeded } from './references.ts';
 
 /** Commands that add, read or remove entries of a stream. */
 
@@ -114,15 +114,19 @@ function trim(state: CommandContext, stream: Stream, trimming: Trimming): number
     return trimAcknowledged(state, stream, { from, to: end }, count);
   }
   if (countMax > 0) count = Math.min(count, countMax);
-  state.spend(REMOVE_UNITS * count * (1 + groupCount));
+  state.spend(REMOVE_UNITS * count * (1 + groupsChargedForEachId(state, groupCount)));
   if (count === 0) return 0;
   if (groupCount > 0) {
     const { from } = stream.range(0n);
-    for (const id of stream.ids({ from, to: from + count })) acknowledgeInAll(stream, id);
+    for (const ids of batchesOf(stream, { from, to: from + count }, count))
+      acknowledgeInAll(state, stream, ids);
   }
   stream.trim(count);
   return count;
 }
+
+/** Trimming with ACKED often ends at one of the first entries, so it starts with few of them. */
+const FIRST_BATCH_IDS = 4;
 
 /**
  * Removes entries that no group still needs, oldest first.
@@ -136,15 +140,22 @@ function trimAcknowledged(
   countMax: number,
 ): number {
   if (countMax === 0) return 0;
-  const { groupCount } = stream;
+  const unitsEach = READ_UNITS * groupsChargedForEachId(state, stream.groupCount);
   let deliveredToAll = ID_MAX;
   for (const { lastId } of stream.groups()) if (lastId < deliveredToAll) deliveredToAll = lastId;
   let removed = 0;
-  for (const id of stream.ids(range)) {
-    state.spend(READ_UNITS * groupCount);
-    if (id > deliveredToAll) break;
-    if (!isNeeded(stream, id) && stream.trimOne(id)) removed++;
-    if (removed === countMax) break;
+  batches: for (const ids of batchesOf(stream, range, Math.min(countMax, FIRST_BATCH_IDS))) {
+    const removable = unneeded(
+      state,
+      stream,
+      ids.filter((id) => id <= deliveredToAll),
+    );
+    for (const id of ids) {
+      state.spend(unitsEach);
+      if (id > deliveredToAll) break batches;
+      if (removable.has(id) && stream.trimOne(id)) removed++;
+      if (removed === countMax) break batches;
+    }
   }
   state.spend(WRITE_UNITS * removed);
   return removed;
