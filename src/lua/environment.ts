@@ -12,9 +12,12 @@ import type { Environment } from './runtime/machine.ts';
 import { LuaTable } from './runtime/table.ts';
 import type { LuaValue } from './runtime/values.ts';
 
-const undefinedGlobal = nativeFunction('__index', ({ machine, args: [, name] }) => {
-  throw machine.error(`Script attempted to access nonexistent global variable '${String(name)}'`);
-});
+const undefinedGlobal = (edition: Edition): LuaValue =>
+  nativeFunction('__index', ({ machine, args: [, key] }) => {
+    // JavaScript converts a function to its source code, which differs between builds.
+    const name = edition > 2 && typeof key === 'function' ? 'function' : String(key);
+    throw machine.error(`Script attempted to access nonexistent global variable '${name}'`);
+  });
 
 /** Creates the global variables, which any number of runs can share: the libraries and `extra`. As in
  *  Redis, scripts can neither change globals nor read undefined ones. */
@@ -35,7 +38,7 @@ export function createEnvironment(
     globals.set('struct', structLibrary);
   }
   for (const [name, value] of Object.entries(extra)) globals.set(name, value);
-  globals.metatable = LuaTable.of({ __index: undefinedGlobal });
+  globals.metatable = LuaTable.of({ __index: undefinedGlobal(edition) });
   globals.metatable.isReadonly = true;
   globals.isReadonly = true;
   // The metatable of strings, which lets scripts call string functions as methods, as in `text:len()`.

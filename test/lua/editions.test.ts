@@ -71,3 +71,7 @@ describe('a script', () => {
     assert.match(String(replyOf(7)), /not allowed from script/);
   });
 });
+
+it("the error for a function as a global name doesn't show the interpreter's source code", () => {
+  assert.match(replyText(evaluate('return _G[type]')), /global variable 'function'/);
+});
