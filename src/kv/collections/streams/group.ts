@@ -171,7 +171,8 @@ export class Group {
   }
 
   /**
-   * The pending entries with these ranks. It is faster than `pendingFrom`, but the stream must not change.
+   * The pending entries with these ranks. It is faster than `pendingFrom`, but the stream must not
+   * change.
    * @param accepts selects entries by the time of their delivery, before their IDs are decoded
    */
   *pendingIn(

@@ -18,8 +18,8 @@ const FEW_IDS = 2;
 /** Trimming keeps at most this many IDs on the heap. */
 const BATCH_IDS_MAX = 16_384;
 
-/** The number of groups for which a command's estimate charges each ID. Older builds visit every group for
- *  each ID, and scripts have to count the same steps as there. */
+/** The number of groups for which a command's estimate charges each ID. Older builds visit every group
+ *  for each ID, and scripts have to count the same steps as there. */
 export const groupsChargedForEachId = (state: CommandContext, groupCount: number): number =>
   state.featureLevel < LEVEL_WITH.measuredWork ? groupCount : 0;
 
