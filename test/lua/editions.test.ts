@@ -75,3 +75,11 @@ describe('a script', () => {
 it("the error for a function as a global name doesn't show the interpreter's source code", () => {
   assert.match(replyText(evaluate('return _G[type]')), /global variable 'function'/);
 });
+
+it('from level 8 on, a command that no client could send is refused before it is parsed', () => {
+  const script = ['EVAL', "return redis.pcall('EXPIRE', 'k', 1, ('x'):rep(13e6))", '0'];
+  const errorAt = (level: number) =>
+    String(plain(new TestMachine({}, machineOfLevel(level)).runWords(script))).slice(0, 60);
+  assert.match(errorAt(7), /^ERR Unsupported option x/);
+  assert.equal(errorAt(8), 'ERR command is 13000008 bytes; the limit is 12582912');
+});

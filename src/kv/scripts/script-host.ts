@@ -3,7 +3,7 @@ import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { oneLine } from '../../base/one-line.ts';
-import { error, type Reply } from '../../base/reply.ts';
+import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import type { Edition } from '../../lua/edition.ts';
 import { scriptLimits } from '../../lua/limits.ts';
@@ -13,7 +13,7 @@ import { refusalOf } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
 import { arityFits, hasTooMany } from '../commands/command-info.ts';
 import { run } from '../commands/definition.ts';
-import { outOfMemory, replyTooLong, wrongArity } from '../commands/errors.ts';
+import { outOfMemory, replyTooLong, tooLong, wrongArity } from '../commands/errors.ts';
 import {
   type AnyCommand,
   isError,
@@ -64,6 +64,18 @@ const hasForbidden = ({ operations }: TransactionFields): boolean =>
     const { changesSettings, name } = operationsByCode[opcode!]!;
     return changesSettings || /^eval/.test(name);
   });
+
+/** Refuses a command that is longer than a client could send. Parsing it would take too long, because a
+ *  parser sends no heartbeats. Older builds leave the refusal to the parser. */
+function oversizedError(
+  args: readonly Uint8Array[],
+  { entryBytesMax, level = 0 }: CommandLimits,
+): ErrorReply | null {
+  if (level < LEVEL_WITH.largerCommands) return null;
+  let bytes = 0;
+  for (const arg of args) bytes += arg.length;
+  return bytes > entryBytesMax ? tooLong('command', bytes, entryBytesMax) : null;
+}
 
 /**
  * Runs scripts on a state. Every node must come to the same result, and a script can store what it
@@ -221,7 +233,7 @@ export class ScriptHost implements ScriptEngine {
     if (isLimited && !state.isLimitExact) return outOfMemory;
     if (!isLimited && spec.flags.includes('write')) this.lacksMemory = false;
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
-    const command = spec.parse(args, this.limits!);
+    const command = oversizedError(args, this.limits!) ?? spec.parse(args, this.limits!);
     if (isError(command)) return command;
     const definition = operationsByKind.get(command.kind)!;
     // Nodes of an older build don't know the command, and all have to come to the same result.
