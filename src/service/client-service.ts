@@ -19,6 +19,9 @@ import { Router } from './requests/router.ts';
 import type { ServiceContext } from './service-context.ts';
 import { Traces } from './timing/traces.ts';
 
+/** A turn that takes longer than this has run a slow script or command. */
+const LONG_TURN_MS = 200;
+
 /**
  * Serves the clients of one node. The replica calls it in each turn and for each event of the log
  * (replica/service.ts). It passes those calls on to the connections (`Clients`), to the `Router` of
@@ -98,6 +101,8 @@ export class ClientService implements Service {
   }
 
   wakeWaiters(): void {
+    const nowMs = this.context.options.clock.now();
+    if (nowMs - this.connections.now() > LONG_TURN_MS) this.router.forwarder.stalled(nowMs);
     this.connections.waiting.run(this.connections.now());
     if (this.router.isWaiting) this.router.retry();
   }

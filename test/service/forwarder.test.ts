@@ -221,6 +221,27 @@ describe('a forwarder', () => {
     assert.deepEqual(stage.outcomes, ['a: abc', 'b: UNKNOWN']);
   });
 
+  test('waits for the last of many slow commands while the earlier ones are answered', () => {
+    stage.submit(request('a', 'write'), request('b', 'write'), request('c', 'write'));
+    stage.open();
+    for (const reply of ['+1\r\n', '+2\r\n', '+3\r\n']) {
+      stage.pass(1000);
+      stage.says(reply);
+    }
+    assert.deepEqual(stage.outcomes, ['a: 1', 'b: 2', 'c: 3']);
+  });
+
+  test('begins its wait again after this node has run a long script itself', () => {
+    stage.submit(request('a', 'write'), request('b', 'write'));
+    stage.open();
+    stage.nowMs += 5000;
+    stage.forwarder.stalled(stage.nowMs);
+    stage.pass(1000);
+    stage.says('+done\r\n');
+    stage.pass(2000);
+    assert.deepEqual(stage.outcomes, ['a: done', 'b: UNKNOWN']);
+  });
+
   test('pauses after a redirect, and gives up after a second', () => {
     stage.submit(request('a', 'write'));
     stage.open();

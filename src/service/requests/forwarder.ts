@@ -83,6 +83,8 @@ export class Forwarder {
   private doubtedAtMs = Number.POSITIVE_INFINITY;
   /** No leader gets a request before this time; null: there is no pause. */
   private retryAtMs: number | null = null;
+  /** When this node's last long turn ended. */
+  private stalledAtMs = Number.NEGATIVE_INFINITY;
   private closed = false;
 
   constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads) {
@@ -109,17 +111,27 @@ export class Forwarder {
     this.run();
   }
 
+  /** Called after a turn has taken long, usually for a script. The leader runs that script too, and can't
+   *  have answered meanwhile. So the time limits begin again. */
+  stalled(nowMs: number): void {
+    this.stalledAtMs = nowMs;
+  }
+
+  /** When a wait for an outcome ends that began at this time. */
+  private outcomeDeadlineMs(sinceMs: number): number {
+    return Math.max(sinceMs, this.stalledAtMs) + this.options.requestTiming.outcomeWaitMs;
+  }
+
   /** When `run` has something to do next; Infinity while nothing waits. */
   get nextDeadlineMs(): number {
-    const { outcomeWaitMs } = this.options.requestTiming;
     let atMs = this.waitingDeadlineMs;
     for (const { request } of this.applying)
-      atMs = Math.min(atMs, request.arrivedMs + outcomeWaitMs);
+      atMs = Math.min(atMs, this.outcomeDeadlineMs(request.arrivedMs));
     if (this.waiting.length > 0 && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
     if (this.link === null) return atMs;
     const { dialedAtMs, isOpen, owedSinceMs } = this.link;
     const openMs = isOpen ? Number.POSITIVE_INFINITY : dialedAtMs + OPEN_MS;
-    return Math.min(atMs, openMs, owedSinceMs + outcomeWaitMs, this.doubtEndsMs);
+    return Math.min(atMs, openMs, this.outcomeDeadlineMs(owedSinceMs), this.doubtEndsMs);
   }
 
   /** When the oldest waiting request is refused; Infinity if none waits. */
@@ -132,7 +144,7 @@ export class Forwarder {
     const { electionWaitMs, outcomeWaitMs } = this.options.requestTiming;
     const notSentMs = isAtLeader || isStarting ? electionWaitMs : UNREACHABLE_MS;
     const waitMs = oldest.isDoubtful ? outcomeWaitMs : notSentMs;
-    return Math.min(oldest.arrivedMs + waitMs, hopefulUntilMs);
+    return Math.min(Math.max(oldest.arrivedMs, this.stalledAtMs) + waitMs, hopefulUntilMs);
   }
 
   /** When to stop waiting for the replies of a member that is no longer known to lead; Infinity while it
@@ -175,10 +187,9 @@ export class Forwarder {
    *  now or have timed out. */
   private answerApplied(nowMs: number): void {
     if (this.applying.length === 0) return;
-    const { outcomeWaitMs } = this.options.requestTiming;
     for (const one of this.applying.splice(0)) {
       const { arrivedMs, sessionSlot } = one.request;
-      const mayWait = nowMs < arrivedMs + outcomeWaitMs;
+      const mayWait = nowMs < this.outcomeDeadlineMs(arrivedMs);
       if (sessionSlot!.result === null && mayWait) this.applying.push(one);
       else one.request.answer(one.verdict);
     }
@@ -330,7 +341,7 @@ export class Forwarder {
       link.destroy(`${name} no longer leads`);
     } else if (this.doubtEndsMs <= nowMs) {
       link.destroy(`${name} did not answer and is no longer known to lead`);
-    } else if (link.owedSinceMs + outcomeWaitMs <= nowMs) {
+    } else if (this.outcomeDeadlineMs(link.owedSinceMs) <= nowMs) {
       link.destroy(`${name} did not answer within ${outcomeWaitMs} ms`);
     } else if (!link.isOpen && link.dialedAtMs + OPEN_MS <= nowMs) {
       link.destroy(`${name} did not answer`);

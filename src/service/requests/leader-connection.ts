@@ -18,8 +18,8 @@ import type { Request } from './request.ts';
 export class LeaderConnection extends MemberConnection<Request> {
   /** The size of the unanswered commands. */
   unansweredBytes = 0;
-  /** When a part of an incomplete reply last arrived. */
-  private partAtMs = Number.NEGATIVE_INFINITY;
+  /** When the last bytes of a reply arrived. */
+  private repliedAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
   /** @param hasUsers whether the cluster can have users. If so, this node proves to the leader that it is
@@ -34,16 +34,15 @@ export class LeaderConnection extends MemberConnection<Request> {
     return this.oldest?.arrivedMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Since when this node has been waiting for a reply from the leader. Time during which a long reply is
-   *  arriving doesn't count. */
+  /** Since when this node has been waiting for a reply from the leader. Time during which earlier replies,
+   *  or parts of a long one, are arriving doesn't count. */
   get owedSinceMs(): number {
-    return Math.max(this.oldestArrivalMs, this.partAtMs);
+    return Math.max(this.oldestArrivalMs, this.repliedAtMs);
   }
 
   override onBytes(chunk: Uint8Array): void {
-    const { oldest } = this;
+    if (this.oldest !== undefined) this.repliedAtMs = this.clock.now();
     super.onBytes(chunk);
-    if (oldest !== undefined && this.oldest === oldest) this.partAtMs = this.clock.now();
   }
 
   /** Sends a request to the leader. Must be called only while the connection is open. */

@@ -40,7 +40,7 @@ export class Router {
   /** The read level of clients that don't ask for one. */
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
-  private readonly forwarder: Forwarder;
+  readonly forwarder: Forwarder;
   /** The node runs with `--follower proxy` or `sentinel` (route.ts). */
   readonly isProxy: boolean;
   /** The requests that wait for a leader or for room in its log, oldest first. */
