@@ -12,10 +12,15 @@ const DAY_MS = 86_400_000;
 /** Warn this many days before the certificate expires. */
 const EXPIRY_DAYS = 14;
 
+/** What is wrong with a certificate, and what the operator can do. */
+interface Defect {
+  readonly what: string;
+  readonly remedy: string;
+}
+
 /**
  * Loads certificates again when their files have changed, and at once on SIGHUP. Files that can't be used
- * change nothing. Neither does a certificate that would cut the node off, because it doesn't name the
- * node's address, as long as the old one works.
+ * change nothing. Neither does a certificate that would cut the node off, as long as the old one works.
  */
 export class CertificateReloader {
   private readonly files: PemFiles;
@@ -49,7 +54,8 @@ export class CertificateReloader {
     this.timer = setInterval(() => void this.look(false), lookMs).unref();
     process.on('SIGHUP', this.onSignal);
     this.warnOfExpiry();
-    if (!this.isNamedIn(loaded)) this.warnOfName('The TLS certificate', 'They refuse to connect');
+    if (!this.isNamedIn(loaded))
+      this.warn('The TLS certificate', this.wrongHost, 'They refuse to connect');
   }
 
   stop(): void {
@@ -76,16 +82,22 @@ export class CertificateReloader {
     if (isSameIdentity(found, this.tried) || !(isAsked || isStable)) return;
     this.tried = found;
     try {
-      if (!this.isNamedIn(found) && this.isNamedIn(this.used) && isValid(ownIn(this.used))) {
-        this.warnOfName('The new TLS certificate', 'The old one stays in use until it expires');
-        // The rejected files are tried again later, because even a certificate without this node's
-        // address is better than the old one once that has expired.
+      const defect = this.newDefectOf(found);
+      if (defect !== null) {
+        this.warn('The new TLS certificate', defect, 'The old one stays in use until it expires');
+        // The rejected files are tried again later: they may become valid, and the old one will expire.
         this.tried = this.used;
         return;
       }
       this.credentials.replace(found);
       this.used = found;
-      this.log(news('info', 'loaded', `Loaded new TLS certificates: ${describe(found)}`));
+      this.log(
+        news(
+          'info',
+          `loaded ${ownIn(found)?.fingerprint256}`,
+          `Loaded new TLS certificates: ${describe(found)}`,
+        ),
+      );
     } catch (error) {
       this.failed(error as Error);
     }
@@ -97,16 +109,40 @@ export class CertificateReloader {
     this.log(news('error', reason, message));
   }
 
+  /** Why clients and members would refuse a new certificate, although they accept the one in use; null if
+   *  they wouldn't. */
+  private newDefectOf(found: TlsIdentity): Defect | null {
+    const { files, used } = this;
+    const own = ownIn(found);
+    if (own === null || !isValid(ownIn(used))) return null;
+    if (!this.isNamedIn(found) && this.isNamedIn(used)) return this.wrongHost;
+    if (!isValid(own)) {
+      const what = `is valid only from ${own.validFrom} until ${own.validTo}`;
+      return { what, remedy: "Check this machine's clock, or renew it (dkvs certificates)" };
+    }
+    if (isTrusted(found) || !isTrusted(used)) return null;
+    const what = `is from none of the authorities in ${files.ca}`;
+    return {
+      what,
+      remedy: 'Renew it with the right authority, or add its authority to that file first',
+    };
+  }
+
+  private get wrongHost(): Defect {
+    return {
+      what: `doesn't name ${this.host}, where clients and members reach this node`,
+      remedy: 'Replace it by one for that address (dkvs certificates --hosts)',
+    };
+  }
+
   private isNamedIn(identity: TlsIdentity): boolean {
     const own = ownIn(identity);
     return own === null || checkServerIdentity(this.host, own.toLegacyObject()) === undefined;
   }
 
-  private warnOfName(what: string, consequence: string): void {
-    const message =
-      `${what} in ${this.files.cert} doesn't name ${this.host}, where clients and members reach this ` +
-      `node. ${consequence}. Replace it by one for that address (dkvs certificates --hosts)`;
-    this.log(news('warn', 'wrong-host', message));
+  private warn(subject: string, { remedy, what }: Defect, consequence: string): void {
+    const message = `${subject} in ${this.files.cert} ${what}. ${consequence}. ${remedy}`;
+    this.log(news('warn', what, message));
   }
 
   private warnOfExpiry(): void {
@@ -120,6 +156,16 @@ export class CertificateReloader {
     const about = 'tls-expiry';
     this.log({ level: 'warn', event: about, message, fields: { days }, news: { about, state } });
   }
+}
+
+/** Whether one of the node's authorities has signed its chain. True if it has no authorities of its
+ *  own. */
+function isTrusted({ ca, cert }: TlsIdentity): boolean {
+  if (ca === undefined || cert === undefined) return true;
+  const authorities = certificatesIn(ca);
+  return certificatesIn(cert).some((link) =>
+    authorities.some(({ publicKey }) => link.verify(publicKey)),
+  );
 }
 
 /** The node's own certificate, which is the first in its chain; null if the node has none. */

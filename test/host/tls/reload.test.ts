@@ -9,7 +9,7 @@ import { readPemFiles } from '../../../src/host/tls/pem-files.ts';
 import { CertificateReloader } from '../../../src/host/tls/reload.ts';
 import type { LogLine } from '../../../src/platform/log.ts';
 import { until } from '../host.ts';
-import { DAY_MS, issue, newAuthority } from './certificates.ts';
+import { DAY_MS, expired, issue, newAuthority } from './certificates.ts';
 
 const NEVER_MS = 1_000_000;
 
@@ -27,7 +27,8 @@ describe('TLS: certificates that change while a node runs', () => {
     writeFileSync(join(directory, 'cert.pem'), cert);
   };
   const start = async (lookMs: number) => {
-    const files = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
+    const [ca, cert, key] = ['ca', 'cert', 'key'].map((name) => join(directory, `${name}.pem`));
+    const files = { ca: ca!, cert: cert!, key: key! };
     const identity = await readPemFiles(files);
     credentials = new Credentials(identity);
     credentials.follow(({ cert }) => {
@@ -47,6 +48,7 @@ describe('TLS: certificates that change while a node runs', () => {
   beforeEach(() => {
     lines.length = 0;
     directory = mkdtempSync(join(tmpdir(), 'dkvs-reload-'));
+    writeFileSync(join(directory, 'ca.pem'), authority.cert);
     write(issue(authority, 'n1'));
   });
   afterEach(() => {
@@ -114,6 +116,25 @@ describe('TLS: certificates that change while a node runs', () => {
     t.mock.method(Date, 'now', () => performance.timeOrigin + performance.now() + 2 * DAY_MS);
     await reloader.look(true);
     assert.equal(used, other.cert);
+  });
+
+  it('stay in use if the new one has expired, or is from an authority that the node lacks', async () => {
+    await start(NEVER_MS);
+    const first = used;
+    const stranger = newAuthority();
+    const foreign = issue(stranger, 'n1');
+    for (const [next, defect] of [
+      [expired(authority, 'n1'), /is valid only from .* until /],
+      [foreign, /is from none of the authorities in .*ca.pem/],
+    ] as const) {
+      write(next);
+      await reloader.look(true);
+      assert.equal(used, first);
+      assert.match(logged('tls-certificates').at(-1)!.message, defect);
+    }
+    writeFileSync(join(directory, 'ca.pem'), authority.cert + stranger.cert);
+    await reloader.look(true);
+    assert.equal(used, foreign.cert);
   });
 
   it('are replaced if neither the old nor the new one names the node', async () => {
