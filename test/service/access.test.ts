@@ -210,6 +210,17 @@ describe('The rights of a user', () => {
     assert.equal(told(bob, 'PING'), '+PONG');
   });
 
+  test('end with an `off` that the same transaction takes back', () => {
+    const { world, leader } = worldWith(28, ANN);
+    const clients = [leader, world.followers[0]!].map((node) => loggedIn(world, node, 'ann'));
+    const admin = world.client(leader);
+    told(admin, 'TRANSACTION 4 ACL SETUSER ann off 4 ACL SETUSER ann on');
+    assert.ok(world.until(() => clients.every(({ closed }) => closed)));
+    const again = loggedIn(world, leader, 'ann');
+    told(admin, 'ACL SETUSER ann -set');
+    assert.equal(told(again, 'GET a:1'), '(nil)');
+  });
+
   test('end with an `off` that a node has skipped by installing a snapshot', () => {
     const { world, leader } = worldWith(25, ANN, 'bob on >pw +@all');
     const follower = world.followers[0]!;
@@ -255,10 +266,8 @@ describe('The rights of a user', () => {
     const { world, leader } = worldWith(23, ANN);
     const admin = world.client(leader);
     const ann = loggedIn(world, leader, 'ann');
-    // Both changes arrive at once, so no node sees a moment without a user of this name.
-    admin.send('ACL', 'DELUSER', 'ann');
-    admin.send(...'ACL SETUSER ann on >pw ~* +@all'.split(' '));
-    assert.ok(world.until(() => admin.replies.length === 2));
+    // Both changes are one entry, so no node sees a moment without a user of this name.
+    told(admin, 'TRANSACTION 3 ACL DELUSER ann 7 ACL SETUSER ann on >pw ~* +@all');
     assert.equal(told(ann, 'GET b:1'), '(closed)');
     assert.equal(told(loggedIn(world, leader, 'ann'), 'GET b:1'), '(nil)');
   });

@@ -37,6 +37,9 @@ export interface Account {
   /** The version at which the user was created. It tells a user apart from a deleted one of the same
    *  name. */
   readonly created: number;
+  /** The latest change that left the user off, which ends all earlier logins; 0 if this node knows of
+   *  none. Snapshots don't store it. */
+  readonly lastOff: number;
   readonly rights: Rights;
 }
 
@@ -44,6 +47,7 @@ const firstDefault = (level: FeatureLevel): Account => ({
   name: DEFAULT_NAME,
   version: 0,
   created: 0,
+  lastOff: 0,
   rights: new Rights(FIRST_DEFAULT, level),
 });
 
@@ -93,7 +97,8 @@ export class Users {
     const change = ++this.changes;
     const created = before?.created ?? change;
     const version = before !== undefined && hasSameRights(before, user) ? before.version : change;
-    this.byName.set(name, { name, version, created, rights });
+    const lastOff = user.isOn ? (before?.lastOff ?? 0) : change;
+    this.byName.set(name, { name, version, created, lastOff, rights });
     this.updateDigest();
     return null;
   }
@@ -156,7 +161,8 @@ export class Users {
       for (let left = reader.u32(); left > 0 && reader.ok; left--) rules.push(reader.text());
       const user = applyRules(NEW_USER, rules);
       if ('kind' in user) return null;
-      users.byName.set(name, { name, version, created, rights: new Rights(user, users.level) });
+      const rights = new Rights(user, users.level);
+      users.byName.set(name, { name, version, created, lastOff: 0, rights });
     }
     users.updateDigest();
     return reader.ok ? users : null;

@@ -63,7 +63,8 @@ export class Identity {
       return isOn && needsNoPassword ? users.default : null;
     }
     const account = users.find(this.login.name);
-    const isSame = account?.created === this.login.created;
+    if (account === undefined || account.lastOff > this.login.lastOff) return null;
+    const isSame = account.created === this.login.created;
     return isSame && account.rights.user.isOn ? account : null;
   }
 
