@@ -22,6 +22,15 @@ describe('a cluster for tests', () => {
     assert.equal(await db.get('session'), null);
   });
 
+  it('refuses calls once it is closed', async () => {
+    const cluster = await testCluster();
+    const db = cluster.connect();
+    cluster.close();
+    for (const call of [db.get('a'), cluster.connect().set('a', 1), cluster.clear()]) {
+      await assert.rejects(call, /the client is closed/);
+    }
+  });
+
   it('takes little memory, as empty logs do', async () => {
     const before = process.memoryUsage().arrayBuffers;
     await using cluster = await testCluster();

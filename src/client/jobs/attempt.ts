@@ -60,6 +60,7 @@ export class Attempt {
   private hasSignal = false;
   /** Whether a commit may have been applied without a reply. */
   private isInDoubt = false;
+  private hasReportedLoss = false;
   private timeout: Error | null = null;
 
   /** @param report gets the reason if the attempt fails or its claim is lost */
@@ -118,8 +119,14 @@ export class Attempt {
   ): Promise<void> {
     const { caller, claim } = this;
     const { stopped } = holding;
+    const reportLoss = () => {
+      if (holding.loss === null || this.hasReportedLoss) return;
+      this.hasReportedLoss = true;
+      this.report(holding.loss);
+    };
     // A function that is called again after a conflict needs a lease that is still valid.
     holding.check();
+    reportLoss();
     if (stopped.aborted) throw stopped.reason;
     // The command that finishes the job comes before the function's writes, so that the function can add
     // a new job with the same id.
@@ -139,7 +146,6 @@ export class Attempt {
       },
     };
     // The loss is reported at once, because the function may never return.
-    const reportLoss = () => holding.loss !== null && this.report(holding.loss);
     stopped.addEventListener('abort', reportLoss);
     try {
       await caller.activity.during('holder', () => this.inTime(holding, async () => run(context)));
@@ -153,13 +159,15 @@ export class Attempt {
     const { name, timeoutMs } = this.claim;
     if (timeoutMs === null) return void (await run());
     const { ending } = this.caller.activity;
-    await new Promise((resolve, reject) => {
-      const timer = this.caller.timers.forProgram(timeoutMs, () => {
+    const lateMs = this.nowMs + timeoutMs;
+    await new Promise<void>((resolve, reject) => {
+      const timeOut = () => {
         this.timeout ??= new Error(`${name} has timed out after ${timeoutMs} ms`);
         cancel();
         reject(this.timeout);
         holding.stop(this.timeout);
-      });
+      };
+      const timer = this.caller.timers.forProgram(timeoutMs, timeOut);
       // The timeout is cancelled when the client ends, because ending has its own time limit, and this
       // timer would keep the process running.
       const cancel = () => {
@@ -167,7 +175,9 @@ export class Attempt {
         ending.removeEventListener('abort', cancel);
       };
       ending.addEventListener('abort', cancel);
-      void run().then(resolve, reject).finally(cancel);
+      // A function that blocks the process returns before the timer can fire.
+      const returned = () => (this.nowMs > lateMs && !ending.aborted ? timeOut() : resolve());
+      void run().then(returned, reject).finally(cancel);
     });
   }
 

@@ -70,7 +70,8 @@ export class Lease {
         (hasStalled
           ? 'this process or machine was suspended, or too slow'
           : "the cluster hasn't answered in time");
-      this.loss ??= `not renewed for ${(ageMs / 1000).toFixed(1)} s: ${problem}`;
+      const age = ageMs < 100 ? `${Math.ceil(ageMs)} ms` : `${(ageMs / 1000).toFixed(1)} s`;
+      this.loss ??= `not renewed for ${age}: ${problem}`;
     } else if (ageMs >= RENEW * this.ttlMs && !this.isRenewing && this.loss === null) {
       void this.renew();
     }

@@ -157,6 +157,7 @@ export class SimulatedCluster {
     };
     const database = new Database(client, host, deadlineMs);
     this.databases.push(database);
+    if (this.isClosed) database.close();
     return database;
   }
 
@@ -311,7 +312,9 @@ export class SimulatedCluster {
 
   private callsChanged(change: 1 | -1): void {
     this.pending.count += change;
-    if (this.pending.isPolling) void this.run();
+    // A closed client refuses a call in an event of its own. No time passes for that.
+    if (this.isClosed) void Promise.resolve().then(() => this.scheduler.run(this.scheduler.nowMs));
+    else if (this.pending.isPolling) void this.run();
     else this.stir();
   }
 

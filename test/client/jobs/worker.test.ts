@@ -177,6 +177,34 @@ describe('a worker', () => {
     );
   });
 
+  it('fails an attempt that has blocked its process beyond the time limit', async (t) => {
+    const { cluster } = await start();
+    const db = cluster.connect();
+    const queue = db.queue('q', { attempts: 1, timeout: '100ms' });
+    const { leaseClock } = db['caller'].host;
+    const now = leaseClock.now.bind(leaseClock);
+    let blockedMs = 0;
+    t.mock.method(leaseClock, 'now', () => now() + blockedMs);
+    queue.work((_, { tx }) => {
+      blockedMs += 1000;
+      tx.set('written', 1);
+    }, quiet);
+    await queue.add(1);
+    await cluster.advance('1s');
+    assert.deepEqual([await db.get('written'), (await queue.counts()).failed], [null, 1]);
+  });
+
+  it('reports a lease that is too short for the handler to start', async () => {
+    const { cluster } = await start();
+    const queue = cluster.connect().queue('q', { attempts: 2, backoff: 1, lease: 1 });
+    const problems: string[] = [];
+    queue.work(() => {}, { onProblem: ({ message }) => problems.push(message) });
+    await queue.add(1);
+    await cluster.advance('1s');
+    assert.equal(problems.length, 2);
+    assert.match(problems[0]!, /not renewed for \d+ ms/);
+  });
+
   it('gives up a job that kills its worker each time, but not the jobs beside it', async () => {
     const { cluster } = await start();
     const db = cluster.connect();
