@@ -41,7 +41,11 @@ const KINDS: Readonly<Record<string, Kind>> = {
     rises: true,
   },
   commandKeysMax: { text: /too many keys: \d+; the limit is \d+/, advice: SPLIT, rises: true },
-  argumentsMax: { text: /too many arguments: \d+; the limit is \d+/, advice: SPLIT, rises: true },
+  argumentsMax: {
+    text: /too many arguments: \d+; the limit is \d+(?: for a command on the elements of one key)?/,
+    advice: SPLIT,
+    rises: true,
+  },
   transactionCommandsMax: {
     text: /too many commands in the transaction; the limit is \d+/,
     advice: 'Split the transaction',

@@ -34,8 +34,8 @@ export class LeaderConnection extends MemberConnection<Request> {
     return this.oldest?.arrivedMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Since when this node has been waiting for a reply from the leader. Time during which earlier replies,
-   *  or parts of a long one, are arriving doesn't count. */
+  /** Since when this node has been waiting for a reply from the leader. Time during which earlier
+   *  replies, or parts of a long one, are arriving doesn't count. */
   get owedSinceMs(): number {
     return Math.max(this.oldestArrivalMs, this.repliedAtMs);
   }
