@@ -1,17 +1,28 @@
-/** `npm test -- --all` sets it. */
-export const ALL_TESTS = 'DKVS_ALL_TESTS';
+/** `npm test`, with `--all`, and with `--release`. */
+export type Size = 'quick' | 'all' | 'release';
+
+/** The runner sets these two variables. */
+export const SIZE_SETTING = 'DKVS_TEST_SIZE';
+export const SKIPS_SLOW_SETTING = 'DKVS_SKIP_SLOW';
+
+const size = (process.env[SIZE_SETTING] ?? 'quick') as Size;
 
 /** Whether all tests run, not only those that everybody runs. */
-export const runsAll: boolean = process.env[ALL_TESTS] === '1';
+export const runsAll: boolean = size !== 'quick';
+
+export const SLOW_REASON = 'slow';
 
 /**
- * How much a test does: seeds, kills, milliseconds, …
- * @param setting the environment variable that sets it for a longer run, such as DKVS_SIM_SEEDS=20000
- * @param usual for `npm test`
- * @param withAll for `npm test -- --all`
+ * Marks a test or suite that plain `npm test` leaves out. It runs with `--all`, or if its file is named.
+ *
+ *     it('…', { skip: slow }, () => …)
  */
-export function amount(setting: string, usual: number, withAll: number = usual): number {
-  const set = process.env[setting];
-  if (set !== undefined) return Number(set);
-  return runsAll ? withAll : usual;
+export const slow: string | false = process.env[SKIPS_SLOW_SETTING] === '1' && SLOW_REASON;
+
+/**
+ * How much a test does in each size of run: seeds, kills, milliseconds, …
+ * @param setting the environment variable that sets it for a longer run, such as DKVS_SIM_SEEDS=20000
+ */
+export function amount(setting: string, quick: number, all = quick, release = all): number {
+  return Number(process.env[setting] ?? { quick, all, release }[size]);
 }

@@ -4,7 +4,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { ALL_TESTS } from '../amount.ts';
+import { SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
 import { PATIENT } from '../real/program.ts';
 import { FileQueue } from './file-queue.ts';
 import { Report } from './report.ts';
@@ -18,6 +18,7 @@ const HELP = `npm test [-- [FILES] [OPTIONS]]
 Runs the tests. FILES are parts of paths below test/, such as raft or raft/election.
 
   --all          runs every test, and some for longer: test/README.md
+  --release      like --all, with as many seeds as a release needs
   --name TEXT    runs only tests whose names contain this text
   --stalls       holds up real nodes now and then, as a busy machine does
   --times        prints how long each file took
@@ -33,6 +34,7 @@ export async function runTests(args: readonly string[]): Promise<number> {
     allowPositionals: true,
     options: {
       all: { type: 'boolean', default: false },
+      release: { type: 'boolean', default: false },
       name: { type: 'string' },
       stalls: { type: 'boolean', default: false },
       times: { type: 'boolean', default: false },
@@ -43,10 +45,12 @@ export async function runTests(args: readonly string[]): Promise<number> {
     process.stdout.write(HELP);
     return 0;
   }
+  const size = values.release ? 'release' : values.all ? 'all' : 'quick';
+  const runsAll = size !== 'quick';
   const every = testFilesIn(FOLDER);
   const named = new Set(positionals.flatMap((word) => filesNamed(word, every)));
   const isWanted = (file: string) =>
-    positionals.length > 0 ? named.has(file) : values.all || isForEverybody(file);
+    positionals.length > 0 ? named.has(file) : runsAll || isForEverybody(file);
   const files = every.filter(isWanted);
   if (files.length === 0) {
     process.stderr.write(`no test file has ${positionals.join(' or ')} in its path\n`);
@@ -56,10 +60,11 @@ export async function runTests(args: readonly string[]): Promise<number> {
     values.name === undefined
       ? []
       : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
-  const { all: runsAll, times: showsTimes, name = null } = values;
+  const { times: showsTimes, name = null } = values;
   const report = new Report({ fileCount: files.length, showsTimes, runsAll, name }, process.stdout);
   const env = {
-    ...(values.all ? { [ALL_TESTS]: '1' } : {}),
+    [SIZE_SETTING]: size,
+    [SKIPS_SLOW_SETTING]: runsAll || positionals.length > 0 ? '0' : '1',
     ...(values.stalls ? { NODE_OPTIONS: `--import=${STALLS}` } : {}),
   };
   return await runFiles(files, { flags, env }, report);
