@@ -2,15 +2,12 @@
 // loads several times as fast as the hundreds of modules that it is made of.
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
-import process from 'node:process';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { build } from 'esbuild';
-import { commonJs } from './commonjs.mjs';
-import { typesOf } from './types.mjs';
 
 /** What programs import, by `exports` in package.json. */
-const LIBRARY = {
+export const LIBRARY = {
   client: 'src/api/client.ts',
   index: 'src/api/index.ts',
   server: 'src/api/server.ts',
@@ -27,54 +24,67 @@ const THREADS = {
 /** The program is a function, which bin/program.mjs calls with these arguments. */
 const HEAD = '(function (require, exports, module, BUNDLE_URL, BUILD_ID) {';
 const NO_ID = '/*000000000000*/';
+/** The file's URL, which CommonJS lacks. */
+const URL_OF_FILE = "const BUNDLE_URL = require('node:url').pathToFileURL(__filename).href;";
 
-const shared = {
-  bundle: true,
-  platform: 'node',
-  target: 'node20.19',
-  sourcemap: 'linked',
-  sourcesContent: false,
-  write: false,
-  logLevel: 'warning',
+const COMMON_JS = {
+  format: 'cjs',
+  outExtension: { '.js': '.cjs' },
+  define: { 'import.meta.url': 'BUNDLE_URL' },
 };
 
 /** @param {string} root */
-export async function bundle(root) {
-  const folder = join(root, 'build', 'bundles');
-  const [program, modules, commonJsFiles] = await Promise.all([
-    build({
-      ...shared,
-      absWorkingDir: root,
-      entryPoints: ['src/cli/program.ts'],
-      outfile: join(folder, 'dkvs.cjs'),
-      format: 'cjs',
-      banner: { js: `${NO_ID}${HEAD}` },
-      footer: { js: '})' },
-      define: { 'import.meta.url': 'BUNDLE_URL' },
-      supported: { 'dynamic-import': false },
-    }),
-    build({
-      ...shared,
-      absWorkingDir: root,
-      entryPoints: { ...LIBRARY, ...THREADS },
-      outdir: folder,
-      format: 'esm',
-      splitting: true,
-      chunkNames: 'shared-[hash]',
-    }),
-    commonJs(root, folder, LIBRARY, shared),
-  ]);
-  const types = typesOf(join(root, 'build', 'src'), join(folder, 'types'), Object.values(LIBRARY));
-  const files = [...program.outputFiles, ...modules.outputFiles, ...commonJsFiles, ...types];
-  rmSync(join(folder, 'types'), { recursive: true, force: true });
-  for (const { path, text } of files) {
-    mkdirSync(dirname(path), { recursive: true });
-    replace(path, path.endsWith('.cjs') ? identified(text) : text);
-  }
-  const names = new Set(files.map(({ path }) => relative(folder, path).split(sep)[0]));
-  for (const name of readdirSync(folder)) {
-    if (!names.has(name)) rmSync(join(folder, name), { recursive: true });
-  }
+export async function program(root) {
+  const files = await bundle(root, {
+    ...COMMON_JS,
+    entryPoints: { dkvs: 'src/cli/program.ts' },
+    banner: { js: `${NO_ID}${HEAD}` },
+    footer: { js: '})' },
+    supported: { 'dynamic-import': false },
+  });
+  // V8's code for the previous program (bin/program.mjs).
+  rmSync(join(root, 'build', 'bundles', 'compiled'), { recursive: true, force: true });
+  return files.map(({ path, text }) => ({
+    path,
+    text: path.endsWith('.cjs') ? identified(text) : text,
+  }));
+}
+
+/** @param {string} root */
+export function library(root) {
+  return bundle(root, {
+    entryPoints: { ...LIBRARY, ...THREADS },
+    format: 'esm',
+    splitting: true,
+    chunkNames: 'shared-[hash]',
+  });
+}
+
+/** @param {string} root */
+export function commonJs(root) {
+  return bundle(root, {
+    ...COMMON_JS,
+    entryPoints: LIBRARY,
+    sourcemap: false,
+    banner: { js: URL_OF_FILE },
+  });
+}
+
+/** @returns {Promise<import('./stamps.mjs').Output[]>} */
+async function bundle(root, options) {
+  const { outputFiles } = await build({
+    absWorkingDir: root,
+    outdir: join(root, 'build', 'bundles'),
+    bundle: true,
+    platform: 'node',
+    target: 'node20.19',
+    sourcemap: 'linked',
+    sourcesContent: false,
+    write: false,
+    logLevel: 'silent',
+    ...options,
+  });
+  return outputFiles;
 }
 
 /**
@@ -89,11 +99,4 @@ function identified(text) {
   );
   const id = createHash('sha256').update(ascii).digest('hex').slice(0, 12);
   return ascii.replace(NO_ID, `/*${id}*/`);
-}
-
-/** Replaces a file at once, because other processes may be starting from it. */
-function replace(path, text) {
-  const unfinished = join(dirname(path), `unfinished-${process.pid}`);
-  writeFileSync(unfinished, text);
-  renameSync(unfinished, path);
 }

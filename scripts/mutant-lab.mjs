@@ -14,10 +14,10 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import process from 'node:process';
 import { transform } from 'esbuild';
-import { bundle } from './bundle.mjs';
+import { buildParts, MODULES, PRODUCT } from './build.mjs';
 import { checkout } from './freshness.mjs';
 import { verdictOfSuite } from './mutant-hunt.mjs';
 import { patched, readPatch } from './patch.mjs';
@@ -56,8 +56,7 @@ export class Lab {
       cpSync(join(checkout, part), join(sound, part));
     }
     symlinkSync(join(checkout, 'node_modules'), join(sound, 'node_modules'));
-    await this.#run(join(checkout, 'node_modules', '.bin', 'tsc'), ['-b', '--noCheck'], sound);
-    await bundle(sound);
+    await buildParts(sound, [...MODULES, ...PRODUCT]);
   }
 
   get sound() {
@@ -122,11 +121,6 @@ export class Lab {
       rmSync(compiled);
       writeFileSync(compiled, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
     }
-  }
-
-  async #run(program, args, cwd) {
-    const { code, output } = await this.#spawn(program, args, cwd);
-    if (code !== 0) throw new Error(`${basename(program)} ${args[0]}: ${output.trim()}`);
   }
 
   /** Runs a program in its own process group, so that its children end with it. */

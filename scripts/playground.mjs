@@ -4,7 +4,7 @@
 // Each rule that visitors can switch off has a script of its own, in which one module differs: it has a
 // planted bug of test/mutants. The scripts share all modules that don't depend on that one.
 
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, extname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -36,19 +36,30 @@ const TYPES = {
 
 /** @param {string} root */
 export async function bundlePlayground(root) {
-  const { PLAYGROUND_POLICY } = await import(join(root, 'build/src/page/delivery.js'));
+  const { PLAYGROUND_POLICY } = await importSource(root, 'src/page/delivery.ts');
   const folder = join(root, 'build', 'playground');
   const files = await bundleClusters(root, WORKER, {
     outdir: folder,
     minify: true,
     entryPoints: [{ in: 'src/playground-page/main.ts', out: 'main' }],
   });
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  for (const { path, contents } of files) writeFileSync(path, contents);
-  for (const [name, file] of Object.entries(FILES)) cpSync(join(root, file), join(folder, name));
-  const html = readFileSync(join(root, 'src/playground-page/index.html'), 'utf8');
-  writeFileSync(join(folder, 'index.html'), html.replace('POLICY', PLAYGROUND_POLICY));
+  const read = (file) => readFileSync(join(root, file), 'utf8');
+  const html = read('src/playground-page/index.html').replace('POLICY', PLAYGROUND_POLICY);
+  return [
+    ...files,
+    ...Object.entries(FILES).map(([name, file]) => ({
+      path: join(folder, name),
+      text: read(file),
+    })),
+    { path: join(folder, 'index.html'), text: html },
+  ];
+}
+
+/** Loads a source file, so that this part of the build depends on no other. */
+async function importSource(root, file) {
+  const options = { bundle: true, format: 'esm', write: false, logLevel: 'silent' };
+  const { outputFiles } = await build({ ...options, entryPoints: [join(root, file)] });
+  return await import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
 }
 
 /**
@@ -58,7 +69,7 @@ export async function bundlePlayground(root) {
  * @param {import('esbuild').BuildOptions & { entryPoints: object[] }} options
  */
 export async function bundleClusters(root, entry, { entryPoints, ...options }) {
-  const { RULES } = await import(join(root, 'build/src/playground/rules.js'));
+  const { RULES } = await importSource(root, 'src/playground/rules.ts');
   const importers = importersBelow(join(root, entry));
   const builds = new Map(
     Object.entries(RULES).map(([name, { patch }]) => {
@@ -82,7 +93,7 @@ export async function bundleClusters(root, entry, { entryPoints, ...options }) {
     target: 'es2023',
     chunkNames: 'shared-[hash]',
     write: false,
-    logLevel: 'warning',
+    logLevel: 'silent',
     plugins: [withoutRules(join(root, entry), builds)],
     ...options,
   });

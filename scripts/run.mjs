@@ -1,39 +1,34 @@
 #!/usr/bin/env node
-// Runs the npm scripts: start, test, demo, playground, bench, build, docs, mutants, packages and branch. Each
-// works in a fresh checkout, because it first installs and builds what is missing or out of date. npm runs
-// `prepare` after an install in a checkout, before packing, and during an install from a git URL.
+// Runs the npm scripts. Each works in a fresh checkout, because it first installs the development tools and
+// builds the parts that it needs. npm runs `prepare` after an install in a checkout, before packing, during an
+// install from a git URL, and before each `npx dkvs` in a checkout.
 
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import {
-  checkout,
-  isBuilt,
-  needsBuild,
-  needsInstall,
-  removeOrphans,
-  sourceHash,
-  stampBuild,
-} from './freshness.mjs';
+import { buildParts, MODULES, PACKAGE, PRODUCT } from './build.mjs';
+import { checkout, needsInstall } from './freshness.mjs';
 
 const [task = '', ...extra] = process.argv.slice(2);
 // JavaScript files instead of node_modules/.bin, which has shell scripts on Windows.
 const compiler = join(checkout, 'node_modules', 'typescript', 'bin', 'tsc');
 const linter = join(checkout, 'node_modules', '@biomejs', 'biome', 'bin', 'biome');
 
+/** The parts that each task needs, and what it then does. */
 const tasks = {
-  start: () => dkvs(['cluster', ...livePage(), ...extra]),
-  demo: () => dkvs(['demo', ...extra]),
-  playground,
-  test,
-  bench,
-  async build() {},
-  docs,
-  mutants,
-  packages,
-  branch,
-  prepare,
+  start: [PRODUCT, () => dkvs(['cluster', ...livePage(), ...extra])],
+  demo: [PRODUCT, () => dkvs(['demo', ...extra])],
+  playground: [['playground'], playground],
+  test: [MODULES, test],
+  check: [[], check],
+  format: [[], () => tool(linter, 'check', '--write', '.')],
+  bench: [[...MODULES, ...PRODUCT], bench],
+  build: [[...MODULES, ...PACKAGE], () => {}],
+  docs: [MODULES, docs],
+  mutants: [MODULES, mutants],
+  packages: [[...MODULES, ...PRODUCT], packages],
+  branch: [PACKAGE, branch],
 };
 
 /** `npm start` serves the live page, unless it is told otherwise. */
@@ -41,59 +36,46 @@ function livePage() {
   return extra.some((word) => word.startsWith('--http')) ? [] : ['--http'];
 }
 
-async function installAndBuild() {
-  if (needsInstall(checkout)) {
-    say('installing the development tools (npm ci)');
-    const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
-    // Without scripts, because `prepare` would build the same files. No other package has any.
-    const flags = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-    const code = await run(npm, flags, { shell: process.platform === 'win32' });
-    if (code !== 0) {
-      fail(code, [
-        'npm ci failed (see above). The compiler and other development tools come from the npm',
-        'registry: check that it is reachable. If the lockfile is the problem, run `npm install`.',
-      ]);
-    }
-  }
-  if (needsBuild(checkout)) {
-    say('building');
-    const hash = sourceHash(checkout);
-    removeOrphans(checkout);
-    await compileAndBundle();
-    stampBuild(checkout, hash);
-  }
+async function install() {
+  say('installing the development tools (npm ci)');
+  const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
+  // Without scripts, because `prepare` would build more than the task needs. With NODE_ENV=production, npm
+  // would omit the tools.
+  const flags = [
+    '--ignore-scripts',
+    '--include=dev',
+    '--no-audit',
+    '--no-fund',
+    '--loglevel=error',
+  ];
+  const code = await run(npm, ['ci', ...flags], { shell: process.platform === 'win32' });
+  if (code === 0) return;
+  fail(code, [
+    'npm ci failed (see above). The compiler and other development tools come from the npm',
+    'registry: check that it is reachable. If the lockfile is the problem, run `npm install`.',
+  ]);
 }
 
-/** @param {string[]} args for the compiler: the folders to compile, all by default, and options */
-async function compileAndBundle(...args) {
-  const code = await run(process.execPath, [compiler, '-b', ...args]);
-  if (code !== 0) fail(code, ['the build failed (see above)']);
-  const { bundle } = await import('./bundle.mjs');
-  const { bundlePlayground } = await import('./playground.mjs');
-  const { shrinkPage } = await import('./page.mjs');
-  for (const make of [shrinkPage, bundle, bundlePlayground]) {
-    await make(checkout).catch((error) => fail(1, [`bundling failed: ${error.message}`]));
-  }
+/** @param {string[]} parts */
+async function build(parts) {
+  const announce = (names) => say(`building ${names.join(', ')}`);
+  const built = await buildParts(checkout, parts, announce).catch((error) =>
+    fail(1, [error.message]),
+  );
+  if (!built.includes('program')) return;
   // The first run keeps V8's compiled code (bin/program.mjs). This one loads every command.
   await run(process.execPath, [join('bin', 'dkvs.mjs'), '--help'], { stdio: 'ignore' });
 }
 
-/**
- * Builds the files of the package, but not the tests. It installs nothing, because npm runs it
- * during an install.
- */
+/** Builds the files of the package. It installs nothing, because npm runs it during an install. */
 async function prepare() {
   if (!existsSync(compiler)) return withoutCompiler();
-  if (!needsBuild(checkout)) return;
-  removeOrphans(checkout);
-  // The command line imports every other part of `src`. Checking the types would take as long as the rest,
-  // and tells a user nothing.
-  await compileAndBundle(join('src', 'cli'), join('src', 'playground-page'), '--noCheck');
+  await build(process.env['npm_command'] === 'exec' ? PRODUCT : PACKAGE);
 }
 
 /** The compiler is missing after `npm ci --omit=dev`, and if npm installs globally from git. */
 function withoutCompiler() {
-  if (isBuilt(checkout)) return;
+  if (existsSync(join(checkout, 'build', 'bundles', 'dkvs.cjs'))) return;
   if (process.env['npm_config_global'] === 'true') {
     // npm would continue and install a link to a temporary directory.
     fail(1, [
@@ -159,15 +141,23 @@ async function branch() {
   say(`the branch ${name} has this build: ${commit.slice(0, 8)}`);
 }
 
-/** Checks the style of the source, and runs the tests. `npm test -- --help` lists the options. */
+/** `npm test -- --help` lists the options. */
 async function test() {
-  const isWhole = extra.every((word) => word === '--all' || word === '--times');
-  const check = [linter, 'check', '--error-on-warnings', '.'];
-  const lint = isWhole ? await run(process.execPath, check) : 0;
   const { runTests } = await import('../build/tests/runner/main.js');
-  const tests = await runTests(extra);
-  if (lint !== 0) fail(lint, ['`biome check .` found problems (see the top of the output)']);
-  process.exitCode = tests;
+  const parts = { product: PRODUCT, package: PACKAGE };
+  process.exitCode = await runTests(extra, (need) => build(parts[need]));
+}
+
+/** Checks the style and the types of all code. */
+async function check() {
+  await tool(linter, 'check', '--error-on-warnings', '.');
+  await tool(compiler, '-b');
+}
+
+/** Runs a development tool. If it fails, so does this process in the end. */
+async function tool(script, ...args) {
+  const code = await run(process.execPath, [script, ...args]);
+  if (code !== 0) process.exitCode = code;
 }
 
 /**
@@ -207,8 +197,13 @@ const [major, minor] = process.versions.node.split('.').map(Number);
 if (!(major > 22 || (major === 22 && minor >= 3) || (major === 20 && minor >= 19))) {
   fail(1, [`Node ${process.versions.node} is too old: DKVS needs 20.19, or 22.3 or newer`]);
 }
-if (!Object.hasOwn(tasks, task)) {
+if (task === 'prepare') {
+  await prepare();
+} else if (Object.hasOwn(tasks, task)) {
+  const [parts, perform] = tasks[task];
+  if (needsInstall(checkout)) await install();
+  await build(parts);
+  await perform();
+} else {
   fail(2, [`usage: node scripts/run.mjs ${Object.keys(tasks).join('|')} [ARGUMENTS]`]);
 }
-if (task !== 'prepare') await installAndBuild();
-await tasks[task]();

@@ -1,8 +1,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
@@ -35,30 +34,20 @@ export async function checkOut(context: BenchContext, commit: string): Promise<C
     await git('worktree', 'remove', '--force', directory).catch(() => git('worktree', 'prune'));
   });
   await git('worktree', 'add', '--detach', directory, commit);
-  await install(directory);
-  // Only older commits have the second one.
-  const projects = ['src/cli', 'src/node']
-    .map((layer) => join(directory, layer))
-    .filter(existsSync);
-  const compiler = join(directory, 'node_modules', 'typescript', 'bin', 'tsc');
-  await execute(process.execPath, [compiler, '-b', ...projects]).catch((error) => {
+  shareTools(directory);
+  await execute('npm', ['run', 'build'], { cwd: directory }).catch((error) => {
     throw new CliError(ExitCode.Other, `${title} does not build: ${error.stdout}${error.stderr}`);
   });
-  const bundler = join(directory, 'scripts', 'bundle.mjs');
-  // Older commits run their modules.
-  if (existsSync(bundler)) await (await import(pathToFileURL(bundler).href)).bundle(directory);
   return { dkvs: join(directory, 'bin', 'dkvs.mjs'), title };
 }
 
 /** Shares the development tools of this tree if both have the same lockfile. */
-async function install(directory: string): Promise<void> {
+function shareTools(directory: string): void {
   const lock = (root: string) => readFileSync(join(root, 'package-lock.json'), 'utf8');
   const modules = join(ROOT, 'node_modules');
   if (lock(directory) === lock(ROOT) && existsSync(modules)) {
     symlinkSync(modules, join(directory, 'node_modules'));
-    return;
   }
-  await execute('npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error'], { cwd: directory });
 }
 
 async function git(...args: readonly string[]): Promise<string> {

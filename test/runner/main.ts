@@ -8,7 +8,14 @@ import { SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
 import { PATIENT } from '../real/program.ts';
 import { FileQueue } from './file-queue.ts';
 import { Report } from './report.ts';
-import { filesNamed, isForEverybody, runsAlone, testFilesIn } from './test-files.ts';
+import {
+  filesNamed,
+  isForEverybody,
+  type Need,
+  needOf,
+  runsAlone,
+  testFilesIn,
+} from './test-files.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
@@ -27,8 +34,15 @@ Runs the tests. FILES are parts of paths below test/, such as raft or raft/elect
 `;
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
 
-/** `npm test`, after the build. @returns the exit code */
-export async function runTests(args: readonly string[]): Promise<number> {
+/**
+ * `npm test`, after the modules are compiled.
+ * @param build makes what the chosen files need besides
+ * @returns the exit code
+ */
+export async function runTests(
+  args: readonly string[],
+  build: (need: Need) => Promise<void>,
+): Promise<number> {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
@@ -56,6 +70,8 @@ export async function runTests(args: readonly string[]): Promise<number> {
     process.stderr.write(`no test file has ${positionals.join(' or ')} in its path\n`);
     return 2;
   }
+  const need = needOf(files);
+  if (need !== null) await build(need);
   const flags =
     values.name === undefined
       ? []

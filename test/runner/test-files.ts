@@ -11,6 +11,18 @@ export function isForEverybody(file: string): boolean {
   return file.startsWith(BASIC) || !ONLY_WITH_ALL.some((folder) => file.startsWith(folder));
 }
 
+/** The bundles that run in a checkout, or also the rest of the package: its types and CommonJS. */
+export type Need = 'product' | 'package';
+
+/** The tests of the portable layers only import modules. */
+const NEEDS_NO_BUNDLE = /^(base|raft|storage|lua|kv|protocol|replica|service)\//;
+
+/** What must be built for these files, besides the modules. */
+export function needOf(files: readonly string[]): Need | null {
+  if (files.some((file) => file.startsWith('real/') && !file.startsWith(BASIC))) return 'package';
+  return files.every((file) => NEEDS_NO_BUNDLE.test(file)) ? null : 'product';
+}
+
 /** What promises a time, such as no election under load, which a busy neighbour could break. */
 const ALONE = [
   'real/attacks',

@@ -3,7 +3,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  renameSync,
+  readFileSync,
   rmSync,
   utimesSync,
   writeFileSync,
@@ -13,15 +13,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { ROOT } from './sources.ts';
 
-interface Freshness {
-  needsInstall(root: string): boolean;
-  needsBuild(root: string): boolean;
-  stampBuild(root: string, hash: string): void;
-  sourceHash(root: string): string;
-  removeOrphans(root: string): string[];
-}
-
-const freshness: Freshness = await import(join(ROOT, 'scripts', 'freshness.mjs'));
+const freshness = await import(join(ROOT, 'scripts', 'freshness.mjs'));
+const { buildParts } = await import(join(ROOT, 'scripts', 'build.mjs'));
 
 describe('what a start has to do first', () => {
   let root: string;
@@ -30,17 +23,15 @@ describe('what a start has to do first', () => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), content);
   };
-  const build = () => freshness.stampBuild(root, freshness.sourceHash(root));
+  const read = (path: string) => readFileSync(join(root, path), 'utf8');
+  const build = (onStart?: () => void): Promise<string[]> =>
+    buildParts(root, ['modules', 'program'], onStart);
 
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'dkvs-fresh-'));
     write('package-lock.json', '{"lock": 1}');
-    write('tsconfig.json', '{}');
-    write('src/cli/main.ts', 'main');
-    write('test/cli/main.test.ts', 'test');
-    write('build/src/cli/main.js', 'main');
-    write('build/bundles/dkvs.cjs', 'main');
-    write('scripts/bundle.mjs', 'bundle');
+    write('src/cli/program.ts', 'export const first: number = 1;');
+    write('test/cli/main.test.ts', "import '../../src/cli/program.ts';");
   });
   afterEach(() => rmSync(root, { recursive: true }));
 
@@ -69,59 +60,59 @@ describe('what a start has to do first', () => {
     assert.ok(freshness.needsInstall(root), 'the lockfile names another version');
   });
 
-  it('is to build, after a clone, and when a source, a configuration or a tool changed', () => {
-    assert.ok(freshness.needsBuild(root));
-    build();
-    assert.ok(!freshness.needsBuild(root));
-    for (const path of [
-      'src/cli/main.ts',
-      'test/cli/main.test.ts',
-      'bench/main.ts',
-      'tsconfig.json',
-      'src/new.ts',
-      'scripts/bundle.mjs',
-    ]) {
+  it('is to build the parts whose sources or tools have changed, and no others', async () => {
+    assert.deepEqual(await build(), ['modules', 'program']);
+    assert.match(read('build/tests/cli/main.test.js'), /program\.js"/);
+    utimesSync(join(root, 'src/cli/program.ts'), new Date(), new Date());
+    assert.deepEqual(await build(), []);
+    for (const [path, parts] of [
+      ['test/cli/main.test.ts', ['modules']],
+      ['src/new.ts', ['modules', 'program']],
+      ['scripts/bundle.mjs', ['modules', 'program']],
+      ['package-lock.json', ['modules', 'program']],
+      ['README.md', []],
+    ] as const) {
       write(path, 'changed');
-      assert.ok(freshness.needsBuild(root), path);
-      build();
-    }
-    rmSync(join(root, 'src/new.ts'));
-    assert.ok(freshness.needsBuild(root), 'a source is gone');
-    build();
-    write('package-lock.json', '{"lock": 2}');
-    assert.ok(freshness.needsBuild(root), 'another compiler');
-    build();
-    for (const output of ['build/src', 'build/bundles']) {
-      build();
-      renameSync(join(root, output), join(root, 'elsewhere'));
-      assert.ok(freshness.needsBuild(root), `${output} is gone`);
-      renameSync(join(root, 'elsewhere'), join(root, output));
+      assert.deepEqual(await build(), parts, path);
     }
   });
 
-  it('is nothing when only times changed', () => {
-    build();
-    utimesSync(join(root, 'src/cli/main.ts'), new Date(), new Date());
-    assert.ok(!freshness.needsBuild(root));
+  it('is to compile only the file that has changed', async () => {
+    await build();
+    write('build/src/cli/program.js', 'untouched');
+    write('test/cli/main.test.ts', 'changed');
+    await build();
+    assert.match(read('build/tests/cli/main.test.js'), /^changed/);
+    assert.equal(read('build/src/cli/program.js'), 'untouched');
   });
 
-  it('is to build again when a source changed while the build ran', () => {
-    const hash = freshness.sourceHash(root);
-    write('src/cli/main.ts', 'edited');
-    freshness.stampBuild(root, hash);
-    assert.ok(freshness.needsBuild(root));
+  it('is to build a part whose output is gone, or whose stamp is corrupt', async () => {
+    await build();
+    rmSync(join(root, 'build/bundles/dkvs.cjs'));
+    assert.deepEqual(await build(), ['program']);
+    write('build/stamps/modules.json', '');
+    assert.deepEqual(await build(), ['modules']);
   });
 
-  it('removes what was compiled from a source that is gone, and nothing else', () => {
-    const orphans = [
-      'build/tests/cli/old.test.js',
-      'build/tests/cli/old.test.js.map',
-      'build/src/old.d.ts',
-      'build/bench/old.js',
-    ];
-    const kept = ['build/src/cli/main.js', 'build/tests/cli/main.test.js', 'build/tests/data.txt'];
-    for (const path of [...orphans, ...kept]) write(path, 'x');
-    assert.deepEqual(freshness.removeOrphans(root).sort(), [...orphans].sort());
-    for (const path of kept) assert.ok(existsSync(join(root, path)), path);
+  it('is to build again when a source changed while the build ran', async () => {
+    await build(() => write('test/cli/main.test.ts', 'edited'));
+    assert.deepEqual(await build(), ['modules']);
+  });
+
+  it('is to name a syntax error, each time', async () => {
+    await build();
+    write('test/cli/main.test.ts', 'const = 1');
+    for (let i = 0; i < 2; i++) await assert.rejects(build(), /test\/cli\/main.test.ts:1/);
+  });
+
+  it('is to remove what has no source, because a deleted test would still run', async () => {
+    write('build/tests/unknown.test.js', '');
+    await build();
+    rmSync(join(root, 'test/cli/main.test.ts'));
+    assert.deepEqual(await build(), ['modules']);
+    for (const file of ['unknown.test.js', 'cli/main.test.js', 'cli/main.test.js.map']) {
+      assert.ok(!existsSync(join(root, 'build/tests', file)), file);
+    }
+    assert.ok(existsSync(join(root, 'build/src/cli/program.js')));
   });
 });

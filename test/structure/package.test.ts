@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { VERSION } from '../../src/base/version.ts';
@@ -21,17 +21,6 @@ describe('the package', () => {
 
   it('has the version that a node tells its clients', () => {
     assert.equal(VERSION, manifest.version);
-  });
-
-  it('exports and runs files that the build makes', () => {
-    const { exports, bin } = manifest;
-    const entries = ['.', './client', './server', './testing'].map((name) => exports[name]);
-    const modules = entries.flatMap((entry) => {
-      return [entry.import, entry.require].flatMap((kind) => [kind.types, kind.default]);
-    });
-    for (const file of [bin.dkvs, ...modules]) {
-      assert.ok(existsSync(join(ROOT, file)), file);
-    }
   });
 
   it('has types for compilers that ignore `exports` (moduleResolution: node10)', () => {

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
@@ -44,8 +45,13 @@ export function grows(container) {
   return container;
 }`;
 
-/** The compiler writes the head of each loop on a line of its own. */
-const LOOP_HEAD = /^(\s*(?:for|while) \(.*\))( \{)?$/gm;
+/** Matches parentheses, with others nested in them up to this depth. */
+const parentheses = (depth: number): string =>
+  `\\((?:[^()]${depth === 0 ? '' : `|${parentheses(depth - 1)}`})*\\)`;
+const LOOP_START = /\b(?:for|while) \(/g;
+/** A semicolon follows directly only at the end of `do … while`. */
+const LOOP_HEAD = new RegExp(`\\b(for|while) (${parentheses(6)})(;?)`, 'g');
+const ROUND = `++counters$.rounds > ${ROUNDS_MAX}`;
 const GROWTH = /(?<![\w.)\]?])([\w.]+)\.(push|add|set)\(/g;
 
 /** Copies the state machine of this build into a folder, adds counters, and loads it. */
@@ -56,14 +62,22 @@ export async function loadCountingBuild(folder: string): Promise<[Build, Counter
   for (const path of readdirSync(THIS_BUILD, { recursive: true, encoding: 'utf8' })) {
     if (!/^(base|lua|kv)\b.*\.js$/.test(path)) continue;
     let source = readFileSync(join(THIS_BUILD, path), 'utf8').replace(/^\/\/# source.*/m, '');
-    source = source.replace(
-      LOOP_HEAD,
-      `$1 if (++counters$$.rounds > ${ROUNDS_MAX}) endless$$(); else$2`,
-    );
+    source = withCountedLoops(source, path);
     if (path.startsWith('kv')) source = source.replace(GROWTH, 'grows$$($1).$2(');
     const header = `import { counters as counters$, endless as endless$, grows as grows$ } from '${counters}';`;
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), header + source);
   }
   return [await loadBuild(folder), (await import(counters)).counters];
+}
+
+function withCountedLoops(source: string, path: string): string {
+  let loops = 0;
+  const counted = source.replace(LOOP_HEAD, (head, keyword, condition, semicolon) => {
+    loops++;
+    if (semicolon === '') return `${head} if (${ROUND}) endless$(); else`;
+    return `${keyword} (${ROUND} ? endless$() : ${condition});`;
+  });
+  assert.equal(loops, source.match(LOOP_START)?.length ?? 0, `a loop in ${path} has no counter`);
+  return counted;
 }
