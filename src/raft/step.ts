@@ -78,12 +78,6 @@ function answerEarlierTerm(state: RaftState, nowMs: number, message: Message): v
 
 function dispatch(state: RaftState, nowMs: number, message: Message): void {
   switch (message.kind) {
-    case 'PreVote':
-      handlePreVote(state, nowMs, message);
-      return;
-    case 'PreVoteResponse':
-      handlePreVoteResponse(state, nowMs, message);
-      return;
     case 'RequestVote':
       handleRequestVote(state, nowMs, message);
       return;
@@ -95,6 +89,13 @@ function dispatch(state: RaftState, nowMs: number, message: Message): void {
       return;
     case 'AppendEntriesResponse':
       handleAppendEntriesResponse(state, nowMs, message);
+      return;
+    // Beyond Figure 2.
+    case 'PreVote':
+      handlePreVote(state, nowMs, message);
+      return;
+    case 'PreVoteResponse':
+      handlePreVoteResponse(state, nowMs, message);
       return;
     case 'TimeoutNow':
       handleTimeoutNow(state, nowMs, message);

@@ -6,10 +6,63 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import type { RaftState } from '../state.ts';
 import { answerAsSuspect } from '../suspects/suspect.ts';
 
-// Leader election (§5.2, §5.4.1), with a pre-vote before it (dissertation §9.6). patience.ts adapts it
-// to slow disks and distant members.
+// Leader election (§5.2, §5.4.1). The rules of Figure 2 come first: the voter's, then the candidate's.
+// patience.ts adapts their timing to slow disks and distant members.
 
-/** §5.2: the election timer has run out without a leader being heard or elected. */
+/** Handles the RequestVote RPC (Figure 2). step.ts has checked the term, and that the campaign isn't one
+ *  to ignore. */
+export function handleRequestVote(state: RaftState, nowMs: number, request: RequestVote): void {
+  if (state.isSuspect) {
+    answerAsSuspect(state, request.from);
+    return;
+  }
+  const granted =
+    // §5.2: one vote in each term, first come, first served. The same candidate may ask again.
+    (state.votedFor === NOBODY || state.votedFor === request.from) &&
+    // §5.4.1: the new leader must have all committed entries.
+    state.log.isUpToDate(request.lastLogIndex, request.lastLogTerm) &&
+    !state.isStorageStalled(nowMs);
+
+  if (granted) {
+    if (state.votedFor === NOBODY) castVote(state, nowMs, request.from);
+    becomeFollower(state, nowMs, state.currentTerm, 'voted for another');
+    // Figure 2: a follower that grants its vote restarts its election timer.
+    state.armElectionTimer(nowMs);
+  }
+  answerRequestVote(state, request.from, granted);
+}
+
+function castVote(state: RaftState, nowMs: number, candidate: NodeId): void {
+  state.hardState = { ...state.hardState, votedFor: candidate };
+  state.patience.voted(nowMs);
+  state.trace?.({ kind: 'vote', node: state.id, term: state.currentTerm, candidate });
+}
+
+function answerRequestVote(state: RaftState, to: NodeId, voteGranted: boolean): void {
+  const response: RequestVoteResponse = {
+    kind: 'RequestVoteResponse',
+    from: state.id,
+    to,
+    term: state.currentTerm,
+    voteGranted,
+    clockMs: 0,
+  };
+  // §5.2, D1: a granted vote must be on disk before it is sent, and so must the term in any answer.
+  const durable = voteGranted
+    ? state.durability.isVoteDurable(state.hardState)
+    : state.durability.isTermDurable(state.currentTerm);
+  if (durable) state.outbox.send(response);
+  else state.outbox.promise(response);
+}
+
+/** §5.1: a campaign in an earlier term is refused. */
+export function refuseEarlierTerm(state: RaftState, to: NodeId): void {
+  if (state.isSuspect) answerAsSuspect(state, to);
+  else answerRequestVote(state, to, false);
+}
+
+/** §5.2: the election timer has run out without a leader being heard or elected. A pre-vote that
+ *  succeeds leads to `startElection`. */
 export function electionTimeout(state: RaftState, nowMs: number): void {
   // A suspect may lack committed entries, and a node whose disk stalls can't make its vote durable (L10).
   // Like a learner, such a node doesn't campaign. It only forgets its leader.
@@ -27,50 +80,53 @@ export function electionTimeout(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Postpones the campaign of a node that is still loading its data and could not serve clients: the other
- * nodes get one more election timeout to win. After that the node campaigns too, because perhaps only its
- * log has all committed entries (§5.4.1).
+ * §5.2: "To begin an election, a follower increments its current term and transitions to candidate
+ * state."
+ * @param leadershipTransfer the leader has asked for this election (§3.10).
  */
-function letsOthersGoFirst(state: RaftState, nowMs: number): boolean {
-  const { electionTimeoutMaxMs, electionTimeoutMinMs } = state.timing;
-  const untilMs = state.loyalUntilMs + electionTimeoutMaxMs;
-  if (nowMs >= untilMs || state.isOnlyVoter || !state.followLoading(nowMs)) return false;
-  state.leaderId = NOBODY;
-  state.electionDeadlineMs =
-    untilMs + state.random.below(electionTimeoutMaxMs - electionTimeoutMinMs);
-  return true;
+export function startElection(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
+  becomeCandidate(state, nowMs, leadershipTransfer ? 'leadership transfer' : 'won the pre-vote');
+  for (const progress of state.peers) promiseRequestVote(state, progress.peer, leadershipTransfer);
 }
 
-/** The leader's process has ended. The node no longer refuses its vote to others (§6), and starts its
- *  campaign before the election timeout. */
-export function loseLeader(state: RaftState, nowMs: number): void {
-  const lost = state.leaderId;
-  state.leaderId = NOBODY;
-  state.leaderProcessGone = true;
-  const dueMs = nowMs + campaignDelayMs(state, lost);
-  if (dueMs < state.electionDeadlineMs) state.electionDeadlineMs = dueMs;
-  answerEarlyPreVote(state, nowMs);
+function promiseRequestVote(state: RaftState, to: NodeId, leadershipTransfer: boolean): void {
+  state.outbox.promise({
+    kind: 'RequestVote',
+    from: state.id,
+    to,
+    term: state.currentTerm,
+    lastLogIndex: state.log.lastIndex,
+    lastLogTerm: state.log.lastTerm,
+    leadershipTransfer,
+  });
 }
 
-/**
- * How long this follower waits before it campaigns after the leader's process has ended. All followers
- * notice that at about the same moment, so they take turns, the highest id first as in `goesFirst`. Most
- * of them then hear of a campaign before they start their own.
- */
-function campaignDelayMs(state: RaftState, lost: NodeId): number {
-  let before = 0;
-  for (const { peer } of state.peers) if (peer > state.id && peer !== lost) before++;
-  return Math.floor((before * state.timing.processGoneDelayMaxMs) / (VOTERS_MAX - 2));
+export function handleRequestVoteResponse(
+  state: RaftState,
+  nowMs: number,
+  response: RequestVoteResponse,
+): void {
+  // step.ts has dropped answers to an earlier candidacy, which have an earlier term.
+  if (!isStanding(state) || !response.voteGranted) return;
+  state.votes.add(response.from);
+  becomeLeaderIfWon(state, nowMs);
 }
 
-/** Answers again a pre-vote that this node refused because it had not yet noticed that the leader was
- *  gone. Granting it now saves the sender from waiting a heartbeat interval to retry. */
-function answerEarlyPreVote(state: RaftState, nowMs: number): void {
-  const early = state.earlyPreVote;
-  state.earlyPreVote = null;
-  if (early === null || nowMs > early.atMs + state.timing.heartbeatMs) return;
-  handlePreVote(state, nowMs, early.request);
+/** A candidate's own vote counts once it is durable, like any other. */
+export function countOwnVote(state: RaftState, nowMs: number): void {
+  if (state.role !== 'candidate' || !state.durability.isVoteDurable(state.hardState)) return;
+  state.votes.add(state.id);
+  becomeLeaderIfWon(state, nowMs);
 }
+
+/** §5.2: the votes of a majority make a candidate the leader. */
+function becomeLeaderIfWon(state: RaftState, nowMs: number): void {
+  if (!state.quorum.hasAll(state.votes)) return;
+  becomeLeader(state, nowMs);
+  startTerm(state);
+}
+
+// Beyond Figure 2: the pre-vote, so that a node that returns can't depose a healthy leader.
 
 /** §9.6: a higher term would depose a healthy leader, so the node first asks whether it could win
  *  an election. A pre-vote changes no state, so it needs no disk and can be repeated. */
@@ -86,21 +142,16 @@ function startPreVote(state: RaftState, nowMs: number, reason: string): void {
   if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
 }
 
-/**
- * §5.2: "To begin an election, a follower increments its current term and transitions to candidate
- * state."
- * @param leadershipTransfer the leader has asked for this election (§3.10).
- */
-export function startElection(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
-  becomeCandidate(state, nowMs, leadershipTransfer ? 'leadership transfer' : 'won the pre-vote');
-  for (const progress of state.peers) promiseRequestVote(state, progress.peer, leadershipTransfer);
-}
-
-/** Resends this node's request for a vote or pre-vote when a connection reopens, because the request may
- *  have been lost with the old connection. */
-export function repeatCampaign(state: RaftState, peer: NodeId): void {
-  if (state.role === 'precandidate' && !state.preVotes.has(peer)) sendPreVote(state, peer);
-  if (state.role === 'candidate' && !state.votes.has(peer)) promiseRequestVote(state, peer, false);
+function sendPreVote(state: RaftState, to: NodeId): void {
+  const nextTerm: Term = term(state.currentTerm + 1);
+  state.outbox.send({
+    kind: 'PreVote',
+    from: state.id,
+    to,
+    term: nextTerm,
+    lastLogIndex: state.log.lastIndex,
+    lastLogTerm: state.log.lastTerm,
+  });
 }
 
 export function handlePreVote(state: RaftState, nowMs: number, request: PreVote): void {
@@ -150,6 +201,60 @@ function preVoteResponse(
   return { kind: 'PreVoteResponse', from: state.id, to: request.from, term: named, voteGranted };
 }
 
+export function handlePreVoteResponse(
+  state: RaftState,
+  nowMs: number,
+  response: PreVoteResponse,
+): void {
+  state.preVoteAnswers.add(response.from);
+  // If the refusal named a later term, step.ts has adopted it.
+  if (!response.voteGranted) return;
+  // Ignore a late answer: the node is no longer a pre-candidate, or it asked in another term.
+  if (state.role !== 'precandidate' || response.term !== state.currentTerm + 1) return;
+
+  state.preVotes.add(response.from);
+  if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
+}
+
+/** §6, dissertation §4.2.3: a node that has just heard the leader disregards a campaign, unless the
+ *  leader has asked for it. */
+export function ignoresCampaign(state: RaftState, nowMs: number, request: RequestVote): boolean {
+  return !request.leadershipTransfer && state.isLoyal(nowMs);
+}
+
+// Beyond Figure 2: shorter failovers. These decide when a node wins, not whether it may.
+
+/** The leader's process has ended. The node no longer refuses its vote to others (§6), and starts its
+ *  campaign before the election timeout. */
+export function loseLeader(state: RaftState, nowMs: number): void {
+  const lost = state.leaderId;
+  state.leaderId = NOBODY;
+  state.leaderProcessGone = true;
+  const dueMs = nowMs + campaignDelayMs(state, lost);
+  if (dueMs < state.electionDeadlineMs) state.electionDeadlineMs = dueMs;
+  answerEarlyPreVote(state, nowMs);
+}
+
+/**
+ * How long this follower waits before it campaigns after the leader's process has ended. All followers
+ * notice that at about the same moment, so they take turns, the highest id first as in `goesFirst`. Most
+ * of them then hear of a campaign before they start their own.
+ */
+function campaignDelayMs(state: RaftState, lost: NodeId): number {
+  let before = 0;
+  for (const { peer } of state.peers) if (peer > state.id && peer !== lost) before++;
+  return Math.floor((before * state.timing.processGoneDelayMaxMs) / (VOTERS_MAX - 2));
+}
+
+/** Answers again a pre-vote that this node refused because it had not yet noticed that the leader was
+ *  gone. Granting it now saves the sender from waiting a heartbeat interval to retry. */
+function answerEarlyPreVote(state: RaftState, nowMs: number): void {
+  const early = state.earlyPreVote;
+  state.earlyPreVote = null;
+  if (early === null || nowMs > early.atMs + state.timing.heartbeatMs) return;
+  handlePreVote(state, nowMs, early.request);
+}
+
 /**
  * Whether this node campaigns before its rival. Two nodes that grant each other pre-votes would split the
  * vote. So the one with the better log goes first, or the one with the higher id if the logs are equal.
@@ -169,59 +274,19 @@ function goesFirst(state: RaftState, nowMs: number, rival: PreVote): boolean {
   return nowMs < state.preVoteSinceMs + momentMs && state.id > rival.from;
 }
 
-export function handlePreVoteResponse(
-  state: RaftState,
-  nowMs: number,
-  response: PreVoteResponse,
-): void {
-  state.preVoteAnswers.add(response.from);
-  // If the refusal named a later term, step.ts has adopted it.
-  if (!response.voteGranted) return;
-  // Ignore a late answer: the node is no longer a pre-candidate, or it asked in another term.
-  if (state.role !== 'precandidate' || response.term !== state.currentTerm + 1) return;
-
-  state.preVotes.add(response.from);
-  if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
-}
-
-/** Handles the RequestVote RPC (Figure 2). step.ts has checked the term, and that the campaign isn't one
- *  to ignore. */
-export function handleRequestVote(state: RaftState, nowMs: number, request: RequestVote): void {
-  if (state.isSuspect) {
-    answerAsSuspect(state, request.from);
-    return;
-  }
-  const granted =
-    // §5.2: one vote in each term, first come, first served. The same candidate may ask again.
-    (state.votedFor === NOBODY || state.votedFor === request.from) &&
-    // §5.4.1: the new leader must have all committed entries.
-    state.log.isUpToDate(request.lastLogIndex, request.lastLogTerm) &&
-    !state.isStorageStalled(nowMs);
-
-  if (granted) {
-    if (state.votedFor === NOBODY) castVote(state, nowMs, request.from);
-    becomeFollower(state, nowMs, state.currentTerm, 'voted for another');
-    // Figure 2: a follower that grants its vote restarts its election timer.
-    state.armElectionTimer(nowMs);
-  }
-  answerRequestVote(state, request.from, granted);
-}
-
-/** §6, dissertation §4.2.3: a node that has just heard the leader disregards a campaign, unless the
- *  leader has asked for it. */
-export function ignoresCampaign(state: RaftState, nowMs: number, request: RequestVote): boolean {
-  return !request.leadershipTransfer && state.isLoyal(nowMs);
-}
-
-export function handleRequestVoteResponse(
-  state: RaftState,
-  nowMs: number,
-  response: RequestVoteResponse,
-): void {
-  // step.ts has dropped answers to an earlier candidacy, which have an earlier term.
-  if (!isStanding(state) || !response.voteGranted) return;
-  state.votes.add(response.from);
-  becomeLeaderIfWon(state, nowMs);
+/**
+ * Postpones the campaign of a node that is still loading its data and could not serve clients: the other
+ * nodes get one more election timeout to win. After that the node campaigns too, because perhaps only its
+ * log has all committed entries (§5.4.1).
+ */
+function letsOthersGoFirst(state: RaftState, nowMs: number): boolean {
+  const { electionTimeoutMaxMs, electionTimeoutMinMs } = state.timing;
+  const untilMs = state.loyalUntilMs + electionTimeoutMaxMs;
+  if (nowMs >= untilMs || state.isOnlyVoter || !state.followLoading(nowMs)) return false;
+  state.leaderId = NOBODY;
+  state.electionDeadlineMs =
+    untilMs + state.random.below(electionTimeoutMaxMs - electionTimeoutMinMs);
+  return true;
 }
 
 /**
@@ -233,68 +298,9 @@ function isStanding({ id, role, votes }: RaftState): boolean {
   return role === 'candidate' || (role === 'precandidate' && votes.has(id));
 }
 
-/** A candidate's own vote counts once it is durable, like any other. */
-export function countOwnVote(state: RaftState, nowMs: number): void {
-  if (state.role !== 'candidate' || !state.durability.isVoteDurable(state.hardState)) return;
-  state.votes.add(state.id);
-  becomeLeaderIfWon(state, nowMs);
-}
-
-function becomeLeaderIfWon(state: RaftState, nowMs: number): void {
-  if (!state.quorum.hasAll(state.votes)) return;
-  becomeLeader(state, nowMs);
-  startTerm(state);
-}
-
-/** §5.1: a campaign in an earlier term is refused. */
-export function refuseEarlierTerm(state: RaftState, to: NodeId): void {
-  if (state.isSuspect) answerAsSuspect(state, to);
-  else answerRequestVote(state, to, false);
-}
-
-function answerRequestVote(state: RaftState, to: NodeId, voteGranted: boolean): void {
-  const response: RequestVoteResponse = {
-    kind: 'RequestVoteResponse',
-    from: state.id,
-    to,
-    term: state.currentTerm,
-    voteGranted,
-    clockMs: 0,
-  };
-  // §5.2, D1: a granted vote must be on disk before it is sent, and so must the term in any answer.
-  const durable = voteGranted
-    ? state.durability.isVoteDurable(state.hardState)
-    : state.durability.isTermDurable(state.currentTerm);
-  if (durable) state.outbox.send(response);
-  else state.outbox.promise(response);
-}
-
-function castVote(state: RaftState, nowMs: number, candidate: NodeId): void {
-  state.hardState = { ...state.hardState, votedFor: candidate };
-  state.patience.voted(nowMs);
-  state.trace?.({ kind: 'vote', node: state.id, term: state.currentTerm, candidate });
-}
-
-function sendPreVote(state: RaftState, to: NodeId): void {
-  const nextTerm: Term = term(state.currentTerm + 1);
-  state.outbox.send({
-    kind: 'PreVote',
-    from: state.id,
-    to,
-    term: nextTerm,
-    lastLogIndex: state.log.lastIndex,
-    lastLogTerm: state.log.lastTerm,
-  });
-}
-
-function promiseRequestVote(state: RaftState, to: NodeId, leadershipTransfer: boolean): void {
-  state.outbox.promise({
-    kind: 'RequestVote',
-    from: state.id,
-    to,
-    term: state.currentTerm,
-    lastLogIndex: state.log.lastIndex,
-    lastLogTerm: state.log.lastTerm,
-    leadershipTransfer,
-  });
+/** Resends this node's request for a vote or pre-vote when a connection reopens, because the request may
+ *  have been lost with the old connection. */
+export function repeatCampaign(state: RaftState, peer: NodeId): void {
+  if (state.role === 'precandidate' && !state.preVotes.has(peer)) sendPreVote(state, peer);
+  if (state.role === 'candidate' && !state.votes.has(peer)) promiseRequestVote(state, peer, false);
 }

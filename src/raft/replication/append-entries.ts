@@ -40,26 +40,6 @@ export function handleAppendEntries(state: RaftState, nowMs: number, request: Ap
   acknowledge(state, request.from, lastNewIndex, request.entries.length === 0);
 }
 
-export function hearLeader(state: RaftState, nowMs: number, leader: NodeId): void {
-  assert(
-    state.role !== 'leader' && (state.leaderOfTerm === leader || state.leaderOfTerm === NOBODY),
-    () => `S1: two leaders in term ${state.currentTerm}: ${state.leaderOfTerm} and ${leader}`,
-  );
-  // §5.2: "the candidate recognizes the leader as legitimate and returns to follower state".
-  becomeFollower(state, nowMs, state.currentTerm, 'heard the leader');
-  if (state.leaderId !== leader) {
-    state.leaderId = leader;
-    state.leaderOfTerm = leader;
-    state.trace?.({ kind: 'leader', node: state.id, term: state.currentTerm, leader });
-  }
-  state.leaderIncarnation = state.peer(leader)?.incarnation ?? NO_INCARNATION;
-  state.leaderProcessGone = false;
-  state.loyalUntilMs = nowMs + state.timing.electionTimeoutMinMs;
-  state.armElectionTimer(nowMs);
-  state.followLoading(nowMs);
-  state.reads.repeat();
-}
-
 /** Steps 3 and 4: delete conflicting entries, and append those that are missing. Matching entries
  *  stay, because the request may be an old one and the log may have grown since. */
 function appendNewEntries(state: RaftState, request: AppendEntries): void {
@@ -88,6 +68,27 @@ function truncate(state: RaftState, from: Index): void {
   state.trace?.({ kind: 'truncate', node: state.id, term: state.currentTerm, from });
 }
 
+/** §5.2: a message from the leader of this term restarts the election timer, and ends a campaign. */
+export function hearLeader(state: RaftState, nowMs: number, leader: NodeId): void {
+  assert(
+    state.role !== 'leader' && (state.leaderOfTerm === leader || state.leaderOfTerm === NOBODY),
+    () => `S1: two leaders in term ${state.currentTerm}: ${state.leaderOfTerm} and ${leader}`,
+  );
+  // §5.2: "the candidate recognizes the leader as legitimate and returns to follower state".
+  becomeFollower(state, nowMs, state.currentTerm, 'heard the leader');
+  if (state.leaderId !== leader) {
+    state.leaderId = leader;
+    state.leaderOfTerm = leader;
+    state.trace?.({ kind: 'leader', node: state.id, term: state.currentTerm, leader });
+  }
+  state.leaderIncarnation = state.peer(leader)?.incarnation ?? NO_INCARNATION;
+  state.leaderProcessGone = false;
+  state.loyalUntilMs = nowMs + state.timing.electionTimeoutMinMs;
+  state.armElectionTimer(nowMs);
+  state.followLoading(nowMs);
+  state.reads.repeat();
+}
+
 /**
  * Tells the leader that this log equals its own up to `index`. That promises that these entries are
  * durable (D1). It must never name this log's last index, because entries after `index` may differ.
@@ -106,14 +107,6 @@ export function acknowledge(
   const durable = durability.isTermDurable(state.currentTerm) && claimed <= durability.stableIndex;
   if (durable) state.outbox.send(response);
   else state.outbox.promiseAcknowledgement(response);
-}
-
-/** The message that a follower sends while it is too busy to read heartbeats, so that the leader keeps
- *  its quorum. It acknowledges no entry, so only its term must be durable (S3). */
-export function stillFollowing(state: RaftState): readonly Message[] {
-  const { currentTerm, durability, leaderId } = state;
-  if (leaderId === NOBODY || !durability.isTermDurable(currentTerm)) return [];
-  return [appendEntriesResponse(state, leaderId, true, INDEX_ZERO, INDEX_ZERO, TERM_ZERO)];
 }
 
 /** Refuses an AppendEntries, because the log has no matching entry (§5.3) or the request is of an earlier
@@ -150,4 +143,14 @@ function assertContiguous(state: RaftState, request: AppendEntries, lastNewIndex
       last.term <= state.currentTerm,
     () => `AppendEntries after ${request.prevLogIndex} contains ${first.index}..${last.index}`,
   );
+}
+
+// Beyond Figure 2.
+
+/** The message that a follower sends while it is too busy to read heartbeats, so that the leader keeps
+ *  its quorum. It acknowledges no entry, so only its term must be durable (S3). */
+export function stillFollowing(state: RaftState): readonly Message[] {
+  const { currentTerm, durability, leaderId } = state;
+  if (leaderId === NOBODY || !durability.isTermDurable(currentTerm)) return [];
+  return [appendEntriesResponse(state, leaderId, true, INDEX_ZERO, INDEX_ZERO, TERM_ZERO)];
 }

@@ -49,20 +49,86 @@ export function replicate(state: RaftState, nowMs: number): void {
   state.heartbeatDue = false;
 }
 
-/** Whether `replicate` may have something to send. */
-export function mayReplicate(state: RaftState): boolean {
-  if (state.heartbeatDue) return true;
-  for (const progress of state.peers) {
-    // A snapshot transfer is rare and short, so simply assume that it has something to send.
-    if (progress.state === 'snapshot') return true;
-    const isWaiting =
-      progress.state === 'probe'
-        ? progress.probeInFlight
-        : progress.nextIndex > state.log.lastIndex;
-    if (!isWaiting) return true;
-  }
-  return false;
+function appendEntries(
+  state: RaftState,
+  progress: Progress,
+  entries: readonly Entry[],
+): AppendEntries {
+  const prevLogIndex = indexPlus(progress.nextIndex, -1);
+  const prevLogTerm: Term = state.log.termAt(prevLogIndex);
+  const to: NodeId = progress.peer;
+  return {
+    kind: 'AppendEntries',
+    from: state.id,
+    to,
+    term: state.currentTerm,
+    prevLogIndex,
+    prevLogTerm,
+    leaderCommit: state.commitIndex,
+    entries,
+  };
 }
+
+/** Handles a follower's answer to AppendEntries. step.ts has checked the term. */
+export function handleAppendEntriesResponse(
+  state: RaftState,
+  nowMs: number,
+  response: AppendEntriesResponse,
+): void {
+  if (state.role !== 'leader') return;
+  const progress = state.peer(response.from)!;
+  if (!isOfThisLife(state, progress, response)) return;
+  progress.lastHeardMs = nowMs;
+  const grew = followResponse(state, progress, response);
+  const reinstated = progress.standing === 'suspect';
+  progress.standing = 'sound';
+  progress.isLoading = response.isLoading;
+  if (grew || reinstated) advanceCommit(state);
+  if (response.success) continueTransfer(state);
+}
+
+/**
+ * Updates what is known about the follower's log.
+ * @returns whether matchIndex has grown.
+ */
+export function followResponse(
+  state: RaftState,
+  progress: Progress,
+  response: AppendEntriesResponse | SuspectResponse,
+): boolean {
+  if (!response.success) {
+    // §5.3: "the leader can decrement nextIndex to bypass all of the conflicting entries in that
+    // term". The follower's hint skips a term of its log, and this skips one of the leader's.
+    const mayAgreeAt = state.log.findConflictByTerm(response.hintIndex, response.hintTerm);
+    progress.refused(response.matchIndex, mayAgreeAt);
+    return false;
+  }
+  assert(
+    response.matchIndex <= state.log.lastIndex,
+    () => `S15: ${response.from} acknowledges ${response.matchIndex} > ${state.log.lastIndex}`,
+  );
+  const grew = progress.acknowledged(response.matchIndex);
+  followSnapshot(state, progress);
+  return grew;
+}
+
+function sendHeartbeat(state: RaftState, progress: Progress): void {
+  sendAppendEntries(state, progress, NO_ENTRIES);
+}
+
+function sendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
+  sendAppendEntries(state, progress, entries);
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entries[i]!.record.length;
+  if (progress.isCatchingUp) for (const entry of entries) progress.pace.spend(feedCost(entry));
+  progress.sent(indexPlus(progress.nextIndex, entries.length - 1), bytes);
+}
+
+function sendAppendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
+  state.outbox.send(appendEntries(state, progress, entries));
+}
+
+// Beyond Figure 2: probing, pipelining and batching (dissertation §10.2.2).
 
 /**
  * Looks for the index where the logs agree: sends one AppendEntries, and repeats it with each heartbeat.
@@ -107,6 +173,55 @@ function sendPipelined(
   }
   if (progress.nextIndex > state.log.lastIndex) progress.isCatchingUp = false;
 }
+
+/** Whether `replicate` may have something to send. */
+export function mayReplicate(state: RaftState): boolean {
+  if (state.heartbeatDue) return true;
+  for (const progress of state.peers) {
+    // A snapshot transfer is rare and short, so simply assume that it has something to send.
+    if (progress.state === 'snapshot') return true;
+    const isWaiting =
+      progress.state === 'probe'
+        ? progress.probeInFlight
+        : progress.nextIndex > state.log.lastIndex;
+    if (!isWaiting) return true;
+  }
+  return false;
+}
+
+/** Builds a heartbeat for each follower that could win an election. A follower that needs a snapshot
+ *  lacks committed entries, so it can't win and gets none. */
+export function heartbeats(state: RaftState): readonly AppendEntries[] {
+  return state.peers
+    .filter(({ nextIndex }) => nextIndex > state.log.base.index)
+    .map((progress) => appendEntries(state, progress, NO_ENTRIES));
+}
+
+/**
+ * The batches of entries that are sent in one turn. Followers that need the same entries share one array.
+ */
+class Batches {
+  private readonly state: RaftState;
+  private readonly made: { readonly entries: readonly Entry[]; readonly bytesMax: number }[] = [];
+
+  constructor(state: RaftState) {
+    this.state = state;
+  }
+
+  /** As many entries from `index` on as fit into `bytesMax`. All of them are in memory. */
+  from(index: Index, bytesMax: number): readonly Entry[] {
+    const { log } = this.state;
+    if (index > log.lastIndex) return NO_ENTRIES;
+    for (const made of this.made) {
+      if (made.entries[0]!.index === index && made.bytesMax === bytesMax) return made.entries;
+    }
+    const entries = log.slice(index, log.lastIndex, bytesMax);
+    this.made.push({ entries, bytesMax });
+    return entries;
+  }
+}
+
+// Beyond Figure 2: followers that are far behind, or have restarted.
 
 /** Handling a large message would delay other followers and clients, so a follower that is catching
  *  up gets small ones. */
@@ -160,68 +275,6 @@ function isOurs(state: RaftState, index: Index, entry: Entry): boolean {
   return entry.index === index && state.log.matches(index, entry.term);
 }
 
-function sendHeartbeat(state: RaftState, progress: Progress): void {
-  sendAppendEntries(state, progress, NO_ENTRIES);
-}
-
-function sendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
-  sendAppendEntries(state, progress, entries);
-  let bytes = 0;
-  for (let i = 0; i < entries.length; i++) bytes += entries[i]!.record.length;
-  if (progress.isCatchingUp) for (const entry of entries) progress.pace.spend(feedCost(entry));
-  progress.sent(indexPlus(progress.nextIndex, entries.length - 1), bytes);
-}
-
-function sendAppendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
-  state.outbox.send(appendEntries(state, progress, entries));
-}
-
-function appendEntries(
-  state: RaftState,
-  progress: Progress,
-  entries: readonly Entry[],
-): AppendEntries {
-  const prevLogIndex = indexPlus(progress.nextIndex, -1);
-  const prevLogTerm: Term = state.log.termAt(prevLogIndex);
-  const to: NodeId = progress.peer;
-  return {
-    kind: 'AppendEntries',
-    from: state.id,
-    to,
-    term: state.currentTerm,
-    prevLogIndex,
-    prevLogTerm,
-    leaderCommit: state.commitIndex,
-    entries,
-  };
-}
-
-/** Builds a heartbeat for each follower that could win an election. A follower that needs a snapshot
- *  lacks committed entries, so it can't win and gets none. */
-export function heartbeats(state: RaftState): readonly AppendEntries[] {
-  return state.peers
-    .filter(({ nextIndex }) => nextIndex > state.log.base.index)
-    .map((progress) => appendEntries(state, progress, NO_ENTRIES));
-}
-
-/** Handles a follower's answer to AppendEntries. step.ts has checked the term. */
-export function handleAppendEntriesResponse(
-  state: RaftState,
-  nowMs: number,
-  response: AppendEntriesResponse,
-): void {
-  if (state.role !== 'leader') return;
-  const progress = state.peer(response.from)!;
-  if (!isOfThisLife(state, progress, response)) return;
-  progress.lastHeardMs = nowMs;
-  const grew = followResponse(state, progress, response);
-  const reinstated = progress.standing === 'suspect';
-  progress.standing = 'sound';
-  progress.isLoading = response.isLoading;
-  if (grew || reinstated) advanceCommit(state);
-  if (response.success) continueTransfer(state);
-}
-
 /**
  * Handles a follower's answer to InstallSnapshot; step.ts has checked the term. It acknowledges no
  * entries, and only shows that the follower is alive and how much of the snapshot it has.
@@ -253,53 +306,4 @@ export function isOfThisLife(
     progress.incarnation = incarnation;
   }
   return true;
-}
-
-/**
- * Updates what is known about the follower's log.
- * @returns whether matchIndex has grown.
- */
-export function followResponse(
-  state: RaftState,
-  progress: Progress,
-  response: AppendEntriesResponse | SuspectResponse,
-): boolean {
-  if (!response.success) {
-    // §5.3: "the leader can decrement nextIndex to bypass all of the conflicting entries in that
-    // term". The follower's hint skips a term of its log, and this skips one of the leader's.
-    const mayAgreeAt = state.log.findConflictByTerm(response.hintIndex, response.hintTerm);
-    progress.refused(response.matchIndex, mayAgreeAt);
-    return false;
-  }
-  assert(
-    response.matchIndex <= state.log.lastIndex,
-    () => `S15: ${response.from} acknowledges ${response.matchIndex} > ${state.log.lastIndex}`,
-  );
-  const grew = progress.acknowledged(response.matchIndex);
-  followSnapshot(state, progress);
-  return grew;
-}
-
-/**
- * The batches of entries that are sent in one turn. Followers that need the same entries share one array.
- */
-class Batches {
-  private readonly state: RaftState;
-  private readonly made: { readonly entries: readonly Entry[]; readonly bytesMax: number }[] = [];
-
-  constructor(state: RaftState) {
-    this.state = state;
-  }
-
-  /** As many entries from `index` on as fit into `bytesMax`. All of them are in memory. */
-  from(index: Index, bytesMax: number): readonly Entry[] {
-    const { log } = this.state;
-    if (index > log.lastIndex) return NO_ENTRIES;
-    for (const made of this.made) {
-      if (made.entries[0]!.index === index && made.bytesMax === bytesMax) return made.entries;
-    }
-    const entries = log.slice(index, log.lastIndex, bytesMax);
-    this.made.push({ entries, bytesMax });
-    return entries;
-  }
 }
