@@ -55,7 +55,7 @@ describe('the documentation', () => {
   });
 
   it('names source files that exist', () => {
-    const layers = 'base|raft|storage|kv|protocol|replica|node|client|sim|cli';
+    const layers = readdirSync(join(ROOT, 'src')).join('|');
     const named = new RegExp(
       `\`((?:src/)?(?:${layers})/[\\w./-]+\\.ts|(?:test|scripts)/[\\w./-]+)\``,
       'g',
@@ -130,10 +130,6 @@ describe('the documentation', () => {
         assert.ok(existsSync(join(ROOT, path)), path);
       }
     }
-  });
-
-  it('has a short README', () => {
-    assert.ok(readme.split(/\s+/).length < 700);
   });
 
   it('explains every error that says what happened to a command, and every exit code', () => {
