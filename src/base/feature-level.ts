@@ -12,11 +12,11 @@ export type FeatureLevel = number;
 export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 
 /** The level that this build supports. */
-export const FEATURE_LEVEL: FeatureLevel = 8;
+export const FEATURE_LEVEL: FeatureLevel = 9;
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
- * its own level in its definition. Levels 1, 6 and 7 are released, so their rows never change.
+ * its own level in its definition. Levels up to 8 are released, so their rows never change.
  */
 export const LEVEL_WITH = {
   /** Entries carry the leader's time, so keys can expire. */

@@ -18,8 +18,8 @@ import { argumentsOf, bytes } from './commands.ts';
 
 /** The last release, and the SHA-1 of the file up to the line that names it. A release appends such a
  *  line and changes both. */
-const RELEASED_LEVEL = 7;
-const RELEASED_SHA = '0e365eb652b7f9cf3d5f37c85bbb5cb4f0c2699b';
+const RELEASED_LEVEL = 8;
+const RELEASED_SHA = '4171625954ccc85fea0d2eb5f6db8f6e737737fc';
 
 const file = readFileSync(
   new URL('../../../test/kv/released-commands.txt', import.meta.url),
@@ -29,6 +29,8 @@ const releaseLine = `# Released up to here: feature level ${RELEASED_LEVEL}.\n`;
 const releasedLength = file.indexOf(releaseLine) + releaseLine.length;
 
 const ENVELOPE_VERSION = 1;
+/** Some entries carry limits. The file has those of this level. */
+const LEVEL_OF_LIMITS = 7;
 
 function rowsOf(text: string) {
   const lines = text.split('\n').filter((line) => /^\w/.test(line));
@@ -54,7 +56,7 @@ function parsed(request: string): { command: Command; requestLevel: number } {
   const spec = replicatedCommand(args);
   assert.ok(spec !== undefined, `unknown command: ${request}`);
   // Some commands store the limits of their node, so these must be the same for every build.
-  const limits = { ...limitsAt(defaultLimits, RELEASED_LEVEL), allowFlushall: true };
+  const limits = { ...limitsAt(defaultLimits, LEVEL_OF_LIMITS), allowFlushall: true };
   const command = spec.parse(args, limits);
   assert.ok(command.kind !== 'error', request);
   return { command, requestLevel: spec.featureLevel };
