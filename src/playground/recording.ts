@@ -1,5 +1,6 @@
 import { indexPlus } from '../base/ids.ts';
 import type { Outcome } from '../client/outcome.ts';
+import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Message } from '../raft/messages.ts';
 import type { Role, TraceEvent } from '../raft/trace.ts';
 import type { Failure } from '../replica/failure.ts';
@@ -136,9 +137,9 @@ export class Recording extends Observer implements MessageFilter {
     }
   }
 
-  override heard(_node: SimNode, message: Message): void {
+  override heard(_node: SimNode, message: ReceivedMessage): void {
     if (message.kind !== 'AppendEntriesResponse') return;
-    this.reportedDiskBytes.set(message.from, message.diskBytes);
+    this.reportedDiskBytes.set(message.from, message.report.diskBytes);
   }
 
   /** A disk counts as busy while part of the log, the term or the vote is only in memory. */

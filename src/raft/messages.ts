@@ -55,8 +55,6 @@ export interface RequestVote extends Addressed<'RequestVote'> {
 
 export interface RequestVoteResponse extends Addressed<'RequestVoteResponse'> {
   readonly voteGranted: boolean;
-  /** What the sender's clock shows, in ms since 1970; 0 if unknown. See AppendEntriesResponse. */
-  clockMs: number;
 }
 
 /** The leader's request to append entries (§5.3, Figure 2). Without entries, it is a heartbeat, which
@@ -80,32 +78,9 @@ export interface AppendEntriesResponse extends Addressed<'AppendEntriesResponse'
    *  index (§5.3). The leader retries from there. */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
-  /**
-   * What the sender's clock shows, in ms since 1970 (leader-clock.ts); 0: unknown. The host writes
-   * it when it sends the message, because the core has no clock.
-   */
-  clockMs: number;
-  /**
-   * How long the sender had the entries before it sent this response, in µs; 0 if unknown. The host
-   * fills in this field and `syncUs` when it sends the message. Only EXPLAIN uses them.
-   */
-  heldUs: number;
-  /** The part of `heldUs` that the sender's disk spent writing and syncing the entries. */
-  syncUs: number;
-  /**
-   * How many bytes of its disk the sender can use (replica/space/disk-room.ts); Infinity if unknown. The
-   * host fills this in when it sends the message.
-   */
-  diskBytes: number;
   /** Whether the sender is still loading its data (loading.ts). Always false from builds that don't
    *  report it. */
   readonly isLoading: boolean;
-  /**
-   * The index of a state check (replica/checks/), and the hash of the sender's state after that entry; 0
-   * if there is none. The host fills in both fields.
-   */
-  checkIndex: Index;
-  checkHash: number;
 }
 
 /** Asks the receiver to start an election at once (dissertation §3.10). */

@@ -2,6 +2,7 @@ import type { Entry } from '../base/entry.ts';
 import type { Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
+import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Message } from '../raft/messages.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Storage } from '../storage/storage.ts';
@@ -17,7 +18,7 @@ export interface Probe {
    *  message promises is durable by then. */
   sent(message: Message): void;
   /** A message has arrived, and the core has handled it. */
-  heard(message: Message): void;
+  heard(message: ReceivedMessage): void;
   /**
    * Called when an entry has been applied.
    * @param reply `SKIPPED` for a read that no client of this node awaits

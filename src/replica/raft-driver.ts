@@ -8,9 +8,15 @@ import type { SnapshotInfo } from '../base/snapshot.ts';
 import { levelOf, stampTime } from '../kv/commands/command.ts';
 import type { Clock } from '../platform/clock.ts';
 import { DiskError } from '../platform/disk.ts';
+import {
+  carriesReport,
+  type MemberReport,
+  NO_REPORT,
+  type ReceivedMessage,
+} from '../protocol/peer/member-report.ts';
 import { type Configuration, decodeConfiguration } from '../raft/configuration.ts';
 import type { Effects, ReadEntries } from '../raft/effects.ts';
-import type { AppendEntriesResponse, Message } from '../raft/messages.ts';
+import type { Message } from '../raft/messages.ts';
 import type { Raft } from '../raft/raft.ts';
 import { slowMsOf } from '../raft/timing.ts';
 import { Applier, type CommittedLog } from './applier.ts';
@@ -87,8 +93,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.knownLevel = this.raft.status.log.clusterLevel;
     this.knownConfiguration = this.raft.status.configuration;
     this.promises = new PromisedMessages((message, sinceMs) => {
-      if (message.kind === 'AppendEntriesResponse') this.reportTimes(message, sinceMs);
-      this.send(message);
+      const heldMs = Math.min(this.clock.now() - sinceMs, REPORTED_MS_MAX);
+      this.send(message, Math.max(1, Math.round(heldMs * 1000)));
     });
     const { applyBytesPerTurnMax } = options.limits;
     this.applier = new Applier(machine, this, turns, applyBytesPerTurnMax, context.fatalEntries);
@@ -139,15 +145,15 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   /** A peer's message has arrived. */
-  step(message: Message): void {
+  step(message: ReceivedMessage): void {
     const nowMs = this.clock.now();
     this.logTime.heard(message, nowMs);
     this.raft.step(nowMs, message);
     this.service.heard(message, nowMs);
     this.probe?.heard(message);
     if (message.kind === 'AppendEntriesResponse') {
-      this.growth.heard(message, nowMs);
-      this.checks.heard(message, nowMs);
+      this.growth.heard(message.from, message.report.diskBytes, nowMs);
+      this.checks.heard(message.from, message.report, nowMs);
     }
     if (message.kind !== 'AppendEntries') return;
     if (message.entries.length > 0) this.entriesHeardMs = nowMs;
@@ -288,25 +294,22 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     }
   }
 
-  /** Adds this follower's timings to an acknowledgement, for EXPLAIN on the leader. */
-  private reportTimes(message: AppendEntriesResponse, sinceMs: number): void {
-    const heldMs = Math.min(this.clock.now() - sinceMs, REPORTED_MS_MAX);
-    message.heldUs = Math.max(1, Math.round(heldMs * 1000));
-    const syncUs = Math.round(this.context.storage.lastSyncMs * 1000);
-    message.syncUs = Math.min(syncUs, message.heldUs);
+  /** @param heldUs how long the message has waited for the disk */
+  private send(message: Message, heldUs = 0): void {
+    this.probe?.sent(message);
+    this.peers.send(message, carriesReport(message) ? this.report(heldUs) : NO_REPORT);
   }
 
-  private send(message: Message): void {
-    const { kind } = message;
-    if (kind === 'AppendEntriesResponse' || kind === 'RequestVoteResponse') {
-      message.clockMs = Math.floor(this.clock.wallMs());
-    }
-    if (kind === 'AppendEntriesResponse') {
-      message.diskBytes = this.context.room.usableBytes;
-      this.checks.report(message);
-    }
-    this.probe?.sent(message);
-    this.peers.send(message);
+  private report(heldUs: number): MemberReport {
+    const { room, storage } = this.context;
+    return {
+      clockMs: Math.floor(this.clock.wallMs()),
+      diskBytes: room.usableBytes,
+      heldUs,
+      syncUs: Math.min(Math.round(storage.lastSyncMs * 1000), heldUs),
+      checkIndex: this.checks.reportedIndex,
+      checkHash: this.checks.reportedHash,
+    };
   }
 
   /** Does this turn's share of the work that may take many turns: snapshots, and applying committed

@@ -7,8 +7,8 @@ import { StateMachine } from '../kv/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { DiskError } from '../platform/disk.ts';
 import type { Address } from '../platform/network.ts';
+import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Member, Place } from '../raft/configuration.ts';
-import type { Message } from '../raft/messages.ts';
 import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
 import { Storage } from '../storage/storage.ts';
@@ -312,7 +312,7 @@ export class Replica {
 
   // The main loop.
 
-  private onMessage(message: Message): void {
+  private onMessage(message: ReceivedMessage): void {
     if (this.driver !== null) {
       this.driver.step(message);
       if (!this.ownsDirectory()) return;

@@ -3,8 +3,8 @@ import type { Index, Term } from '../base/ids.ts';
 import type { Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Address } from '../platform/network.ts';
+import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
-import type { Message } from '../raft/messages.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { GrowthLimit } from './space/growth-limit.ts';
 
@@ -67,7 +67,7 @@ export interface Service {
   // Events of the log.
 
   leaderMayHaveChanged(): void;
-  heard(message: Message, nowMs: number): void;
+  heard(message: ReceivedMessage, nowMs: number): void;
   /** The leader of `term`, perhaps this node, has committed everything up to `index`. */
   committed(term: Term, index: Index): void;
   /** Called just before these effects go to the followers and the disk. */

@@ -4,8 +4,8 @@ import { integer, type Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import { isPublish } from '../kv/commands/command.ts';
 import type { Address } from '../platform/network.ts';
+import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
-import type { Message } from '../raft/messages.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
@@ -136,7 +136,7 @@ export class ClientService implements Service {
     this.connections.sentinel?.leaderMayHaveChanged();
   }
 
-  heard(message: Message, nowMs: number): void {
+  heard(message: ReceivedMessage, nowMs: number): void {
     const { traces } = this.context;
     if (traces.isActive) traces.heard(nowMs, message, this.log.raft.status.commitIndex);
   }

@@ -7,6 +7,7 @@ import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { Change } from '../kv/changes/history.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
+import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import type { Message } from '../raft/messages.ts';
@@ -292,7 +293,7 @@ export abstract class Observer {
   sent(_node: SimNode, _message: Message): void {}
 
   /** A message has arrived. */
-  heard(_node: SimNode, _message: Message): void {}
+  heard(_node: SimNode, _message: ReceivedMessage): void {}
 
   applied(_node: SimNode, _entry: Entry, _reply: Reply): void {}
 

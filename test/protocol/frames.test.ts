@@ -20,6 +20,12 @@ import {
   type Handshake,
   type Introduction,
 } from '../../src/protocol/peer/frames.ts';
+import {
+  carriesReport,
+  type MemberReport,
+  NO_REPORT,
+  type ReceivedMessage,
+} from '../../src/protocol/peer/member-report.ts';
 import type { AppendEntries, InstallSnapshot, Message } from '../../src/raft/messages.ts';
 import { fc } from '../properties.ts';
 
@@ -79,11 +85,11 @@ const handshakes: readonly Handshake[] = [
 
 const head = { from: nodeId(1), to: nodeId(2), term: term(9) } as const;
 const last = { lastLogIndex: index(2 ** 53 - 1), lastLogTerm: term(8) } as const;
-const messages: readonly Message[] = [
+const messages: readonly ReceivedMessage[] = [
   { kind: 'PreVote', ...head, ...last },
   { kind: 'PreVoteResponse', ...head, voteGranted: true },
   { kind: 'RequestVote', ...head, ...last, leadershipTransfer: true },
-  { kind: 'RequestVoteResponse', ...head, voteGranted: false, clockMs: 0 },
+  { kind: 'RequestVoteResponse', ...head, voteGranted: false, report: NO_REPORT },
   appendEntries(4, []),
   appendEntries(4, [entry(5, 1), entry(6, 3, new Uint8Array(300).fill(7)), entry(7, 9)]),
   {
@@ -94,13 +100,8 @@ const messages: readonly Message[] = [
     matchIndex: index(3),
     hintIndex: index(2),
     hintTerm: term(1),
-    clockMs: 0,
-    heldUs: 0,
-    syncUs: 0,
-    diskBytes: Number.POSITIVE_INFINITY,
     isLoading: false,
-    checkIndex: index(0),
-    checkHash: 0,
+    report: NO_REPORT,
   },
   { kind: 'TimeoutNow', ...head },
   {
@@ -238,7 +239,7 @@ describe('frames: every kind', () => {
         assert.deepEqual(encodeChallenge(frame.nonce), bytes);
       } else if (frame.kind === 'Deny') {
         assert.deepEqual(encodeDeny(frame.code), bytes);
-      } else if (messages.includes(frame as Message)) {
+      } else if (messages.includes(frame as ReceivedMessage)) {
         assert.deepEqual(new FrameEncoder().encode(frame as Message), bytes);
       }
     }
@@ -271,9 +272,9 @@ describe('frames: every kind', () => {
 describe('frames: messages to released builds', () => {
   const encoded = (kind: Message['kind']) => {
     const message = messages.find((message) => message.kind === kind)!;
-    return hex(encoder.encode({ ...message, ...sent } as Message, 6));
+    return hex(encoder.encode(message, 6, sent));
   };
-  const sent = { clockMs: 1_790_000_000_123, heldUs: 300, syncUs: 200 };
+  const sent = { ...NO_REPORT, clockMs: 1_790_000_000_123, heldUs: 300, syncUs: 200 };
   const head = '0100000002000000' + '0900000000000000';
 
   /** Written by the release of feature level 6. */
@@ -330,57 +331,35 @@ describe('frames: fields that later versions add', () => {
     }
   });
 
-  it('tell the clock of the sender in votes and acknowledgements', () => {
-    const clockMs = 1_790_000_000_123;
-    for (const message of messages) {
-      if (!('clockMs' in message)) continue;
-      const dated = { ...message, clockMs };
-      assert.deepEqual(only(readAll([encoder.encode(dated, 2)])), dated);
-      assert.deepEqual(only(readAll([encoder.encode(dated, 1)])), message);
-    }
-  });
-
-  it('tell how long the sender and its disk had the entries, to members that know these fields', () => {
-    for (const message of messages) {
-      if (message.kind !== 'AppendEntriesResponse') continue;
-      const timed = { ...message, clockMs: 7, heldUs: 2 ** 32 - 1, syncUs: 4_000_000_000 };
-      assert.deepEqual(only(readAll([encoder.encode(timed, 5)])), timed);
-      const untimed = { ...timed, heldUs: 0, syncUs: 0 };
-      assert.deepEqual(only(readAll([encoder.encode(timed, 4)])), untimed);
-    }
-  });
-
-  it('tell how much disk the sender can use, where older builds send zeros', () => {
-    for (const message of messages) {
-      if (message.kind !== 'AppendEntriesResponse') continue;
-      for (const diskBytes of [0, 1, 2 ** 40, Number.POSITIVE_INFINITY]) {
-        const limited: Message = { ...message, diskBytes };
-        assert.deepEqual(only(readAll([encoder.encode(limited, 2)])), limited);
-        assert.deepEqual(only(readAll([encoder.encode(limited, 1)])), message);
+  const reported: readonly [string, number, Partial<MemberReport>][] = [
+    ['the clock', 2, { clockMs: 1_790_000_000_123 }],
+    ['a full disk', 2, { diskBytes: 0 }],
+    ['one usable byte', 2, { diskBytes: 1 }],
+    ['a large disk', 2, { diskBytes: 2 ** 40 }],
+    ['how long the sender had the entries', 5, { heldUs: 2 ** 32 - 1, syncUs: 4_000_000_000 }],
+    ['the hash of the state after a check', 7, { checkIndex: index(2 ** 40 + 1), checkHash: -2 }],
+  ];
+  for (const [name, level, fields] of reported) {
+    it(`report ${name}, from level ${level} on`, () => {
+      const report = { ...NO_REPORT, ...fields };
+      for (const message of messages.filter(carriesReport)) {
+        const isSent = message.kind === 'AppendEntriesResponse' || 'clockMs' in fields;
+        const readAt = (level: number) => only(readAll([encoder.encode(message, level, report)]));
+        assert.deepEqual(readAt(level), isSent ? { ...message, report } : message);
+        assert.deepEqual(readAt(level - 1), message);
       }
-    }
-  });
+    });
+  }
 
   it('tell whether the sender loads its data, to members that know this field', () => {
     for (const message of messages) {
       if (message.kind !== 'AppendEntriesResponse') continue;
-      const loading = { ...message, clockMs: 7, heldUs: 8, syncUs: 9, isLoading: true };
+      const loading = { ...message, isLoading: true };
       assert.deepEqual(only(readAll([encoder.encode(loading, 7)])), loading);
       assert.deepEqual(only(readAll([encoder.encode(loading, 6)])), {
         ...loading,
         isLoading: false,
-        checkIndex: index(0),
-        checkHash: 0,
       });
-    }
-  });
-
-  it('tell the hash of the state after a check, to members that know these fields', () => {
-    for (const message of messages) {
-      if (message.kind !== 'AppendEntriesResponse') continue;
-      const checked = { ...message, checkIndex: index(2 ** 40 + 1), checkHash: -2 };
-      assert.deepEqual(only(readAll([encoder.encode(checked, 7)])), checked);
-      assert.deepEqual(only(readAll([encoder.encode(checked, 6)])), message);
     }
   });
 
@@ -569,7 +548,7 @@ describe('frames: invalid ones', () => {
   it('include messages before a handshake', () => {
     for (const { frame, bytes } of images) {
       const { kind } = only(readAll([bytes], new FrameReader(defaultLimits)));
-      const early = !messages.includes(frame as Message);
+      const early = !messages.includes(frame as ReceivedMessage);
       assert.equal(kind, early ? frame.kind : 'Defect');
     }
   });
@@ -673,20 +652,15 @@ describe('frames: any message', () => {
           hintIndex: b as Index,
           hintTerm: c as Term,
         };
-        const all: Message[] = [
+        const all: ReceivedMessage[] = [
           { kind: 'PreVote', ...its2, lastLogIndex: a as Index, lastLogTerm: b as Term },
-          { kind: 'RequestVoteResponse', ...its2, voteGranted: yes, clockMs: 0 },
+          { kind: 'RequestVoteResponse', ...its2, voteGranted: yes, report: NO_REPORT },
           yes
             ? {
                 kind: 'AppendEntriesResponse',
                 ...response,
-                clockMs: 0,
-                heldUs: 0,
-                syncUs: 0,
-                diskBytes: Number.POSITIVE_INFINITY,
                 isLoading: false,
-                checkIndex: index(0),
-                checkHash: 0,
+                report: NO_REPORT,
               }
             : { kind: 'SuspectResponse', ...response },
         ];

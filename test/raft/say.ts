@@ -67,7 +67,7 @@ export function requestVoteResponse(
   voteGranted: boolean,
 ): RequestVoteResponse {
   const response = preVoteResponse(from, to, ofTerm, voteGranted);
-  return { ...response, kind: 'RequestVoteResponse', clockMs: 0 };
+  return { ...response, kind: 'RequestVoteResponse' };
 }
 
 export function appendEntries(
@@ -107,13 +107,7 @@ export function acknowledgement(
     matchIndex: index(matchIndex),
     hintIndex: index(0),
     hintTerm: term(0),
-    clockMs: 0,
-    heldUs: 0,
-    syncUs: 0,
-    diskBytes: Number.POSITIVE_INFINITY,
     isLoading: false,
-    checkIndex: index(0),
-    checkHash: 0,
   };
 }
 

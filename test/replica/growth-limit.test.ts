@@ -5,7 +5,6 @@ import { index, nodeId } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
-import type { AppendEntriesResponse } from '../../src/raft/messages.ts';
 import type { Progress } from '../../src/raft/progress.ts';
 import { Quorum, VoterSet } from '../../src/raft/quorum.ts';
 import type { Raft } from '../../src/raft/raft.ts';
@@ -58,7 +57,7 @@ beforeEach(() => {
 });
 
 const hear = (from: typeof n1, diskBytes: number, nowMs = 0): void =>
-  limit.heard({ from, diskBytes } as AppendEntriesResponse, nowMs);
+  limit.heard(from, diskBytes, nowMs);
 
 /** Appends commands until one is refused. @returns how many there were, and who lacks space */
 function fill(nowMs = 0): readonly [number, readonly number[]] {

@@ -16,6 +16,7 @@ import {
   PROVEN_FROM,
 } from './frames.ts';
 import { handshakeFields } from './handshake-fields.ts';
+import { NO_REPORT } from './member-report.ts';
 import { type FixedFrame, writeFields } from './message-fields.ts';
 import { type PeerProof, PROOF_BYTES } from './peer-proof.ts';
 
@@ -67,12 +68,17 @@ export class FrameEncoder {
   /**
    * Encodes a message as a frame.
    * @param receiverLevel the feature level that the receiver has announced on this connection.
+   * @param report is sent only with the messages that carry one.
    */
-  encode(message: Message, receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL): Uint8Array {
+  encode(
+    message: Message,
+    receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL,
+    report = NO_REPORT,
+  ): Uint8Array {
     const { fields } = this;
     fields.startWriting(receiverLevel);
     writeHeader(fields.out, message.kind, 0);
-    writeFields(fields, message);
+    writeFields(fields, message, report);
     const fieldsEnd = fields.writtenEnd;
     const bytes = this.arena.take(fieldsEnd + this.tailBytes(message));
     bytes.set(fields.out.bytes.subarray(0, fieldsEnd));

@@ -1,7 +1,7 @@
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Incarnation, NodeId } from '../../base/ids.ts';
 import type { Place } from '../../raft/configuration.ts';
-import type { Message } from '../../raft/messages.ts';
+import type { ReceivedMessage } from './member-report.ts';
 
 /**
  * The messages between peers are little-endian frames with a header like an entry's (base/entry.ts).
@@ -175,4 +175,12 @@ export interface Defect {
 }
 
 export type Handshake = Hello | Welcome | Refuse;
-export type Frame = Handshake | Ping | Pong | Challenge | Deny | Unproven | Message | Defect;
+export type Frame =
+  | Handshake
+  | Ping
+  | Pong
+  | Challenge
+  | Deny
+  | Unproven
+  | ReceivedMessage
+  | Defect;

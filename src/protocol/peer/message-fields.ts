@@ -12,10 +12,12 @@ import type {
 } from '../../raft/messages.ts';
 import { FieldStream } from './field-stream.ts';
 import { type Challenge, type Deny, DenyCode, FrameType, type Ping, type Pong } from './frames.ts';
+import { type MemberReport, NO_REPORT, type ReceivedMessage } from './member-report.ts';
 import { NONCE_BYTES } from './peer-proof.ts';
 
 /** All frames but handshakes. Their fields have a fixed length. */
 export type FixedFrame = Ping | Pong | Challenge | Deny | Message;
+type ReceivedFrame = Exclude<FixedFrame, Message> | ReceivedMessage;
 type Kind = FixedFrame['kind'];
 
 /**
@@ -26,48 +28,54 @@ type Kind = FixedFrame['kind'];
  * `Object.assign`, which takes as long as reading all fields. A spread with further properties would take
  * ten times as long.
  */
-const fieldsOf: { readonly [F in FixedFrame as F['kind']]: (fields: FieldStream, frame: F) => F } =
-  {
-    Ping: (_, { kind }) => ({ kind }),
-    Pong: (_, { kind }) => ({ kind }),
-    Challenge: (fields, { kind, nonce }) => ({ kind, nonce: fields.bytes(nonce, NONCE_BYTES) }),
-    Deny: (fields, { kind, code }) => ({ kind, code: denyCode(fields, code) }),
-    PreVote: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        lastLogIndex: fields.u64(message.lastLogIndex),
-        lastLogTerm: fields.u64(message.lastLogTerm),
-      }),
-    PreVoteResponse: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        voteGranted: fields.flag(message.voteGranted),
-      }),
-    RequestVote: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        lastLogIndex: fields.u64(message.lastLogIndex),
-        lastLogTerm: fields.u64(message.lastLogTerm),
-        leadershipTransfer: fields.flag(message.leadershipTransfer),
-      }),
-    RequestVoteResponse: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        voteGranted: fields.flag(message.voteGranted),
-        clockMs: fields.since(2).u64(message.clockMs),
-      }),
-    AppendEntries(fields, message) {
-      const read = {
-        kind: message.kind,
-        from: fields.u32(message.from),
-        to: fields.u32(message.to),
-        term: fields.u64(message.term),
-        prevLogIndex: fields.u64(message.prevLogIndex),
-        prevLogTerm: fields.u64(message.prevLogTerm),
-        leaderCommit: fields.u64(message.leaderCommit),
-        entries: message.entries,
-      };
-      // This field is unused, but it is part of the released format.
-      fields.since(2).u64(0);
-      return read;
-    },
-    AppendEntriesResponse: (fields, message) => ({
+const fieldsOf: {
+  readonly [F in FixedFrame as F['kind']]: (
+    fields: FieldStream,
+    frame: F,
+    report: MemberReport,
+  ) => Extract<ReceivedFrame, F>;
+} = {
+  Ping: (_, { kind }) => ({ kind }),
+  Pong: (_, { kind }) => ({ kind }),
+  Challenge: (fields, { kind, nonce }) => ({ kind, nonce: fields.bytes(nonce, NONCE_BYTES) }),
+  Deny: (fields, { kind, code }) => ({ kind, code: denyCode(fields, code) }),
+  PreVote: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      lastLogIndex: fields.u64(message.lastLogIndex),
+      lastLogTerm: fields.u64(message.lastLogTerm),
+    }),
+  PreVoteResponse: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      voteGranted: fields.flag(message.voteGranted),
+    }),
+  RequestVote: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      lastLogIndex: fields.u64(message.lastLogIndex),
+      lastLogTerm: fields.u64(message.lastLogTerm),
+      leadershipTransfer: fields.flag(message.leadershipTransfer),
+    }),
+  RequestVoteResponse: (fields, message, report) =>
+    Object.assign(addressed(fields, message), {
+      voteGranted: fields.flag(message.voteGranted),
+      report: { ...NO_REPORT, clockMs: fields.since(2).u64(report.clockMs) },
+    }),
+  AppendEntries(fields, message) {
+    const read = {
+      kind: message.kind,
+      from: fields.u32(message.from),
+      to: fields.u32(message.to),
+      term: fields.u64(message.term),
+      prevLogIndex: fields.u64(message.prevLogIndex),
+      prevLogTerm: fields.u64(message.prevLogTerm),
+      leaderCommit: fields.u64(message.leaderCommit),
+      entries: message.entries,
+    };
+    // This field is unused, but it is part of the released format.
+    fields.since(2).u64(0);
+    return read;
+  },
+  AppendEntriesResponse(fields, message, report) {
+    const read = {
       kind: message.kind,
       from: fields.u32(message.from),
       to: fields.u32(message.to),
@@ -77,43 +85,48 @@ const fieldsOf: { readonly [F in FixedFrame as F['kind']]: (fields: FieldStream,
       hintIndex: fields.u64(message.hintIndex),
       hintTerm: fields.u64(message.hintTerm),
       success: fields.flag(message.success),
-      clockMs: fields.since(2).u64(message.clockMs),
-      diskBytes: diskBytes(fields, message.diskBytes),
-      heldUs: fields.since(5).u32(message.heldUs),
-      syncUs: fields.u32(message.syncUs),
-      isLoading: fields.since(7).flag(message.isLoading),
-      checkIndex: fields.u64(message.checkIndex),
-      checkHash: fields.u32(message.checkHash) | 0,
+      isLoading: false,
+      report,
+    };
+    const clockMs = fields.since(2).u64(report.clockMs);
+    const diskBytes = diskSize(fields, report.diskBytes);
+    const heldUs = fields.since(5).u32(report.heldUs);
+    const syncUs = fields.u32(report.syncUs);
+    read.isLoading = fields.since(7).flag(message.isLoading);
+    const checkIndex = fields.u64(report.checkIndex);
+    const checkHash = fields.u32(report.checkHash) | 0;
+    read.report = { clockMs, diskBytes, heldUs, syncUs, checkIndex, checkHash };
+    return read;
+  },
+  TimeoutNow: addressed,
+  SuspectResponse: acknowledgement,
+  Reinstate: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      incarnation: fields.u64(message.incarnation),
+      wholeIndex: fields.u64(message.wholeIndex),
     }),
-    TimeoutNow: addressed,
-    SuspectResponse: acknowledgement,
-    Reinstate: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        incarnation: fields.u64(message.incarnation),
-        wholeIndex: fields.u64(message.wholeIndex),
-      }),
-    InstallSnapshot: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        snapshot: snapshot(fields, message.snapshot),
-        offset: fields.u64(message.offset),
-        bytes: checkedPiece(fields, message.bytes),
-      }),
-    InstallSnapshotResponse: (fields, message) =>
-      Object.assign(addressed(fields, message), {
-        incarnation: fields.u64(message.incarnation),
-        snapshotIndex: fields.u64(message.snapshotIndex),
-        snapshotId: fields.u64(message.snapshotId),
-        offset: fields.u64(message.offset),
-        sentOffset: fields.u64(message.sentOffset),
-      }),
-    ReadRound: round,
-    ReadRoundResponse: round,
-    ReadIndex: readIndex,
-    ReadIndexResponse: (fields, message) =>
-      Object.assign(readIndex(fields, message), {
-        index: fields.u64(message.index),
-      }),
-  };
+  InstallSnapshot: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      snapshot: snapshot(fields, message.snapshot),
+      offset: fields.u64(message.offset),
+      bytes: checkedPiece(fields, message.bytes),
+    }),
+  InstallSnapshotResponse: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      incarnation: fields.u64(message.incarnation),
+      snapshotIndex: fields.u64(message.snapshotIndex),
+      snapshotId: fields.u64(message.snapshotId),
+      offset: fields.u64(message.offset),
+      sentOffset: fields.u64(message.sentOffset),
+    }),
+  ReadRound: round,
+  ReadRoundResponse: round,
+  ReadIndex: readIndex,
+  ReadIndexResponse: (fields, message) =>
+    Object.assign(readIndex(fields, message), {
+      index: fields.u64(message.index),
+    }),
+};
 
 function addressed<M extends Message>(
   fields: FieldStream,
@@ -152,7 +165,7 @@ function readIndex<M extends ReadIndex | ReadIndexResponse>(fields: FieldStream,
 }
 
 /** A size on disk. It is sent as its value plus 1, because 0 means unknown. */
-function diskBytes(fields: FieldStream, bytes: number): number {
+function diskSize(fields: FieldStream, bytes: number): number {
   const isKnown = bytes < Number.MAX_SAFE_INTEGER;
   const read = fields.u64(isKnown ? Math.floor(bytes) + 1 : 0);
   return read === 0 ? Number.POSITIVE_INFINITY : read - 1;
@@ -181,18 +194,19 @@ function denyCode(fields: FieldStream, code: DenyCode): DenyCode {
   return known ?? code;
 }
 
-type AnyFields = (fields: FieldStream, frame: object) => FixedFrame;
+type AnyFields = (fields: FieldStream, frame: object, report: MemberReport) => ReceivedFrame;
 
-export function writeFields(fields: FieldStream, frame: FixedFrame): void {
-  (fieldsOf[frame.kind] as AnyFields)(fields, frame);
+export function writeFields(fields: FieldStream, frame: FixedFrame, report = NO_REPORT): void {
+  (fieldsOf[frame.kind] as AnyFields)(fields, frame, report);
 }
 
 /**
  * Reads the fields of a frame. The caller adds the entries of an AppendEntries.
  * @param piece the bytes that follow the fields of InstallSnapshot
  */
-export function readFields(fields: FieldStream, kind: Kind, piece: Uint8Array): FixedFrame {
-  return (fieldsOf[kind] as AnyFields)(fields, { kind, snapshot: {}, entries: [], bytes: piece });
+export function readFields(fields: FieldStream, kind: Kind, piece: Uint8Array): ReceivedFrame {
+  const blank = { kind, snapshot: {}, entries: [], bytes: piece };
+  return (fieldsOf[kind] as AnyFields)(fields, blank, NO_REPORT);
 }
 
 /** For each type of frame, the length of the fields that the first release knows. */

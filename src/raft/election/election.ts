@@ -45,7 +45,6 @@ function answerRequestVote(state: RaftState, to: NodeId, voteGranted: boolean): 
     to,
     term: state.currentTerm,
     voteGranted,
-    clockMs: 0,
   };
   // §5.2, D1: a granted vote must be on disk before it is sent, and so must the term in any answer.
   const durable = voteGranted

@@ -29,13 +29,7 @@ export function appendEntriesResponse(
       matchIndex,
       hintIndex,
       hintTerm,
-      clockMs: 0,
-      heldUs: 0,
-      syncUs: 0,
-      diskBytes: Number.POSITIVE_INFINITY,
       isLoading: state.loading.isActive,
-      checkIndex: INDEX_ZERO,
-      checkHash: 0,
     };
   }
   return {

@@ -3,7 +3,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type NodeId } from '../../base/ids.ts';
 import { type CheckResults, checkOf, encodeCheck } from '../../kv/commands/cluster/state-check.ts';
 import { stateCheck } from '../../kv/commands/cluster/tick.ts';
-import type { AppendEntriesResponse } from '../../raft/messages.ts';
+import type { MemberReport } from '../../protocol/peer/member-report.ts';
 import { diverged } from '../failure.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
@@ -71,15 +71,17 @@ export class StateChecks implements CheckFigures {
     if (this.appendsAtMs <= nowMs) this.append(nowMs);
   }
 
-  /** Adds this node's hash of the last check to an acknowledgement. */
-  report(message: AppendEntriesResponse): void {
-    if (!this.isWitness) return;
-    message.checkIndex = this.index;
-    message.checkHash = this.ownHash;
+  /** The check whose hash this node reports to the leader; 0 if there is none. */
+  get reportedIndex(): Index {
+    return this.isWitness ? this.index : INDEX_ZERO;
+  }
+
+  get reportedHash(): number {
+    return this.isWitness ? this.ownHash : 0;
   }
 
   /** Records the state hash that a follower reports in its acknowledgement. */
-  heard({ from, checkIndex, checkHash }: AppendEntriesResponse, nowMs: number): void {
+  heard(from: NodeId, { checkIndex, checkHash }: MemberReport, nowMs: number): void {
     if (checkIndex === 0 || checkIndex !== this.index) return;
     this.reports.set(from, checkHash);
     const isNews = this.differing.length === 0 && checkHash !== this.ownHash && this.isWitness;

@@ -15,9 +15,9 @@ import {
   HANDSHAKE_FRAME_BYTES_MAX,
   type Introduction,
 } from '../../protocol/peer/frames.ts';
+import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import { PeerProof } from '../../protocol/peer/peer-proof.ts';
 import type { Member } from '../../raft/configuration.ts';
-import type { Message } from '../../raft/messages.ts';
 import { introduce, isClaimed, judge, judgeFeatureLevel, type Refusal } from './identity.ts';
 import { type PeerContext, SILENT_TICKS_MAX } from './peer-context.ts';
 import { secretTrouble } from './peer-secret.ts';
@@ -271,7 +271,7 @@ export class PeerAcceptor implements StreamHandlers {
     this.write(encodeHandshake({ kind: 'Welcome', introduction, knowsDialer }, this.proof));
   }
 
-  private onMessage(message: Message): void {
+  private onMessage(message: ReceivedMessage): void {
     if (this.state !== 'open') {
       this.fail(`unexpected ${message.kind} in the handshake`);
     } else if (message.from !== this.said?.fromNode || message.to !== this.said.toNode) {

@@ -5,15 +5,15 @@ import type { Prng } from '../../base/prng.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Network } from '../../platform/network.ts';
 import type { DialTrouble } from '../../protocol/dial-trouble.ts';
+import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
-import type { Message } from '../../raft/messages.ts';
 import type { Bindings, IdentityStore } from './identity.ts';
 
 /** What a replica learns from the connections with its peers. */
 export interface PeerEvents {
   /** A Raft message from an established peer whose directory is bound to its name. */
-  onMessage(message: Message): void;
+  onMessage(message: ReceivedMessage): void;
   /** The dialed connection is open: messages to the peer are sent from now on.
    *  @param featureLevel what the peer's build supports, until the connection is lost */
   onConnected(peer: NodeId, incarnation: Incarnation, featureLevel: FeatureLevel): void;

@@ -4,6 +4,7 @@ import type { Address, Listener, Stream, StreamHandlers } from '../../platform/n
 import type { DialTrouble } from '../../protocol/dial-trouble.ts';
 import { FrameEncoder } from '../../protocol/peer/frame-encoder.ts';
 import type { Introduction } from '../../protocol/peer/frames.ts';
+import { NO_REPORT } from '../../protocol/peer/member-report.ts';
 import { type Member, type Place, VOTERS_MAX } from '../../raft/configuration.ts';
 import type { Message } from '../../raft/messages.ts';
 import { Bindings, newcomer } from './identity.ts';
@@ -110,13 +111,13 @@ export class Peers {
    * Sends the message if the link to the peer is open. While too many bytes are buffered, AppendEntries
    * are dropped: Raft sends them again. All other messages are small and are always sent.
    */
-  send(message: Message): void {
+  send(message: Message, report = NO_REPORT): void {
     const link = this.links.get(message.to);
     if (link === undefined || !link.isOpen) return;
     if (message.kind === 'AppendEntries') {
       if (link.bufferedBytes > this.context.limits.peerOutputBytesMax) return;
     }
-    link.send(this.encoder.encode(message, link.featureLevel));
+    link.send(this.encoder.encode(message, link.featureLevel, report));
   }
 
   /** Hands buffered messages to the network now, before the caller starts something slow. */

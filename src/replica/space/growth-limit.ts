@@ -5,7 +5,6 @@ import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.t
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import type { AppendEntriesResponse } from '../../raft/messages.ts';
 import type { Progress } from '../../raft/progress.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
@@ -60,7 +59,7 @@ export class GrowthLimit {
     this.machine = machine;
   }
 
-  heard({ from, diskBytes }: AppendEntriesResponse, nowMs: number): void {
+  heard(from: NodeId, diskBytes: number, nowMs: number): void {
     if (diskBytes !== this.reports.get(from)?.diskBytes) {
       this.measureMs = nowMs;
       this.ceilingUntilMs = nowMs;

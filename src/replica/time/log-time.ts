@@ -1,8 +1,8 @@
 import { timeOf } from '../../base/command-time.ts';
 import { ENTRY_HEADER_BYTES, EntryType } from '../../base/entry.ts';
 import { type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
+import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import { LeaderClock } from '../../raft/leader-clock.ts';
-import type { Message } from '../../raft/messages.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { ClockWatch } from './clock-watch.ts';
@@ -33,10 +33,11 @@ export class LogTime {
   }
 
   /** Records the sender's clock, if a message of another member reports it. */
-  heard(message: Message, nowMs: number): void {
+  heard(message: ReceivedMessage, nowMs: number): void {
     const { kind } = message;
     if (kind !== 'AppendEntriesResponse' && kind !== 'RequestVoteResponse') return;
-    if (message.clockMs > 0) this.clock.heard(message.from, message.clockMs, nowMs);
+    const { clockMs } = message.report;
+    if (clockMs > 0) this.clock.heard(message.from, clockMs, nowMs);
   }
 
   /** The time for an entry that this leader appends now. */

@@ -18,7 +18,7 @@ export interface FollowerTrace {
   readonly sentMs: number;
   /** When the follower's first acknowledgement of the entry arrived. */
   answeredMs: number;
-  /** How long the follower took before it acknowledged, as it reports in AppendEntriesResponse. */
+  /** How long the follower took before it acknowledged, from its MemberReport. */
   heldUs: number;
   syncUs: number;
 }

@@ -3,8 +3,8 @@ import type { Index, NodeId } from '../../base/ids.ts';
 import { bulk } from '../../base/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Explanation } from '../../protocol/explain.ts';
+import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { Effects } from '../../raft/effects.ts';
-import type { Message } from '../../raft/messages.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { CommandTrace, NEVER } from './command-trace.ts';
 import { asciiJson, explanationOf } from './explanation.ts';
@@ -90,16 +90,16 @@ export class Traces {
     this.committed(nowMs, commitIndex, this.view.self.id);
   }
 
-  heard(nowMs: number, message: Message, commitIndex: Index): void {
+  heard(nowMs: number, message: ReceivedMessage, commitIndex: Index): void {
     if (message.kind !== 'AppendEntriesResponse') return;
-    const { from, heldUs, matchIndex, success, syncUs } = message;
+    const { from, matchIndex, report, success } = message;
     for (const trace of this.active) {
       if (!success || trace.index === 0 || trace.index > matchIndex) continue;
       const follower = trace.followers.find(({ id }) => id === from);
       if (follower === undefined || follower.answeredMs !== NEVER) continue;
       follower.answeredMs = nowMs;
-      follower.heldUs = heldUs;
-      follower.syncUs = syncUs;
+      follower.heldUs = report.heldUs;
+      follower.syncUs = report.syncUs;
     }
     this.committed(nowMs, commitIndex, from);
   }

@@ -12,6 +12,7 @@ import { TermRuns } from '../../../src/base/term-runs.ts';
 import type { Outcome } from '../../../src/client/outcome.ts';
 import { type Command, encodeCommand } from '../../../src/kv/commands/command.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
+import type { ReceivedMessage } from '../../../src/protocol/peer/member-report.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import { RaftState } from '../../../src/raft/state.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
@@ -318,7 +319,7 @@ export class Stage {
   }
 
   hear(id: number, message: Partial<Message> & { kind: Message['kind'] }): void {
-    this.judges.heard(this.actor(id), message as Message);
+    this.judges.heard(this.actor(id), message as ReceivedMessage);
   }
 
   /** The node receives a read without an entry. */

@@ -1,0 +1,41 @@
+import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import type { AppendEntriesResponse, Message, RequestVoteResponse } from '../../raft/messages.ts';
+
+/**
+ * What a member tells the leader about itself. It travels in the frame of an acknowledgement, but is no
+ * part of consensus: the core neither writes nor reads it. The frame of a vote carries only the clock.
+ */
+export interface MemberReport {
+  /** What the sender's clock shows, in ms since 1970 (replica/time/); 0 if unknown. */
+  readonly clockMs: number;
+  /** How many bytes of its disk the sender can use (replica/space/disk-room.ts); Infinity if unknown. */
+  readonly diskBytes: number;
+  /** How long the sender had the entries before it answered, in µs, for EXPLAIN; 0 if unknown. */
+  readonly heldUs: number;
+  /** The part of `heldUs` that the sender's disk spent writing and syncing the entries. */
+  readonly syncUs: number;
+  /** The index of the sender's last state check (replica/checks/); 0 if there is none. */
+  readonly checkIndex: Index;
+  /** The hash of the sender's state after that check. */
+  readonly checkHash: number;
+}
+
+/** The report of a build that knows none of the fields. */
+export const NO_REPORT: MemberReport = {
+  clockMs: 0,
+  diskBytes: Number.POSITIVE_INFINITY,
+  heldUs: 0,
+  syncUs: 0,
+  checkIndex: INDEX_ZERO,
+  checkHash: 0,
+};
+
+type ReportCarrier = AppendEntriesResponse | RequestVoteResponse;
+
+/** A message as it arrives from a peer. */
+export type ReceivedMessage =
+  | Exclude<Message, ReportCarrier>
+  | (ReportCarrier & { readonly report: MemberReport });
+
+export const carriesReport = (message: Message): message is ReportCarrier =>
+  message.kind === 'AppendEntriesResponse' || message.kind === 'RequestVoteResponse';
