@@ -16,7 +16,8 @@ export const FEATURE_LEVEL: FeatureLevel = 9;
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
- * its own level in its definition. Levels up to 8 are released, so their rows never change.
+ * its own level in its definition, and kv/rules.ts has what only the state machine needs. Levels up to 8
+ * are released, so their rows never change.
  */
 export const LEVEL_WITH = {
   /** Entries carry the leader's time, so keys can expire. */
@@ -25,8 +26,6 @@ export const LEVEL_WITH = {
   sessions: 2,
   /** The commands TRANSACTION, GETREV and KEYREV exist. */
   transactions: 2,
-  /** A missing key has the revision of the last removal in its hash slot. */
-  removalRevisions: 2,
   /** The state has a history of changes, for CHANGES. */
   changeFeed: 3,
   /** EVAL runs scripts, in the first edition of the Lua interpreter. */
@@ -39,54 +38,14 @@ export const LEVEL_WITH = {
   readIndex: 6,
   /** Keys can hold hashes, sets, sorted sets, lists and streams. */
   collections: 7,
-  /** Scripts get more of Lua, and higher limits. */
-  secondLuaEdition: 7,
   /** Nodes compare the hashes of their states. */
   stateChecks: 7,
   /** A follower forwards writes in a session of its own. */
   followerSessions: 7,
   /** The ACL categories `connection` and `dangerous` contain the same commands as in Redis. */
   completeAclCategories: 7,
-  /** Above `maxmemory`, a command is refused only if it adds data. */
-  exactMaxmemory: 7,
-  /** SCAN returns more keys than COUNT while that is cheap. */
-  fullScanPages: 7,
-  /** A transaction may have thousands of commands. */
-  largeTransactions: 7,
-  /** All parts of a transaction's replies count against its limit, not only texts in arrays. */
-  transactionReplySizes: 7,
-  /** A script within a transaction within a script can be undone. */
-  nestedUndo: 7,
-  /** Scripts are charged steps for the measured work of their commands, and the work of an entry is
-   *  limited (kv/work.ts). */
-  measuredWork: 8,
-  /** The heap that a script uses is limited. */
-  scriptMemory: 8,
-  /** Every reply has a limit on its size, also that of a transaction. */
-  limitOnAllReplies: 8,
-  /** A transaction can be ATOMIC, so that it is undone if one of its commands fails. */
-  atomicTransactions: 8,
   /** An entry says how large the data may become. */
   dataCeiling: 8,
-  /** A session records whether a stored error came from the command itself or from the cluster. */
-  markedResults: 8,
-  /** The expiry time 0 deletes a field, instead of making it permanent. */
-  fieldExpiryAtZero: 8,
-  /** XREADGROUP accepts the option CLAIM. */
-  claimingReads: 8,
-  /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
-   *  one when it deletes a field. */
-  completeKeyEvents: 8,
-  /** Above `maxmemory`, an entry that takes an element from a collection may add a few bytes. */
-  maxmemoryMargin: 8,
-  /** TIME in scripts counts microseconds, and never returns the same time twice. */
-  risingScriptTime: 8,
-  /** The script cache evicts the least recently used script, instead of the oldest. */
-  scriptCacheByUse: 8,
-  /** The setting `script-steps-max` can change the step limit of scripts. */
-  scriptStepsSetting: 8,
-  /** The undo of a script doesn't record keys that it tried to delete, but that didn't exist. */
-  undoWithoutMissingKeys: 8,
   /** Values and entries may be larger, and a command may have more keys and arguments
    *  (base/limits.ts). */
   largerCommands: 8,

@@ -1,6 +1,5 @@
 import { assert } from '../base/assert.ts';
 import { EMPTY_BYTES } from '../base/bytes.ts';
-import { LEVEL_WITH } from '../base/feature-level.ts';
 import type { Revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
 import type { ErrorReply, Reply } from '../base/reply.ts';
@@ -13,7 +12,7 @@ import { Fields } from './collections/fields.ts';
 import { type Stored, SUMMARY_BYTES, summaryOf } from './collections/stored.ts';
 import { typeName, ValueType } from './collections/value-type.ts';
 import { outOfMemory, ReplyTooLong, replyTooLong, tooMuchWork } from './commands/errors.ts';
-import { isLongerThan } from './commands/resp-size.ts';
+import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { KeptItem } from './memory/keyspace.ts';
@@ -131,7 +130,7 @@ export class CommandContext extends ReplicatedState {
   /** The reply to TIME in a script, in µs since 1970. Each call changes the state (script-time.ts). */
   takeScriptTime(): bigint {
     const { clockMs, parts } = this;
-    if (this.featureLevel < LEVEL_WITH.risingScriptTime) return microsecondsOf(clockMs);
+    if (!this.rules.risingScriptTime) return microsecondsOf(clockMs);
     assert(this.reading === null, () => 'a read changes the state');
     parts.scriptTimeUs = nextScriptTime(parts.scriptTimeUs, clockMs);
     return parts.scriptTimeUs;
@@ -219,19 +218,19 @@ export class CommandContext extends ReplicatedState {
 
   /** Whether a reply exceeds `replyRoom`. Older builds limit only the elements of lists (`ReplyList`). */
   isTooLong(reply: Reply): boolean {
-    if (this.featureLevel < LEVEL_WITH.limitOnAllReplies) return false;
+    if (!this.rules.limitOnAllReplies) return false;
     return isLongerThan(reply, this.replyRoom, this.work);
+  }
+
+  /** Whether a command that can leave the rest to its next call, such as XREAD, ends its reply at this
+   *  size. */
+  isPageFull(bytes: number): boolean {
+    return bytes > PAGE_BYTES;
   }
 
   /** Whether the current command has changed no key yet, so that a limit may end it. */
   get mayFail(): boolean {
     return this.stage === 'preparing';
-  }
-
-  /** Whether, above `maxmemory`, a command is refused only if it really adds data. Below feature level 7,
-   *  every command that could add data is refused. */
-  get isLimitExact(): boolean {
-    return this.featureLevel >= LEVEL_WITH.exactMaxmemory;
   }
 
   /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that
@@ -247,7 +246,7 @@ export class CommandContext extends ReplicatedState {
    * @param bytesBefore for a command of a script, the size of the data when the script started
    */
   withinLimit(command: () => Reply, bytesBefore: number = this.dataBytes): Reply {
-    if (!this.isLimitExact) return outOfMemory;
+    if (!this.rules.exactMaxmemory) return outOfMemory;
     let reply: Reply = outOfMemory;
     const wasWithinLimit = this.isWithinLimit;
     this.isWithinLimit = true;
@@ -262,7 +261,7 @@ export class CommandContext extends ReplicatedState {
   }
 
   private bytesAllowed(bytesBefore: number): number {
-    const hasMargin = this.hasShrunkCollection && this.featureLevel >= LEVEL_WITH.maxmemoryMargin;
+    const hasMargin = this.hasShrunkCollection && this.rules.maxmemoryMargin;
     return hasMargin ? bytesWithMargin(bytesBefore, this.dataBytesMax) : bytesBefore;
   }
 
@@ -412,7 +411,7 @@ export class CommandContext extends ReplicatedState {
     const { currentKeyspace: keyspace } = this;
     const exists = keyspace.has(key);
     if (exists) this.changeKey(DEL, key);
-    else if (!keyspace.hasDue && this.featureLevel < LEVEL_WITH.undoWithoutMissingKeys) {
+    else if (!keyspace.hasDue && !this.rules.undoWithoutMissingKeys) {
       // Deleting a missing key leaves nothing to undo. But older builds count the work of recording the
       // key, and all nodes must count alike.
       this.keep(key);

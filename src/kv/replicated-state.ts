@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import { byteString, EMPTY_BYTES, partOf } from '../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../base/feature-level.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
@@ -19,12 +19,14 @@ import { Publications } from './changes/publications.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import type { LargeCollection } from './collections/stored.ts';
 import { typeName, typeWord, ValueType } from './collections/value-type.ts';
+import { rulesAt } from './earlier/levels.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import { KEY_OVERHEAD_BYTES, Keyspace } from './memory/keyspace.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import { mix } from './murmur3.ts';
 import { Removals } from './removals.ts';
+import type { Rules } from './rules.ts';
 import { entryWorkFor, scriptStepsOf } from './script-steps.ts';
 import { stateHash } from './snapshot/state-hash.ts';
 import { encodeParts, noParts, partsDigest, type StateParts } from './snapshot/state-parts.ts';
@@ -82,6 +84,8 @@ export class ReplicatedState {
   readonly awaitedKeys = new AwaitedKeys();
   /** The names of the key events that the current command's changes cause. */
   eventNames: EventNames = PLAIN_EVENTS;
+  /** The rules of the cluster's feature level. Only `raiseFeatureLevel` changes them. */
+  rules: Rules = rulesAt(FIRST_FEATURE_LEVEL);
   readonly work: Work;
   readonly limits: StateLimits;
   protected currentKeyspace: Keyspace;
@@ -95,7 +99,7 @@ export class ReplicatedState {
   private appliedIndex: Index = INDEX_ZERO;
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
   /** How many steps a script may take. It is derived from the settings and the feature level. */
-  private stepsMax = scriptStepsOf(this.parts.settings, this.level);
+  private stepsMax = scriptStepsOf(this.parts.settings, this.rules);
   /** Whether the current entry has changed a key, and so has already incremented the revision. */
   private hasChanged = false;
   /** Records the old values of keys during `attempt`; otherwise null. */
@@ -232,7 +236,7 @@ export class ReplicatedState {
    *  false. */
   attempt(action: () => boolean): void {
     const { currentRevision, hasChanged, hasShrunkCollection, expired, parts, publications } = this;
-    const outer = this.level >= LEVEL_WITH.nestedUndo ? this.undo : null;
+    const outer = this.rules.nestedUndo ? this.undo : null;
     const { scriptTimeUs } = parts;
     const mark = parts.history.mark();
     const { count } = publications;
@@ -268,18 +272,19 @@ export class ReplicatedState {
   raiseFeatureLevel(level: FeatureLevel): void {
     if (level <= this.level) return;
     this.level = level;
+    this.rules = rulesAt(level);
     this.adoptSettings();
     const { history, users } = this.parts;
     users.raiseFeatureLevel(level);
-    if (level < LEVEL_WITH.changeFeed || history.isRecording) return;
+    if (!this.rules.changeFeed || history.isRecording) return;
     history.begin(revision(this.currentRevision + 1));
   }
 
   /** Recomputes the limits that depend on the settings and the feature level. Call it when either
    *  changes. */
   protected adoptSettings(): void {
-    this.stepsMax = scriptStepsOf(this.parts.settings, this.level);
-    if (this.level < LEVEL_WITH.measuredWork) return;
+    this.stepsMax = scriptStepsOf(this.parts.settings, this.rules);
+    if (!this.rules.measuredWork) return;
     this.work.enforce(entryWorkFor(this.stepsMax, this.limits.entryWorkMax));
   }
 
@@ -334,12 +339,12 @@ export class ReplicatedState {
         const cleared = keyspace.clear();
         if (undo !== null) this.spend(CLEARED_UNITS);
         undo?.clear(cleared, parts.removals);
-        if (this.level >= LEVEL_WITH.removalRevisions) parts.removals = new Removals(at);
+        if (this.rules.removalRevisions) parts.removals = new Removals(at);
         break;
       }
       default:
         keyspace.delete(key);
-        if (this.level >= LEVEL_WITH.removalRevisions) parts.removals.removed(key, at);
+        if (this.rules.removalRevisions) parts.removals.removed(key, at);
         if (code === EXPIRED) this.expired++;
     }
     const { awaitedKeys } = this;
@@ -399,7 +404,7 @@ export class ReplicatedState {
 
   /** Whether key events are enabled, and the feature level allows the events that older builds omit. */
   get hasCompleteKeyEvents(): boolean {
-    return this.parts.keyEvents !== 0 && this.level >= LEVEL_WITH.completeKeyEvents;
+    return this.parts.keyEvents !== 0 && this.rules.completeKeyEvents;
   }
 
   /**

@@ -1,7 +1,7 @@
-import { type FeatureLevel, LEVEL_WITH } from '../base/feature-level.ts';
 import { NEWEST_EDITION } from '../lua/edition.ts';
 import { scriptLimits } from '../lua/limits.ts';
 import type { ChangedSettings } from './redis-settings.ts';
+import type { Rules } from './rules.ts';
 
 /*
  * The setting `script-steps-max`: how many steps (lua/limits.ts) a script may take. A script must stop at
@@ -23,9 +23,8 @@ export function parseScriptSteps(text: string): number | string {
 }
 
 /** The steps that a script may take in a cluster with these settings. */
-export function scriptStepsOf(settings: ChangedSettings, level: FeatureLevel): number {
-  if (level < LEVEL_WITH.secondLuaEdition) return scriptLimits[1].stepsMax;
-  if (level < LEVEL_WITH.scriptStepsSetting) return scriptLimits[2].stepsMax;
+export function scriptStepsOf(settings: ChangedSettings, rules: Rules): number {
+  if (!rules.scriptStepsSetting) return scriptLimits[rules.luaEdition].stepsMax;
   const steps = parseScriptSteps(settings.get(SCRIPT_STEPS_SETTING) ?? '');
   return typeof steps === 'number' ? steps : DEFAULT_STEPS;
 }

@@ -115,7 +115,7 @@ export const MESSAGE_PACK_NESTING_MAX = 200;
 /** The longest integer in a format of `struct`. */
 export const STRUCT_INTEGER_BYTES_MAX = 32;
 /** The longest reply of a script, including its nested tables. */
-export const REPLY_BYTES_MAX = 64 * MIB;
+export const RETURNED_BYTES_MAX = 64 * MIB;
 export const REPLY_NESTING_MAX = 100;
 /** The cost in steps of converting a script's reply: for each item, and for the bytes of an error or a
  *  status. */

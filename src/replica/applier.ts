@@ -3,7 +3,7 @@ import type { Entry } from '../base/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus } from '../base/ids.ts';
 import { defaultLimits } from '../base/limits.ts';
 import type { Reply } from '../base/reply.ts';
-import { textBytes } from '../kv/commands/reply-size.ts';
+import { roughReplyBytes } from '../kv/commands/reply-size.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { FatalEntries } from './fatal-entries.ts';
 import type { Turns } from './turns.ts';
@@ -119,7 +119,7 @@ export class Applier {
       const reply = this.apply(entry);
       this.log.applied(entry, reply);
       commandBytes += entry.record.length;
-      repliedBytes += textBytes(reply);
+      repliedBytes += roughReplyBytes(reply);
       const hasRoom =
         commandBytes < this.bytesPerTurnMax &&
         repliedBytes < REPLY_BYTES_PER_TURN &&

@@ -4,7 +4,7 @@ import { ByteReader, byteString, concatBytes } from '../../src/base/bytes.ts';
 import { listOf, pack, readReply, unpack, widthOf } from '../../src/base/packed-reply.ts';
 import { Prng } from '../../src/base/prng.ts';
 import * as replies from '../../src/base/reply.ts';
-import { replyBytes } from '../../src/kv/commands/reply-size.ts';
+import { ITEM_MEASURE } from '../../src/kv/earlier/reply-measure.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 
 type Reply = replies.Reply;
@@ -52,7 +52,7 @@ test('a packed reply has the same content, size and RESP as its objects', () => 
     assert.ok(packed.kind === 'packed');
     assert.deepEqual(opened(packed), reply);
     assert.deepEqual(readReply(new ByteReader(packed.bytes)), reply);
-    assert.equal(replyBytes(packed), replyBytes(reply));
+    assert.equal(ITEM_MEASURE.reply(packed), ITEM_MEASURE.reply(reply));
     const clients = [{ protocol: 2 }, { protocol: 3 }, { protocol: 3, keepsPairs: true }] as const;
     for (const client of clients) assert.deepEqual(resp(packed, client), resp(reply, client));
   }

@@ -2,16 +2,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
+import { slow } from '../amount.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
 
 installNodeNative();
 
 const LONG = 'x'.repeat(2 ** 20);
-const newKv = () => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+const newKv = (level = 8) => new TestMachine({}, machineOfLevel(level));
 const times = (count: number, word: string) => Array.from({ length: count }, () => word);
 
-test('a command that returns a long element many times is refused, and changes nothing', () => {
+test('at level 8, a command that returns a long element many times is refused, and changes nothing', () => {
   const kv = newKv();
   kv.runWords(['HSET', 'h', 'f', LONG]);
   kv.runWords(['SADD', 's', LONG]);
@@ -49,7 +50,7 @@ test('a long collection can be returned as a whole', () => {
   assert.equal((kv.plain('SRANDMEMBER s 20') as string[]).length, 20);
 });
 
-test('XCLAIM ends early if it would return the same entries for ever', () => {
+test('at level 8, XCLAIM ends early if it would return the same entries for ever', () => {
   const kv = newKv();
   kv.runWords(['XADD', 's', '1-0', 'f', LONG]);
   kv.run('XGROUP CREATE s g 0');
@@ -57,4 +58,19 @@ test('XCLAIM ends early if it would return the same entries for ever', () => {
   const claimed = plain(kv.runWords(['XCLAIM', 's', 'g', 'b', '0', ...times(1000, '1-0')]));
   assert.equal((claimed as string[]).length, 16);
   assert.deepEqual(kv.plain('XPENDING s g'), [1, '1-0', '1-0', [['b', '1']]]);
+});
+
+test('no command has a lower limit than that of all replies', { skip: slow }, () => {
+  const kv = newKv(FEATURE_LEVEL);
+  kv.runWords(['SET', 'v', LONG]);
+  kv.runWords(['HSET', 'h', 'f', LONG]);
+  kv.runWords(['RPUSH', 'l', ...times(60, 'v')]);
+  const requests = (count: number) => [
+    ['MGET', ...times(count, 'v')],
+    ['HMGET', 'h', ...times(count, 'f')],
+    ['SORT', 'l', 'BY', 'nosort', 'LIMIT', '0', `${count}`, 'GET', '*'],
+  ];
+  for (const words of requests(59)) assert.notEqual(kv.runWords(words).kind, 'error', words[0]);
+  for (const words of requests(60))
+    assert.match(String(plain(kv.runWords(words))), /^ERR .* longer than 62914560 bytes/);
 });

@@ -1,5 +1,6 @@
-import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
 import type { CommandInfo } from '../commands/command-info.ts';
+import { rulesAt } from '../earlier/levels.ts';
 
 /** All categories of Redis, in its order. */
 export const CATEGORIES: readonly string[] = (
@@ -36,7 +37,7 @@ export function aclCategories(
   { name, group, flags }: RightsInfo,
   level: FeatureLevel = FEATURE_LEVEL,
 ): readonly string[] {
-  const hasAll = level >= LEVEL_WITH.completeAclCategories;
+  const hasAll = rulesAt(level).completeAclCategories;
   const isAlso = (members: ReadonlySet<string>) => hasAll && members.has(name.split('|')[0]!);
   const categories: string[] = [];
   if (group === 'generic' || KEYSPACE.has(name)) categories.push('keyspace');

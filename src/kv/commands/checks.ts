@@ -1,8 +1,8 @@
 import { byteString } from '../../base/bytes.ts';
-import { FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import type { ErrorReply } from '../../base/reply.ts';
+import { rulesAt } from '../earlier/levels.ts';
 import {
   badCount,
   badNumkeys,
@@ -78,11 +78,8 @@ export function keysError(
  *  because the leader parses each element, such as a score or an ID, and sends no heartbeat meanwhile. */
 const ELEMENTS_MAX = 65_536;
 
-/** The error above ELEMENTS_MAX. A script can store it, so its text depends on the feature level. */
-function tooManyElements(count: number, { level = FEATURE_LEVEL }: CommandLimits): ErrorReply {
-  const scope = ' for a command on the elements of one key: send them in several commands';
-  return tooManyArguments(count, ELEMENTS_MAX, level < LEVEL_WITH.largerCommands ? '' : scope);
-}
+const tooManyElements = (count: number, { level }: CommandLimits): ErrorReply =>
+  tooManyArguments(count, ELEMENTS_MAX, rulesAt(level).elementsAdvice);
 
 /** Checks the key of a collection, its elements, and that the command fits into one entry.
  *  @param args all arguments: the name, the key, and then elements, names or options */

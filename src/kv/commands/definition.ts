@@ -5,6 +5,7 @@ import { READ, READ_WRITE } from '../access/user.ts';
 import { type EventNames, PLAIN_EVENTS } from '../changes/key-events.ts';
 import { ValueType } from '../collections/value-type.ts';
 import type { CommandContext } from '../command-context.ts';
+import { listBytesMax } from '../earlier/replies.ts';
 import type { Waiting } from './blocking/waiting.ts';
 import {
   type Access,
@@ -75,7 +76,10 @@ export function run<T>(
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;
-  return state.allOrNothing(() => definition.apply(state, command), replyRoom);
+  const room = state.rules.limitOnAllReplies
+    ? replyRoom
+    : listBytesMax(state, definition.name, command);
+  return state.allOrNothing(() => definition.apply(state, command), room);
 }
 
 /** Everything about one replicated command that clients can send: its description, how its arguments are

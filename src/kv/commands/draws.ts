@@ -2,9 +2,9 @@ import { byteString } from '../../base/bytes.ts';
 import { INT64_MIN, parseInt64 } from '../../base/int64.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import type { CommandContext } from '../command-context.ts';
+import { repetitionError } from '../earlier/replies.ts';
 import { notAnInteger, tooLow } from './errors.ts';
 import { ReplyList } from './reply-list.ts';
-import { REPEATS_TOO_MUCH, repeatsTooMuch } from './reply-size.ts';
 
 /** Random elements of a collection: HRANDFIELD, SRANDMEMBER, ZRANDMEMBER. */
 
@@ -40,7 +40,7 @@ export function draw(
   kind: 'array' | 'pairs',
   add: (drawn: ReplyList, rank: number) => void,
 ): ReplyList | ErrorReply {
-  const drawn = ReplyList.limitedFromLevel8(state, kind);
+  const drawn = new ReplyList(state, kind);
   if (size === 0) return drawn;
   const length = count < 0 ? Math.min(-count, REPEATED_MAX) : Math.min(count, size);
   drawn.expect(length);
@@ -56,7 +56,8 @@ export function draw(
       isNew(rank);
     }
     add(drawn, rank);
-    if (repeatsTooMuch(state, key, drawn.textBytes)) return REPEATS_TOO_MUCH;
+    const refusal = repetitionError(state, key, drawn);
+    if (refusal !== null) return refusal;
   }
   return drawn;
 }

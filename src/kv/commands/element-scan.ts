@@ -50,7 +50,7 @@ export function scanReply<T extends { readonly name: string }>(
   show: (element: T) => readonly Reply[],
 ): Reply {
   const glob = new Glob(byteString(pattern));
-  const found = ReplyList.limitedFromLevel8(state, 'array');
+  const found = new ReplyList(state, 'array');
   let visited = 0;
   let isTooCostly = false;
   const next = scan(cursor, count, (element) => {

@@ -76,6 +76,9 @@ export const tooMuchWork = error(
 export const replyTooLong = (bytesMax: number): ErrorReply =>
   error(`ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`);
 
+export const valuesTooLong = (bytesMax: number): ErrorReply =>
+  error(`ERR the values together are longer than ${bytesMax} bytes: request fewer keys at once`);
+
 /** Ends a command whose reply would be longer than `bytesMax`. */
 export class ReplyTooLong extends Error {
   override readonly name = 'ReplyTooLong';

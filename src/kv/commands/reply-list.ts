@@ -1,6 +1,5 @@
 import { shortLived } from '../../base/arena.ts';
 import { ByteWriter, byteString, WordCopier } from '../../base/bytes.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
 import {
   type ListKind,
   listOf,
@@ -16,7 +15,7 @@ import { EntryRange } from '../collections/entry-range.ts';
 import type { CommandContext } from '../command-context.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { ReplyTooLong } from './errors.ts';
-import { ITEM_BYTES, replyBytes } from './reply-size.ts';
+import type { ReplyMeasure } from './reply-size.ts';
 
 /** Above this size, a list is packed, so that it doesn't fill the heap. */
 const OBJECT_BYTES_MAX = 16 * 1024;
@@ -28,10 +27,6 @@ const PACKED_ITEM_BYTES = 24;
 /** What an item costs besides its bytes (kv/work.ts). */
 const ITEM_UNITS = 1 / 32;
 
-/** The size limit for replies that older builds don't limit. No build could hold a longer reply
- *  anyway. */
-const UNLIMITED_BYTES = 2 ** 31;
-
 /**
  * Builds the part of a reply whose length depends on the data. It is the one place that limits the size
  * of replies, counts their work, and keeps long ones off the heap (base/packed-reply.ts).
@@ -42,10 +37,11 @@ const UNLIMITED_BYTES = 2 ** 31;
 export class ReplyList {
   /** The number of items. Names and values of pairs count separately. */
   length = 0;
-  /** The size of the items, as `replyBytes` counts it. */
+  /** The size of the items, by `measure`. */
   bytes = 0;
   /** Copies the texts of packed items. */
   readonly copier = new WordCopier();
+  readonly measure: ReplyMeasure;
   private readonly state: CommandContext;
   private readonly kind: ListKind;
   private readonly bytesMax: number;
@@ -56,19 +52,14 @@ export class ReplyList {
   constructor(state: CommandContext, kind: ListKind, bytesMax = state.replyRoom) {
     this.state = state;
     this.kind = kind;
-    this.bytesMax = bytesMax;
+    this.measure = state.rules.replyMeasure;
+    this.bytesMax = Math.min(bytesMax, state.replyRoom);
   }
 
-  /** Creates a list whose size older builds don't limit. All nodes must reply alike, so the limit applies
-   *  only from feature level 8 on. */
-  static limitedFromLevel8(state: CommandContext, kind: ListKind): ReplyList {
-    const isLimited = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
-    return new ReplyList(state, kind, isLimited ? undefined : UNLIMITED_BYTES);
-  }
-
-  /** The total length of the items' texts. It is valid only for a list without nested lists. */
-  get textBytes(): number {
-    return this.bytes - ITEM_BYTES * this.length;
+  /** A list of the entries that a read finds in one stream. It is limited at every feature level, unlike
+   *  the other lists of such a read (earlier/replies.ts). */
+  static ofStreamEntries(state: CommandContext): ReplyList {
+    return new ReplyList(state, 'array', state.limits.replyBytesMax);
   }
 
   /** The first item; null if there is none. It is meant for lists of at most one item. */
@@ -77,7 +68,7 @@ export class ReplyList {
   }
 
   add(item: Reply): void {
-    const writer = this.makeRoom(replyBytes(item));
+    const writer = this.makeRoom(this.measure.reply(item));
     if (writer === null) this.items.push(item);
     else writeReply(writer, item);
   }
@@ -92,19 +83,19 @@ export class ReplyList {
 
   /** Adds bytes[from, to) as a bulk string. */
   addBulk(bytes: Uint8Array, from: number, to: number): void {
-    const writer = this.makeRoom(ITEM_BYTES + to - from);
+    const writer = this.makeRoom(this.measure.bulk(to - from));
     if (writer === null) this.items.push(bulk(byteString(bytes, from, to)));
     else writeBulk(writer, bytes, from, to, this.copier);
   }
 
   addDouble(value: number): void {
-    const writer = this.makeRoom(ITEM_BYTES);
+    const writer = this.makeRoom(this.measure.double(value));
     if (writer === null) this.items.push(double(value));
     else writeScore(writer, value);
   }
 
   /** Counts an item that the caller writes as packed bytes.
-   *  @param itemBytes its size, as `replyBytes` counts it */
+   *  @param itemBytes its size, by `measure` */
   addPacked(itemBytes: number): ByteWriter {
     return this.makeRoom(itemBytes) ?? this.pack(OBJECT_BYTES_MAX);
   }
@@ -133,17 +124,17 @@ export class ReplyList {
     return this;
   }
 
-  /** Fails at once if this many more items can't fit, however short they are. */
+  /** Fails at once if this many more strings can't fit, however short they are. */
   expect(items: number): void {
-    this.check(this.bytes + items * ITEM_BYTES);
+    this.check(this.bytes + items * this.measure.bulk(0));
   }
 
-  /** Counts these bytes against the limit, although no item has them. */
-  charge(bytes: number): void {
-    this.bytes += bytes;
+  /** Counts items that the reply leaves out (`ReplyMeasure.absentItem`). */
+  addAbsent(items: number): void {
+    this.bytes += items * this.measure.absentItem;
   }
 
-  /** @throws ReplyTooLong if the list is too long in RESP, where numbers take more than ITEM_BYTES */
+  /** @throws ReplyTooLong if the list as a whole is too long */
   finish(): Reply {
     const { kind, writer } = this;
     if (writer === null) return listOf(kind, this.items);

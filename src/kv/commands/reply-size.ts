@@ -1,62 +1,135 @@
-import { ReplyCursor } from '../../base/packed-reply.ts';
-import { error, type PackedReply, type Reply } from '../../base/reply.ts';
-import type { CommandContext } from '../command-context.ts';
-import { ReplyTooLong } from './errors.ts';
+import { unreachable } from '../../base/assert.ts';
+import { type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
+import type { PackedReply, Reply } from '../../base/reply.ts';
+import type { Work } from '../work.ts';
 
-/** MGET, XREAD and similar commands stop at this size, because the node holds the whole reply in
- *  memory. */
-export const REPLY_BYTES_MAX = 16 * 1024 * 1024;
-export const REPLY_TOO_LONG = error(
-  `ERR the values together are longer than ${REPLY_BYTES_MAX} bytes: request fewer keys at once`,
-);
-/** The fixed overhead, in bytes, that is counted for each item of a reply. */
-export const ITEM_BYTES = 8;
-
-/** The length of the texts in a reply, not counting maps. For a packed reply, all of its bytes. */
-export function textBytes(reply: Reply): number {
-  if (reply.kind === 'bulk' || reply.kind === 'packed') return reply.bytes.length;
-  return reply.kind === 'array' ? reply.items.reduce((sum, item) => sum + textBytes(item), 0) : 0;
-}
-
-export const REPEATS_TOO_MUCH = error(
-  `ERR the reply has elements several times, and more than ${REPLY_BYTES_MAX} bytes: request fewer at once`,
-);
-
-/**
- * Some commands can return one element many times. Checks whether such a reply is too long: above
- * REPLY_BYTES_MAX, and longer than the whole collection.
- * @param bytes the length of the texts so far
- * @throws ReplyTooLong
+/*
+ * The length of a reply as a client gets it, in RESP2 or RESP3, whichever is longer. `replyBytesMax`
+ * applies to this length, because a node disconnects a client whose output exceeds a slightly higher
+ * limit. The length is the same for a packed reply and for its objects.
  */
-export function repeatsTooMuch(
-  { keyspace, limits }: CommandContext,
-  key: Uint8Array,
-  bytes: number,
-): boolean {
-  if (bytes <= REPLY_BYTES_MAX) return false;
-  if (bytes > (keyspace.get(key)?.valueLength ?? 0)) return true;
-  if (bytes > limits.replyBytesMax) throw new ReplyTooLong(limits.replyBytesMax);
-  return false;
+
+/** The length at which XREAD, SPOP and similar commands leave the rest to their next call. */
+export const PAGE_BYTES = 16 * 1024 * 1024;
+
+/** Measures a list item by item, while it is built. */
+export interface ReplyMeasure {
+  readonly reply: (reply: Reply) => number;
+  readonly bulk: (length: number) => number;
+  readonly double: (value: number) => number;
+  /** An array without its items. */
+  readonly array: (count: number) => number;
+  /** An item that the reply leaves out, such as the score of a member. */
+  readonly absentItem: number;
 }
 
-/** About how many bytes a reply takes. */
-export function replyBytes(reply: Reply): number {
-  if (reply.kind === 'packed') return packedBytes(reply);
-  let bytes = ITEM_BYTES;
-  if ('bytes' in reply) bytes += reply.bytes.length;
-  else if ('text' in reply) bytes += reply.text.length;
-  else if ('items' in reply) for (const item of reply.items) bytes += replyBytes(item);
-  else if ('entries' in reply) {
-    for (const [name, value] of reply.entries) bytes += replyBytes(name) + replyBytes(value);
+export const RESP_MEASURE: ReplyMeasure = {
+  reply: (reply) => sizeOf(reply, packedBytes),
+  bulk: (length) => bulkBytes(length),
+  double: (value) => bulkBytes(doubleLength(value)),
+  array: (count) => headBytes('array', count),
+  absentItem: 0,
+};
+
+/** The type byte and the line end of a value. */
+const LINE_BYTES = 3;
+const LINE_END_BYTES = 2;
+/** "$-1" and a line end. */
+const NULL_BYTES = 5;
+/** "*2" and a line end before a pair, or "txt:" before a verbatim string. */
+const PREFIX_BYTES = 4;
+const DOUBLE_LENGTH_MAX = 25;
+/** RESP takes at most this many bytes for each byte of a packed reply. The worst is a pair of nulls. */
+const EXPANSION_MAX = 7;
+const VALUES_PER_HEARTBEAT = 16_384;
+
+/** The length of a reply. It is exact, except that a number with a fraction may count too much. */
+export const replyBytes = (reply: Reply, work: Work): number =>
+  sizeOf(reply, (packed) => packedBytes(packed, work));
+
+/** Whether `replyBytes` exceeds a limit. A packed reply is read only if it may be that long. */
+export const isLongerThan = (reply: Reply, bytesMax: number, work: Work): boolean =>
+  sizeOf(reply, packedBytesMax) > bytesMax && replyBytes(reply, work) > bytesMax;
+
+/** About `replyBytes`, without reading packed parts. It paces a node, and decides no result. */
+export const roughReplyBytes = (reply: Reply): number => sizeOf(reply, packedLength);
+
+const packedLength = ({ bytes }: PackedReply): number => bytes.length;
+const packedBytesMax = ({ bytes }: PackedReply): number => EXPANSION_MAX * bytes.length;
+
+function sizeOf(reply: Reply, sizeOfPacked: (packed: PackedReply) => number): number {
+  switch (reply.kind) {
+    case 'simple':
+    case 'error':
+      return LINE_BYTES + reply.text.length;
+    case 'integer':
+      return LINE_BYTES + integerLength(Number(reply.value));
+    case 'double':
+      return bulkBytes(doubleLength(reply.value));
+    case 'bulk':
+    case 'blob':
+      return bulkBytes(reply.bytes.length);
+    case 'verbatim':
+      return bulkBytes(PREFIX_BYTES + reply.bytes.length);
+    case 'null':
+    case 'null-array':
+      return NULL_BYTES;
+    case 'array':
+    case 'set': {
+      let bytes = headBytes(reply.kind, reply.items.length);
+      for (const item of reply.items) bytes += sizeOf(item, sizeOfPacked);
+      return bytes;
+    }
+    case 'map':
+    case 'pairs':
+    case 'by-key': {
+      let bytes = headBytes(reply.kind, reply.entries.length);
+      for (const pair of reply.entries)
+        bytes += sizeOf(pair[0], sizeOfPacked) + sizeOf(pair[1], sizeOfPacked);
+      return bytes;
+    }
+    case 'packed':
+      return sizeOfPacked(reply);
+    case 'push':
+      return 0;
+    default:
+      return unreachable(reply);
   }
-  return bytes;
 }
 
-function packedBytes(reply: PackedReply): number {
+function packedBytes(reply: PackedReply, work?: Work): number {
   let bytes = 0;
-  for (const cursor = ReplyCursor.of(reply); !cursor.isAtEnd; ) {
+  const cursor = ReplyCursor.of(reply);
+  for (let values = 1; !cursor.isAtEnd; values++) {
     cursor.next();
-    bytes += ITEM_BYTES + cursor.to - cursor.from;
+    if (cursor.isBulk) bytes += bulkBytes(cursor.to - cursor.from);
+    else if (cursor.list !== null) bytes += headBytes(cursor.list, cursor.count);
+    else bytes += sizeOf(cursor.leaf, packedBytesMax);
+    if (values % VALUES_PER_HEARTBEAT === 0) work?.whileBusy();
   }
   return bytes;
+}
+
+const bulkBytes = (length: number): number =>
+  LINE_BYTES + integerLength(length) + length + LINE_END_BYTES;
+
+/** The length of a list without its items. */
+function headBytes(kind: ListKind, count: number): number {
+  if (kind === 'array' || kind === 'set') return LINE_BYTES + integerLength(count);
+  return LINE_BYTES + integerLength(2 * count) + (kind === 'map' ? 0 : PREFIX_BYTES * count);
+}
+
+/** The length of the whole part of a number, with its sign. */
+function integerLength(value: number): number {
+  const size = Math.abs(value);
+  let length = value < 0 ? 2 : 1;
+  for (let power = 10; power <= size; power *= 10) length++;
+  return length;
+}
+
+/** An upper bound for the length of a score. Formatting it would take longer than the whole command. */
+function doubleLength(value: number): number {
+  if (Number.isSafeInteger(value)) return integerLength(value) + Number(Object.is(value, -0));
+  const hasThreeDecimals = Math.abs(value) < 1e12 && Math.round(value * 1000) / 1000 === value;
+  return hasThreeDecimals ? integerLength(value) + '.000'.length : DOUBLE_LENGTH_MAX;
 }

@@ -62,9 +62,9 @@ function callOf(call: CallFields): ScriptCall {
   return { isReadOnly, keys: texts.slice(0, keyCount), argv: texts.slice(keyCount), limits: call };
 }
 
-/** Runs a script of the cache. Below feature level 8, using a script doesn't delay its eviction. */
+/** Runs a script of the cache, and delays its eviction. */
 function runStored(state: CommandContext, sha: string, source: string, call: CallFields): Reply {
-  if (state.featureLevel >= LEVEL_WITH.scriptCacheByUse) state.scripts.markUsed(sha);
+  if (state.rules.scriptCacheByUse) state.scripts.markUsed(sha);
   return state.scriptEngine.run(source, callOf(call));
 }
 

@@ -1,12 +1,15 @@
 import { assert } from '../../base/assert.ts';
 import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
-import { FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { pack } from '../../base/packed-reply.ts';
 import { array, type ErrorReply, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';
 import type { CommandContext } from '../command-context.ts';
+import { rulesAt } from '../earlier/levels.ts';
+import { OWN_BYTES_MAX } from '../earlier/replies.ts';
+import { textBytes } from '../earlier/reply-measure.ts';
 import { keyError } from './checks.ts';
 import { ALL_KEYS, arityFits, NO_KEYS } from './command-info.ts';
 import { type Definition, defineCommand, defineOperation, run } from './definition.ts';
@@ -28,8 +31,7 @@ import {
   operationsByKind,
   replicatedCommand,
 } from './registry.ts';
-import { REPLY_BYTES_MAX, replyBytes, textBytes } from './reply-size.ts';
-import { respBytes } from './resp-size.ts';
+import { replyBytes } from './reply-size.ts';
 import { parseRevision } from './strings/conditions.ts';
 
 /** Transactions, and the revisions that guard them. */
@@ -122,7 +124,7 @@ export const atomic = defineOperation({
   opcode: 255,
   encoding: fieldsOf({}),
   examples: [],
-  featureLevel: LEVEL_WITH.atomicTransactions,
+  featureLevel: 8,
   apply: () => OK,
 });
 
@@ -252,25 +254,23 @@ const REPLY_ROOM_MIN = 64 * 1024;
 
 function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Generator<Reply> {
   state.spend(commands.length);
-  const sizeOf = state.featureLevel < LEVEL_WITH.transactionReplySizes ? textBytes : replyBytes;
-  const isBounded = state.featureLevel >= LEVEL_WITH.limitOnAllReplies;
+  const sizeOf = state.rules.transactionReplySizes ? state.rules.replyMeasure.reply : textBytes;
+  const isBounded = state.rules.limitOnAllReplies;
   const bytesMax = isBounded ? state.replyRoom : Number.POSITIVE_INFINITY;
   let bytes = 0;
   for (const command of commands) {
-    // Once the replies exceed REPLY_BYTES_MAX, commands that return values are refused. Once they exceed
+    // Once the replies exceed OWN_BYTES_MAX, commands that return values are refused. Once they exceed
     // `bytesMax`, all commands are refused. Before that, a command fails if its own reply doesn't fit.
-    const isRefused = bytes > bytesMax || (bytes > REPLY_BYTES_MAX && returnsValues(command));
+    const isRefused = bytes > bytesMax || (bytes > OWN_BYTES_MAX && returnsValues(command));
     const room = Math.min(Math.max(bytesMax - bytes, REPLY_ROOM_MIN), state.replyRoom);
     const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command, room);
-    bytes += isBounded ? respBytes(reply, state.work) : sizeOf(reply);
-    yield bytes > UNPACKED_BYTES_MAX && state.featureLevel >= LEVEL_WITH.transactionReplySizes
-      ? pack(reply)
-      : reply;
+    bytes += isBounded ? replyBytes(reply, state.work) : sizeOf(reply);
+    yield bytes > UNPACKED_BYTES_MAX && state.rules.transactionReplySizes ? pack(reply) : reply;
   }
 }
 
 const TOO_LONG = error(
-  `ERR not run: the earlier replies of the transaction are longer than ${REPLY_BYTES_MAX} bytes`,
+  `ERR not run: the earlier replies of the transaction are longer than ${OWN_BYTES_MAX} bytes`,
 );
 const returnsValues = (command: AnyCommand): boolean =>
   operationOf(command).returnsValues || ('get' in command && command.get === true);
@@ -291,15 +291,13 @@ export function transactionError(
   return bytes > entryBytesMax ? tooLong('transaction', bytes, entryBytesMax) : null;
 }
 
-const GUARDS_MAX = 1024;
-
-/** How many keys a transaction may watch. Older builds allow as many as a command may have. */
-export const guardsMaxOf = ({ commandKeysMax, level = FEATURE_LEVEL }: CommandLimits): number =>
-  level < LEVEL_WITH.largerCommands ? commandKeysMax : Math.min(commandKeysMax, GUARDS_MAX);
+/** How many keys a transaction may watch. */
+export const guardsMaxOf = ({ commandKeysMax, level }: CommandLimits): number =>
+  Math.min(commandKeysMax, rulesAt(level).guardsMax);
 
 /** How many commands a transaction may have. */
 export const commandsMaxOf = (limits: CommandLimits): number =>
-  ((limits.level ?? FEATURE_LEVEL) < LEVEL_WITH.largeTransactions ? 1 : 16) * guardsMaxOf(limits);
+  rulesAt(limits.level).commandsPerGuard * guardsMaxOf(limits);
 
 export const tooManyCommands = (commandsMax: number): ErrorReply =>
   error(`ERR too many commands in the transaction; the limit is ${commandsMax}`);

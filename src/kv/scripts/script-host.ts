@@ -1,5 +1,4 @@
 import { bytesOf } from '../../base/bytes.ts';
-import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { oneLine } from '../../base/one-line.ts';
@@ -46,11 +45,6 @@ const STEPS_PER_UNIT = 8;
 const COMMAND_STEPS = 20;
 const COMPILED_BYTES_PER_UNIT = 1;
 
-/** The edition of the Lua interpreter for a feature level. Scripts must behave as on the oldest build
- *  that may be in the cluster. */
-const editionAt = (level: FeatureLevel): Edition =>
-  level >= LEVEL_WITH.scriptMemory ? 3 : level >= LEVEL_WITH.secondLuaEdition ? 2 : 1;
-
 const unknownCommand = error('ERR Unknown Redis command called from script');
 const wrongCount = error('ERR Wrong number of args calling Redis command from script');
 const notAllowed = error('ERR This Redis command is not allowed from script');
@@ -66,12 +60,11 @@ const hasForbidden = ({ operations }: TransactionFields): boolean =>
   });
 
 /** Refuses a command that is longer than a client could send. Parsing it would take too long, because a
- *  parser sends no heartbeats. Older builds leave the refusal to the parser. */
+ *  parser sends no heartbeats. */
 function oversizedError(
   args: readonly Uint8Array[],
-  { entryBytesMax, level = 0 }: CommandLimits,
+  { entryBytesMax }: CommandLimits,
 ): ErrorReply | null {
-  if (level < LEVEL_WITH.largerCommands) return null;
   let bytes = 0;
   for (const arg of args) bytes += arg.length;
   return bytes > entryBytesMax ? tooLong('command', bytes, entryBytesMax) : null;
@@ -133,7 +126,7 @@ export class ScriptHost implements ScriptEngine {
     const { state } = this;
     if (flags !== null) {
       const isLimited = state.isOutOfMemory && !flags['no-writes'] && !flags['allow-oom'];
-      if (isLimited && !state.isLimitExact) return outOfMemory;
+      if (isLimited && !state.rules.exactMaxmemory) return outOfMemory;
       if (call.isReadOnly && !flags['no-writes']) return mayWrite;
     }
     const { allowFlushall, keyBytesMax, valueBytesMax, entryBytesMax, commandKeysMax } =
@@ -174,7 +167,7 @@ export class ScriptHost implements ScriptEngine {
 
   private compile(source: string): Compiled | Reply {
     const { entry, state } = this;
-    const edition = editionAt(state.featureLevel);
+    const edition = state.rules.luaEdition;
     if (edition !== this.edition) {
       this.edition = edition;
       this.runner = this.newRunner();
@@ -230,10 +223,11 @@ export class ScriptHost implements ScriptEngine {
     if (refusal !== null) return refusal;
     if (isReadOnly && !spec.isRead) return onlyReads;
     const isLimited = this.lacksMemory && spec.flags.includes('denyoom');
-    if (isLimited && !state.isLimitExact) return outOfMemory;
+    if (isLimited && !state.rules.exactMaxmemory) return outOfMemory;
     if (!isLimited && spec.flags.includes('write')) this.lacksMemory = false;
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
-    const command = oversizedError(args, this.limits!) ?? spec.parse(args, this.limits!);
+    const oversized = state.rules.limitOnScriptCommands ? oversizedError(args, this.limits!) : null;
+    const command = oversized ?? spec.parse(args, this.limits!);
     if (isError(command)) return command;
     const definition = operationsByKind.get(command.kind)!;
     // Nodes of an older build don't know the command, and all have to come to the same result.

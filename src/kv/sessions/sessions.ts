@@ -6,11 +6,12 @@ import {
   bytesOf,
   EMPTY_BYTES,
 } from '../../base/bytes.ts';
-import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 import { isList, readReply, writeReply } from '../../base/packed-reply.ts';
 import { type ErrorReply, error, OK, type Reply } from '../../base/reply.ts';
+import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { isFresh, SESSION_ID_BYTES } from './session-id.ts';
@@ -126,7 +127,7 @@ export class Sessions {
    * @param level the cluster's feature level
    */
   keep({ sequence }: CommandSession, reply: Reply, level = FIRST_FEATURE_LEVEL): void {
-    const losesMark = reply.kind === 'error' && level < LEVEL_WITH.markedResults;
+    const losesMark = reply.kind === 'error' && !rulesAt(level).markedResults;
     this.put(this.recent!, sequence, losesMark ? error(reply.text) : reply);
   }
 

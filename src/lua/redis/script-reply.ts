@@ -6,9 +6,9 @@ import { boolean, bulk, double, NULL, type Reply } from '../../base/reply.ts';
 import type { Edition } from '../edition.ts';
 import {
   LINE_BYTES_PER_STEP,
-  REPLY_BYTES_MAX,
   REPLY_ITEM_STEPS,
   REPLY_NESTING_MAX,
+  RETURNED_BYTES_MAX,
   STRING_BYTES_PER_STEP,
   TABLE_ITEM_BYTES,
 } from '../limits.ts';
@@ -125,7 +125,7 @@ export class ScriptReply {
   line(kind: 'error' | 'simple', text: string): Reply {
     // The limit on the total length of errors and statuses applies in older editions too. Older builds
     // don't check it, but they couldn't deliver such a long reply either.
-    if (this.lineBytes > REPLY_BYTES_MAX) return TOO_LARGE;
+    if (this.lineBytes > RETURNED_BYTES_MAX) return TOO_LARGE;
     const { machine } = this;
     this.lineBytes += text.length;
     if (machine.memory.isLimited) {
@@ -177,7 +177,7 @@ export class ScriptReply {
   }
 
   private isTooLarge(): boolean {
-    if (this.bytes <= REPLY_BYTES_MAX) return false;
+    if (this.bytes <= RETURNED_BYTES_MAX) return false;
     if (this.machine.memory.isLimited) throw new LimitExceeded(REASON);
     return true;
   }

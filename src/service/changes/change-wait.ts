@@ -10,7 +10,7 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import type { ChangeReaders } from './change-readers.ts';
 
 /** Once a CHANGES reply has reached this size, no further revision is added to it. */
-const REPLY_BYTES_MAX = 1024 * 1024;
+const PAGE_BYTES = 1024 * 1024;
 /** How many bytes of the change history are searched in one slice. With the shortest keys and values,
  *  that takes a millisecond. */
 export const SLICE_BYTES = 256 * 1024;
@@ -68,7 +68,7 @@ export class ChangeWait implements Deferred {
     const { identity } = this.connection;
     const refusal = identity.refusalTo(findCommand(NAME)!, [NAME, prefix]);
     if (refusal !== null) return refusal;
-    const found = machine.changesFrom(prefix, from, countMax, REPLY_BYTES_MAX, SLICE_BYTES);
+    const found = machine.changesFrom(prefix, from, countMax, PAGE_BYTES, SLICE_BYTES);
     if ('begin' in found) return tooOldRevision(found.begin);
     const rights = identity.rights!;
     const isVisible = ({ key }: Change) => key === '' || rights.mayAccess(key, READ);

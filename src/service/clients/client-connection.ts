@@ -1,7 +1,7 @@
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { error, type Reply } from '../../base/reply.ts';
 import type { Rights } from '../../kv/access/rights.ts';
-import { replyBytes } from '../../kv/commands/reply-size.ts';
+import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import type { Address, CloseReason, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import {
@@ -401,7 +401,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     // A follower's shared connection is never closed for its unread output. A long reply is replaced by
     // an error, and the follower retries the command once it has read the other replies.
     const lacksRoom = this.capabilities.nowait && this.unsentBytes > clientOutputBytesMax;
-    const isDropped = lacksRoom && replyBytes(reply) > SHORT_REPLY_BYTES;
+    const isDropped = lacksRoom && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
     this.replies.wrote(this.output.write(isDropped ? noRoomForReply : reply));
     const unread = this.unsentBytes;
     if (unread > clientOutputBytesMax && !this.capabilities.nowait) this.shed();

@@ -2,7 +2,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
-import { textBytes } from '../../kv/commands/reply-size.ts';
+import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterDown } from '../../protocol/errors.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { catchingUp, noLeader } from './refusals.ts';
@@ -119,7 +119,7 @@ export class LocalReads {
         : machine.read(request.record, timeMs, request.level === 'stale');
       if (reply === null) this.toLog(request);
       else {
-        bytes += textBytes(reply);
+        bytes += roughReplyBytes(reply);
         this.answer(request, reply);
       }
     }

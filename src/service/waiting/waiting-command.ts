@@ -4,7 +4,7 @@ import { unpack } from '../../base/packed-reply.ts';
 import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
-import { REPLY_BYTES_MAX, replyBytes } from '../../kv/commands/reply-size.ts';
+import { PAGE_BYTES, roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { commandSlot } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
@@ -207,8 +207,8 @@ export class WaitingCommand implements Deferred, Requester {
   private learnLastIds(found: Reply): void {
     const { command, lastIds, services } = this;
     const args = [...command.args];
-    // If the reply is above the size limit, it has been cut short and lacks the last streams.
-    const isCut = replyBytes(found) > REPLY_BYTES_MAX;
+    // A reply of about a full page may lack the last streams, which are then asked again.
+    const isCut = roughReplyBytes(found) > PAGE_BYTES / 2;
     const ids = lastIdsFound(found);
     this.lastIds = lastIds.filter(({ at, key }) => {
       const id = ids.get(byteString(key));

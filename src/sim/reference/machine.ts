@@ -21,6 +21,9 @@ import { OK, type ReplyText, type Store } from './store.ts';
 import type { StreamModel } from './streams.ts';
 import { ReferenceUsers } from './users.ts';
 
+/** The reference has its own table, so that it notices a change of a released rule (kv/rules.ts). */
+const FIRST_LEVEL_WITH = { removalRevisions: 2, fullScanPages: 7, risingScriptTime: 8 };
+
 /** The reply to a command whose user's permissions have changed. Only the error's code is compared. */
 export const RIGHTS_CHANGED = '-TRYAGAIN';
 
@@ -145,7 +148,7 @@ export class ReferenceMachine implements Store {
   }
 
   takeTimeUs(): number {
-    if (this.featureLevel < LEVEL_WITH.risingScriptTime) return this.clockMs * 1000;
+    if (this.featureLevel < FIRST_LEVEL_WITH.risingScriptTime) return this.clockMs * 1000;
     this.timeUs = Math.max(this.clockMs * 1000, this.timeUs + 1);
     return this.timeUs;
   }
@@ -201,7 +204,7 @@ export class ReferenceMachine implements Store {
     this.mortal.clear();
     this.gone.clear();
     this.updated.clear();
-    if (this.featureLevel >= LEVEL_WITH.removalRevisions) {
+    if (this.featureLevel >= FIRST_LEVEL_WITH.removalRevisions) {
       this.removals.clear();
       this.flushed = this.currentRevision + 1;
     }
@@ -240,7 +243,8 @@ export class ReferenceMachine implements Store {
       .sort(([, a], [, b]) => b.serial - a.serial);
     const count = Number(words[3]);
     let page: readonly StoredKey[] = older.slice(0, count);
-    if (this.featureLevel >= LEVEL_WITH.fullScanPages) page = fullPage(older, count, isWanted);
+    if (this.featureLevel >= FIRST_LEVEL_WITH.fullScanPages)
+      page = fullPage(older, count, isWanted);
     const cursor = page.length < older.length ? page.at(-1)![1].serial : 0;
     const keys = page.filter(isWanted).map(([key]) => `$${key}`);
     return `[$${cursor} [${keys.join(' ')}]]`;
@@ -333,7 +337,7 @@ export class ReferenceMachine implements Store {
 
   private remove(key: string, how: 'del' | 'expired'): void {
     this.changed = true;
-    if (this.featureLevel >= LEVEL_WITH.removalRevisions) {
+    if (this.featureLevel >= FIRST_LEVEL_WITH.removalRevisions) {
       this.removals.set(keySlot(bytesOf(key)), this.currentRevision + 1);
     }
     this.record(how, key, null);

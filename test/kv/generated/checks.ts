@@ -5,11 +5,11 @@ import type { Limits } from '../../../src/base/limits.ts';
 import type { Reply } from '../../../src/base/reply.ts';
 import { type Command, decodeCommand } from '../../../src/kv/commands/command.ts';
 import { definitionOf } from '../../../src/kv/commands/definitions.ts';
-import { replyBytes } from '../../../src/kv/commands/reply-size.ts';
+import { RESP_MEASURE } from '../../../src/kv/commands/reply-size.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import { removalsAfter, StateMachine } from '../../../src/kv/state-machine.ts';
-import { REPLY_BYTES_MAX as SCRIPT_REPLY_BYTES_MAX } from '../../../src/lua/limits.ts';
+import { RETURNED_BYTES_MAX as SCRIPT_REPLY_BYTES_MAX } from '../../../src/lua/limits.ts';
 import { OTHER_HASH_KEY, restoreState, takeAll } from '../snapshots.ts';
 import type { Build, Counters } from './build.ts';
 import { LogWriter } from './log-writer.ts';
@@ -132,7 +132,7 @@ export class Checks {
     const { replyBytesMax, valueBytesMax } = this.limits;
     // Commands that return a value for each argument have a fixed limit, which these values don't reach.
     const own = commands * replyBytesMax + request.length * valueBytesMax;
-    const bytes = replyBytes(reply);
+    const bytes = RESP_MEASURE.reply(reply);
     assert.ok(
       bytes <= (runsScript ? SCRIPT_REPLY_BYTES_MAX : own),
       `a reply is too long\n${bytes} bytes`,

@@ -24,13 +24,12 @@ import {
 const checkout = process.env['DKVS_RELEASED_BUILD'];
 const skip = checkout === undefined && 'DKVS_RELEASED_BUILD is not set';
 const rounds = amount('DKVS_GENERATED_ROUNDS', 8);
-/** The limits on replies and work are those of the release, which has no others. */
-const limits = { ...limitsAt(defaultLimits, 7), allowFlushall: true };
 
-function compare({ steps }: Scenario, builds: readonly Build[], level: number): void {
+function compare({ steps, ...scenario }: Scenario, builds: readonly Build[], level: number): void {
+  const limits = limitsAt({ ...defaultLimits, allowFlushall: true, ...scenario.limits }, level);
   const [now, then] = builds.map((build) => {
     const log = new LogWriter(build, limits, level);
-    const machine = new build.StateMachine();
+    const machine = new build.StateMachine(undefined, limits);
     machine.publications.isHeard = true;
     machine.apply(log.first());
     return { log, machine };
@@ -54,17 +53,17 @@ function compare({ steps }: Scenario, builds: readonly Build[], level: number): 
   }
 }
 
-/** The release takes seconds and gigabytes for these, or crashes. */
+/** These take seconds and gigabytes at the levels without a limit on work. */
 const stopsRelease = (request: readonly string[]): boolean =>
   request.some((word) => word.includes('1e6')) ||
   (request.some((word) => /RAND/.test(word)) && request.some((word) => /^-\d{6}/.test(word)));
 
 const harmless =
   (draw: (seed: number) => Scenario) =>
-  (seed: number): Scenario => ({
-    limits: {},
-    steps: draw(seed).steps.filter(({ request }) => !stopsRelease(request)),
-  });
+  (seed: number): Scenario => {
+    const { limits, steps } = draw(seed);
+    return { limits, steps: steps.filter(({ request }) => !stopsRelease(request)) };
+  };
 
 /** Seed 0 has the scripts of the tests of Lua. */
 function drawScripts(seed: number): Scenario {
@@ -84,7 +83,7 @@ const DRAWS = {
 };
 
 describe('this build and the released one agree', { skip }, () => {
-  for (const level of [7, 6]) {
+  for (const level of [8, 7, 6]) {
     for (const [what, draw] of Object.entries(DRAWS)) {
       it(`on ${what} at feature level ${level}`, async () => {
         const builds = [await loadBuild(THIS_BUILD), await loadBuild(join(checkout!, 'build/src'))];

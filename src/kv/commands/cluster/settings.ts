@@ -1,5 +1,4 @@
 import { byteString } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { type ErrorReply, error, OK } from '../../../base/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
 import { decodeSettings, encodeSettings, settingWithoutEffect } from '../../redis-settings.ts';
@@ -155,7 +154,7 @@ export const settingsV3 = defineOperation({
   examples: ['config set script-steps-max 100000000'],
   opcode: 93,
   encoding: settingsV2.encoding,
-  featureLevel: LEVEL_WITH.scriptStepsSetting,
+  featureLevel: 8,
   changesSettings: true,
   apply: settingsV2.apply,
 });

@@ -1,5 +1,4 @@
 import { byteString } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { oneLine } from '../../../base/one-line.ts';
@@ -107,7 +106,7 @@ function deadlineAfter(
   if (expiry === 'never') return NO_DEADLINE;
   if (expiry === 'keep') return before;
   if (expiry === 'after') return Math.min(state.clockMs + ms, DEADLINE_MAX);
-  return ms === NO_DEADLINE && state.featureLevel >= LEVEL_WITH.fieldExpiryAtZero ? LONG_AGO : ms;
+  return ms === NO_DEADLINE && state.rules.fieldExpiryAtZero ? LONG_AGO : ms;
 }
 
 /** Changes the deadline of a field, or deletes the field if the new deadline has passed. */
@@ -324,7 +323,7 @@ export const hgetex = defineCommand({
     if (values.kind === 'error' || expiry === 'keep') return values;
     const results: number[] = [];
     // The values are read again, because a field that is named twice may be deleted the first time.
-    const replies = ReplyList.limitedFromLevel8(state, 'array');
+    const replies = new ReplyList(state, 'array');
     for (const name of names) {
       const entry = fieldOf(state, hash, name);
       addValue(replies, entry);
@@ -359,7 +358,7 @@ export const hgetdel = defineCommand({
     const values = valuesOf(state, key, hash, names);
     if (values.kind === 'error') return values;
     const results: number[] = [];
-    const replies = ReplyList.limitedFromLevel8(state, 'array');
+    const replies = new ReplyList(state, 'array');
     for (const name of names) {
       const entry = fieldOf(state, hash, name);
       addValue(replies, entry);

@@ -5,8 +5,8 @@ import { type Entry, NO_DEADLINE } from '../../collections/entry.ts';
 import { Fields } from '../../collections/fields.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { repetitionError } from '../../earlier/replies.ts';
 import { ReplyList } from '../reply-list.ts';
-import { REPEATS_TOO_MUCH, repeatsTooMuch } from '../reply-size.ts';
 
 /** What the commands of hashes share. */
 
@@ -56,10 +56,11 @@ export function valuesOf(
   hash: Fields,
   names: readonly Uint8Array[],
 ): Reply {
-  const values = ReplyList.limitedFromLevel8(state, 'array');
+  const values = new ReplyList(state, 'array');
   for (const name of names) {
     addValue(values, fieldOf(state, hash, name));
-    if (repeatsTooMuch(state, key, values.textBytes)) return REPEATS_TOO_MUCH;
+    const refusal = repetitionError(state, key, values);
+    if (refusal !== null) return refusal;
   }
   return values.finish();
 }

@@ -1,5 +1,4 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { Prng } from '../../../base/prng.ts';
 import { array, bulk, error, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
@@ -22,7 +21,7 @@ const KEYS_VISITED_MAX = 32_768;
 /** The most keys that one SCAN visits, whatever its COUNT. */
 const SCAN_VISITED_MAX = 4096;
 const KEYS_REPLY_BYTES_MAX = 4 * 1024 * 1024;
-const SCAN_REPLY_BYTES_MAX = 1024 * 1024;
+const SCAN_PAGE_BYTES = 1024 * 1024;
 /** The most steps that a command may take to match its pattern with keys (Glob). */
 const STEPS_MAX = 1_000_000;
 
@@ -146,7 +145,7 @@ export const scan = defineCommand({
     if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
     const glob = new Glob(byteString(command.pattern));
     // A script gets no pages larger than COUNT: they would save no log entry, and would cost it steps.
-    const isHint = state.featureLevel >= LEVEL_WITH.fullScanPages && !state.runsScript;
+    const isHint = state.rules.fullScanPages && !state.runsScript;
     const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
     let cursor = 0;
     let visited = 0;
@@ -156,7 +155,7 @@ export const scan = defineCommand({
     for (const item of state.keyspace.createdBefore(start)) {
       const wasAskedFor = visited < command.count;
       const isFull = wasAskedFor
-        ? bytes > SCAN_REPLY_BYTES_MAX
+        ? bytes > SCAN_PAGE_BYTES
         : !isHint || found.length >= FULL_PAGE_KEYS || bytes + valueBytes >= FULL_PAGE_BYTES;
       const matches =
         isFull || visited >= SCAN_VISITED_MAX

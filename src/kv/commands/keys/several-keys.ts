@@ -14,15 +14,15 @@ import {
 import { METADATA, READ, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { valuesBytesMax } from '../../earlier/replies.ts';
 import { keysError } from '../checks.ts';
 import { ALL_KEYS, KEYS_AND_VALUES, NO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
-import { outOfMemory, syntaxError, wrongArity } from '../errors.ts';
+import { outOfMemory, syntaxError, valuesTooLong, wrongArity } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { anyKeys } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
-import { REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
 import { deadlineAfter, type ExpiryFields, ExpiryOptions, NEVER } from './deadlines.ts';
 
 /** Commands that take any number of keys. */
@@ -51,19 +51,20 @@ export const mget = defineCommand({
   flags: ['readonly', 'fast'],
   group: 'string',
   complexity: 'O(N) where N is the number of keys to retrieve.',
-  remark: `${AT_ONCE} A reply of more than 16 MiB is an error.`,
+  remark: AT_ONCE,
   featureLevel: 1,
   returnsValues: true,
   opcode: 16,
   apply(state, { keys }) {
     const items: Reply[] = [];
+    const bytesMax = valuesBytesMax(state);
     let bytes = 0;
     state.spend(keys.length);
     for (const key of keys) {
       const value = state.keyspace.value(key);
       items.push(value === undefined ? NULL : bulk(value));
       bytes += value === undefined ? 0 : value.length;
-      if (bytes > REPLY_BYTES_MAX && keys.length > 1) return REPLY_TOO_LONG;
+      if (bytes > bytesMax && keys.length > 1) return valuesTooLong(bytesMax);
     }
     state.spendOnBytes(bytes);
     return array(items);

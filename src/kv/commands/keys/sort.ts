@@ -8,17 +8,17 @@ import { SCORE_BYTES } from '../../collections/sort-keys.ts';
 import { Sorter } from '../../collections/sorter.ts';
 import { typeName, ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { valuesBytesMax } from '../../earlier/replies.ts';
 import { elementsError, keyError } from '../checks.ts';
 import type { KeyPositions } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
-import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
+import { notAnInteger, syntaxError, valuesTooLong, wrongType } from '../errors.ts';
 import { fieldOf, hashOf } from '../hashes/hash-command.ts';
 import { isWord } from '../keywords.ts';
 import { listOf } from '../lists/list-command.ts';
 import type { Ranks } from '../ranks.ts';
 import { ReplyList } from '../reply-list.ts';
-import { ITEM_BYTES, REPLY_BYTES_MAX, REPLY_TOO_LONG } from '../reply-size.ts';
 import { setOf } from '../sets/single-set.ts';
 import { digitsIn, parseScoreText } from '../sorted-sets/scores.ts';
 import { sortedSetOf } from '../sorted-sets/single-sorted-set.ts';
@@ -148,13 +148,14 @@ function sorted(
   { from, to }: Ranks,
 ): Iterable<string> | ErrorReply {
   const sorter = new Sorter(state.blockAge, isDescending, to);
+  const bytesMax = valuesBytesMax(state);
   let bytes = 0;
   let areNumbers = true;
   for (const entry of elements.entries()) {
     state.work.measure(ELEMENT_UNITS / 2);
     const text = by === null ? null : lookUp(state, by, entry.name);
     bytes += text?.length ?? 0;
-    if (bytes > REPLY_BYTES_MAX) return REPLY_TOO_LONG;
+    if (bytes > bytesMax) return valuesTooLong(bytesMax);
     if (isAlphabetic) {
       if (by === null) sorter.add(entry.nameBytes);
       else sorter.add(bytesOf(textKey(text) + entry.name), entry.nameBytes);
@@ -213,13 +214,14 @@ function sort(
   if (!mayReadAll && gets.some((pattern) => pattern !== '#')) return denied('GET');
   const elements = selected(state, key, options);
   if ('kind' in elements) return elements;
+  const bytesMax = valuesBytesMax(state);
   let bytes = 0;
   for (const element of elements) {
     if (gets.length === 0) emit(element);
     for (const pattern of gets) {
       const value = lookUp(state, pattern, element);
-      bytes += ITEM_BYTES + (value?.length ?? 0);
-      if (bytes > REPLY_BYTES_MAX) return REPLY_TOO_LONG;
+      bytes += state.rules.replyMeasure.bulk(value?.length ?? 0);
+      if (bytes > bytesMax) return valuesTooLong(bytesMax);
       emit(value);
     }
   }

@@ -310,7 +310,7 @@ export const lpos = defineCommand({
     const list = listOf(state, key);
     const fromEnd = rank < 0;
     let left = Math.abs(Number(rank));
-    const found = ReplyList.limitedFromLevel8(state, 'array');
+    const found = new ReplyList(state, 'array');
     for (const at of ranksOf(state, list, element, fromEnd, lengthMax || list.count)) {
       if (--left > 0) continue;
       found.add(integer(at));

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
@@ -62,7 +61,7 @@ export function spendOnSources(
   sources: readonly { readonly count: number }[],
   units: number,
 ): void {
-  const isMeasured = state.featureLevel >= LEVEL_WITH.measuredWork;
+  const isMeasured = state.rules.measuredWork;
   const members = isMeasured ? 0 : sources.reduce((sum, { count }) => sum + count, 0);
   state.spend(units * (members + sources.length));
 }

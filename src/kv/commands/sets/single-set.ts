@@ -15,7 +15,6 @@ import { syntaxError, wrongType } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey, parsePop } from '../key-arguments.ts';
 import { ReplyList } from '../reply-list.ts';
-import { REPLY_BYTES_MAX } from '../reply-size.ts';
 
 /** Commands that read or change one set, and SMOVE. algebra.ts has those that combine sets. */
 
@@ -205,7 +204,7 @@ export const spop = defineCommand({
       const random = state.random();
       // A reply that gets too long ends early. The next call returns the other members.
       for (let left = Math.min(count, set.count); left > 0; left--) {
-        if (popped.bytes > REPLY_BYTES_MAX) break;
+        if (state.isPageFull(popped.bytes)) break;
         const member = set.at(random.below(set.count));
         popped.addName(member);
         set.delete(member.nameBytes);

@@ -24,7 +24,6 @@ import { unlessFound } from '../exit-rules.ts';
 import { oneKey, parsePop } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { ITEM_BYTES } from '../reply-size.ts';
 import { parseScore } from './scores.ts';
 
 /** Commands about members of one sorted set. ranges.ts has those about ranges of them. */
@@ -53,8 +52,7 @@ function addScored(list: ReplyList, entry: Entry): void {
  *  two. */
 type Layout = 'members' | 'flat' | 'pairs' | 'arrays';
 
-/** Builds a reply that lists members of a sorted set. Each member counts as two items against the limit
- *  on replies, even if its score is left out. */
+/** Builds a reply that lists members of a sorted set. */
 export function membersReply(
   state: CommandContext,
   entries: Iterable<Entry>,
@@ -64,10 +62,10 @@ export function membersReply(
   list.prepareFor(entries, layout === 'members' ? 1 : 2);
   for (const entry of entries) {
     if (layout === 'members') {
-      list.charge(ITEM_BYTES);
+      list.addAbsent(1);
       list.addName(entry);
     } else if (layout === 'arrays') {
-      list.charge(-ITEM_BYTES);
+      list.addAbsent(-1);
       list.add(array([bulk(entry.name), double(scoreIn(entry))]));
     } else addScored(list, entry);
   }

@@ -16,13 +16,14 @@ import type { Group, Pending } from '../../collections/streams/group.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { formatId, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { repeatsTooMuch } from '../../earlier/replies.ts';
+import { textBytes } from '../../earlier/reply-measure.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { REPLY_BYTES_MAX, repeatsTooMuch, textBytes } from '../reply-size.ts';
 import {
   entryReply,
   invalidId,
@@ -142,7 +143,7 @@ function* pendingReplies(
 function summaryOf(state: CommandContext, group: Group): Reply {
   const count = group.pendingCount();
   if (count === 0) return array([integer(0), NULL, NULL, NULL_ARRAY]);
-  const holders = ReplyList.limitedFromLevel8(state, 'array');
+  const holders = new ReplyList(state, 'array');
   const countOf = group.pendingCounter();
   for (const { name, number } of group.consumers()) {
     const held = countOf(number);
@@ -276,7 +277,7 @@ export const xclaim = defineCommand({
     const wanted = !options.hasTime ? now : options.isIdleTime ? now - time : time;
     const deliveredMs = wanted < 0 || wanted > now ? now : wanted;
     const consumer = findConsumer(state, key, group, consumerName);
-    const claimed = ReplyList.limitedFromLevel8(state, 'array');
+    const claimed = new ReplyList(state, 'array');
     let bytes = 0;
     for (const id of ids) {
       if (repeatsTooMuch(state, key, bytes)) break; // The reply lists what was claimed so far.
@@ -359,13 +360,13 @@ export const xautoclaim = defineCommand({
     if (group === undefined) return noGroup(key, name);
     const consumer = findConsumer(state, key, group, consumerName);
     const { clockMs: now } = state;
-    const claimed = ReplyList.limitedFromLevel8(state, 'array');
-    const removed = ReplyList.limitedFromLevel8(state, 'array');
+    const claimed = new ReplyList(state, 'array');
+    const removed = new ReplyList(state, 'array');
     let passed = 0;
     let cursor = 0n;
     for (const before of group.pendingFrom(start)) {
       const { id, deliveredMs, deliveries } = before;
-      const isDone = claimed.length + removed.length >= countMax || claimed.bytes > REPLY_BYTES_MAX;
+      const isDone = claimed.length + removed.length >= countMax || state.isPageFull(claimed.bytes);
       if (isDone || passed === countMax * ATTEMPTS_PER_ENTRY) {
         cursor = id;
         break;

@@ -4,7 +4,6 @@ import { Entry } from '../../collections/entry.ts';
 import { writeIdText } from '../../collections/streams/stream.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { ReplyList } from '../reply-list.ts';
-import { ITEM_BYTES } from '../reply-size.ts';
 import { entryReply } from './arguments.ts';
 
 /** Has room for the longest ID: two numbers of 20 digits, and a hyphen. */
@@ -15,19 +14,19 @@ const idText = new Uint8Array(41);
 export function entriesReply(state: CommandContext, entries: Iterable<Entry>): Reply {
   const list = new ReplyList(state, 'array');
   if (!list.prepareFor(entries, 4)) return list.addAll(entries, entryReply).finish();
+  const { measure } = list;
   const field = new Entry();
   for (const entry of entries) {
     const { bytes, valueFrom, to } = entry;
     const idLength = writeIdText(entry, idText);
     let texts = 0;
-    let textBytes = idLength;
+    let entryBytes = measure.array(2) + measure.bulk(idLength);
     for (let at = valueFrom; at < to; at = field.to, texts += 2) {
       field.read(bytes, at);
-      textBytes += field.to - field.keyFrom;
+      entryBytes +=
+        measure.bulk(field.valueFrom - field.keyFrom) + measure.bulk(field.to - field.valueFrom);
     }
-    // Besides its fields and values, an entry counts as three items: itself, its ID and its list of
-    // fields.
-    const writer = list.addPacked((3 + texts) * ITEM_BYTES + textBytes);
+    const writer = list.addPacked(entryBytes + measure.array(texts));
     writeHead(writer, 'array', 2);
     writeBulk(writer, idText, 0, idLength);
     writeHead(writer, 'array', texts);

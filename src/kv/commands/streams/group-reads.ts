@@ -1,5 +1,4 @@
 import { byteString } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import {
   array,
   bulk,
@@ -23,7 +22,6 @@ import { fields } from '../encoding.ts';
 import { wrongType } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { ReplyList } from '../reply-list.ts';
-import { ITEM_BYTES, REPLY_BYTES_MAX, replyBytes } from '../reply-size.ts';
 import { entryReply, invalidId, isSign, openStream, streamOf } from './arguments.ts';
 import { findConsumer, storeGroup } from './consumers.ts';
 import { parseRead, reading, streamKeys } from './read-options.ts';
@@ -83,7 +81,7 @@ export const xreadgroup = defineCommand({
 export const xreadgroupClaim = defineOperation({
   name: 'xreadgroupclaim',
   examples: ["xreadgroup GROUP workers w1 CLAIM 60000 STREAMS events '>'"],
-  featureLevel: LEVEL_WITH.claimingReads,
+  featureLevel: 8,
   returnsValues: true,
   opcode: 136,
   encoding: fields({ minIdleMs: 'u64', ...readFields }),
@@ -99,11 +97,11 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     if (streamOf(state, key).group(name) === undefined) return noGroup(key, name);
     if (!isSign(id, '>') && parseId(id) === null) return invalidId;
   }
-  const found = ReplyList.limitedFromLevel8(state, 'by-key');
+  const found = new ReplyList(state, 'by-key');
   let bytes = 0;
   let claimsAfterMs = minIdleMs;
   for (const { key, value } of streams) {
-    if (bytes > REPLY_BYTES_MAX) break; // The next call returns the remaining streams.
+    if (state.isPageFull(bytes)) break; // The next call returns the remaining streams.
     const stream = openStream(state, key);
     const group = stream.group(name)!;
     const consumer = findConsumer(state, key, group, command.consumer);
@@ -118,7 +116,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     if (isNew && entries.length > 0) consumer.activeMs = state.clockMs;
     group.saveConsumer(consumer);
     if (!isNew || entries.length > 0) {
-      bytes += ITEM_BYTES + entries.bytes;
+      bytes += found.measure.array(entries.length) + entries.bytes;
       found.add(bulk(byteString(key)));
       found.add(entries.finish());
     }
@@ -151,13 +149,13 @@ function nextEntries(
   minIdleMs: number | null,
 ): ReplyList {
   const { state, stream, group, consumer } = reader;
-  const replies = new ReplyList(state, 'array');
+  const replies = ReplyList.ofStreamEntries(state);
   if (minIdleMs !== null) claimIdle(reader, replies, countMax, minIdleMs);
   const claimed = replies.length;
   if (claimed > 0 && claimed === countMax) return replies;
   const { from } = stream.range(group.lastId + 1n);
   for (const entry of entriesAfter(state, stream, group.lastId, countMax && countMax - claimed)) {
-    if (replies.bytes > REPLY_BYTES_MAX) break;
+    if (state.isPageFull(replies.bytes)) break;
     replies.add(minIdleMs === null ? entryReply(entry) : claimReply(entry));
   }
   const counts = countsOf(stream);
@@ -184,7 +182,7 @@ function claimIdle(
   let passed = 0;
   for (
     ;
-    replies.bytes <= REPLY_BYTES_MAX && (countMax === 0 || replies.length < countMax);
+    !state.isPageFull(replies.bytes) && (countMax === 0 || replies.length < countMax);
     passed++
   ) {
     const pending = group.longestIdle(passed);
@@ -216,7 +214,7 @@ function heldEntries(
   after: StreamId,
   countMax: number,
 ): ReplyList {
-  const replies = ReplyList.limitedFromLevel8(state, 'array');
+  const replies = new ReplyList(state, 'array');
   let bytes = 0;
   if (after === ID_MAX) return replies;
   for (const pending of group.pendingFrom(after + 1n, consumer.number)) {
@@ -226,11 +224,11 @@ function heldEntries(
     if (entry === undefined) replies.add(array([bulk(formatId(id)), NULL_ARRAY]));
     else {
       const reply = entryReply(entry);
-      bytes += replyBytes(reply);
+      bytes += replies.measure.reply(reply);
       replies.add(reply);
       group.deliver({ ...pending, deliveredMs: state.clockMs, deliveries: deliveries + 1 });
     }
-    if (replies.length === countMax || bytes > REPLY_BYTES_MAX) break;
+    if (replies.length === countMax || state.isPageFull(bytes)) break;
   }
   return replies;
 }

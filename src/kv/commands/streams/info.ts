@@ -157,7 +157,7 @@ export const xinfoGroups = defineCommand({
   apply(state, { key }) {
     if (!state.keyspace.has(key)) return noSuchKey;
     const stream = streamOf(state, key);
-    const groups = ReplyList.limitedFromLevel8(state, 'array').addAll(stream.groups(), (group) =>
+    const groups = new ReplyList(state, 'array').addAll(stream.groups(), (group) =>
       named({
         name: bulk(byteString(group.name)),
         consumers: integer(group.consumerCount),
@@ -192,7 +192,7 @@ export const xinfoConsumers = defineCommand({
     }
     const { timeMs: now } = state;
     const since = (ms: number) => integer(Math.max(0, now - ms));
-    const consumers = ReplyList.limitedFromLevel8(state, 'array');
+    const consumers = new ReplyList(state, 'array');
     consumers.addAll(group.consumers(), ({ name, number, seenMs, activeMs }) =>
       named({
         name: bulk(name),

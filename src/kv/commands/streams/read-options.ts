@@ -1,11 +1,12 @@
 import { byteString } from '../../../base/bytes.ts';
-import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../../base/feature-level.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { type ErrorReply, error } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { parseId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
+import { rulesAt } from '../../earlier/levels.ts';
 import type { Waiting } from '../blocking/waiting.ts';
 import { elementsError, keysError } from '../checks.ts';
 import type { KeyPositions } from '../command-info.ts';
@@ -60,8 +61,7 @@ function optionsOf(
     const word = args[i]!;
     if (isWord(word, 'streams')) return { places, streamsAt: i };
     const option = (Object.keys(OPTIONS) as Option[]).find((name) => isWord(word, name));
-    if (option === undefined || (option === 'claim' && level < LEVEL_WITH.claimingReads))
-      return null;
+    if (option === undefined || (option === 'claim' && !rulesAt(level).claimingReads)) return null;
     places.set(option, i + 1);
     i += OPTIONS[option];
   }

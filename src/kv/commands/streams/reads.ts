@@ -10,7 +10,6 @@ import { fields } from '../encoding.ts';
 import { wrongType } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { ReplyList } from '../reply-list.ts';
-import { REPLY_BYTES_MAX } from '../reply-size.ts';
 import { entryReply, invalidId, isSign, streamOf } from './arguments.ts';
 import { READ_UNITS } from './entries.ts';
 import { parseRead, reading, streamKeys } from './read-options.ts';
@@ -49,17 +48,17 @@ export const xread = defineCommand({
   },
   apply(state, { countMax, streams }) {
     if (streams.some(({ key }) => state.hasOtherType(key, ValueType.Stream))) return wrongType;
-    const found = ReplyList.limitedFromLevel8(state, 'by-key');
+    const found = new ReplyList(state, 'by-key');
     let bytes = 0;
     for (const { key, value } of streams) {
-      if (bytes > REPLY_BYTES_MAX) break; // The next call returns the remaining streams.
+      if (state.isPageFull(bytes)) break; // The next call returns the remaining streams.
       const stream = streamOf(state, key);
       const id = placeOf(stream, value);
       if (id === null) return invalidId;
       if (id >= stream.topId) continue;
-      const entries = new ReplyList(state, 'array');
+      const entries = ReplyList.ofStreamEntries(state);
       for (const entry of entriesAfter(state, stream, id, countMax)) {
-        if (bytes + entries.bytes > REPLY_BYTES_MAX) break;
+        if (state.isPageFull(bytes + entries.bytes)) break;
         entries.add(entryReply(entry));
       }
       bytes += entries.bytes;

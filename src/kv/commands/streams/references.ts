@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import type { Group } from '../../collections/streams/group.ts';
 import type { Range } from '../../collections/streams/records.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
@@ -21,7 +20,7 @@ const BATCH_IDS_MAX = 16_384;
 /** The number of groups for which a command's estimate charges each ID. Older builds visit every group
  *  for each ID, and scripts have to count the same steps as there. */
 export const groupsChargedForEachId = (state: CommandContext, groupCount: number): number =>
-  state.featureLevel < LEVEL_WITH.measuredWork ? groupCount : 0;
+  state.rules.measuredWork ? 0 : groupCount;
 
 /** Makes these entries no longer pending for any group. */
 export function acknowledgeInAll(

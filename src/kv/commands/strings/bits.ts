@@ -1,5 +1,4 @@
 import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import { type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
@@ -48,7 +47,7 @@ export const openBits = (state: CommandContext, key: Uint8Array, bits: number): 
 
 /** Estimates the cost of reading `partBytes` of a value. Older builds charge for the whole value. */
 export function spendOnPart(state: CommandContext, value: Uint8Array, partBytes: number): void {
-  state.spendOnBytes(state.featureLevel >= LEVEL_WITH.measuredWork ? partBytes : value.length);
+  state.spendOnBytes(state.rules.measuredWork ? partBytes : value.length);
 }
 
 export const bitAt = (bytes: Uint8Array, at: number): number =>

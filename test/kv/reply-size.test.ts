@@ -13,7 +13,7 @@ import {
   simple,
   verbatim,
 } from '../../src/base/reply.ts';
-import { isLongerThan, respBytes } from '../../src/kv/commands/resp-size.ts';
+import { isLongerThan, replyBytes } from '../../src/kv/commands/reply-size.ts';
 import { Work } from '../../src/kv/work.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { fc } from '../properties.ts';
@@ -55,9 +55,9 @@ const { reply: replies } = fc.letrec<{ reply: Reply }>((tie) => ({
 it('no kind of reply is longer than its computed size, packed or not', () => {
   const work = new Work();
   const property = fc.property(replies, (reply) => {
-    const bytes = respBytes(reply, work);
+    const bytes = replyBytes(reply, work);
     assert.ok(bytes >= writtenBytes(reply));
-    assert.equal(respBytes(pack(reply), work), bytes);
+    assert.equal(replyBytes(pack(reply), work), bytes);
     assert.ok(isLongerThan(pack(reply), bytes - 1, work));
     assert.ok(!isLongerThan(pack(reply), bytes, work));
   });

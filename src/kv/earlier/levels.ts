@@ -1,0 +1,47 @@
+import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
+import { NEWEST_RULES, type Rules } from '../rules.ts';
+import { ITEM_MEASURE } from './reply-measure.ts';
+
+/** For each feature level, the rules that were different below it. Released rows never change. */
+const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
+  9: {
+    replyMeasure: ITEM_MEASURE,
+    oneReplyBudget: false,
+  },
+  8: {
+    markedResults: false,
+    completeKeyEvents: false,
+    fieldExpiryAtZero: false,
+    claimingReads: false,
+    elementsAdvice: '',
+    maxmemoryMargin: false,
+    measuredWork: false,
+    limitOnAllReplies: false,
+    guardsMax: Number.POSITIVE_INFINITY,
+    undoWithoutMissingKeys: false,
+    luaEdition: 2,
+    risingScriptTime: false,
+    scriptCacheByUse: false,
+    scriptStepsSetting: false,
+    limitOnScriptCommands: false,
+  },
+  7: {
+    completeAclCategories: false,
+    fullScanPages: false,
+    exactMaxmemory: false,
+    commandsPerGuard: 1,
+    transactionReplySizes: false,
+    nestedUndo: false,
+    luaEdition: 1,
+  },
+  [LEVEL_WITH.changeFeed]: { changeFeed: false },
+  2: { removalRevisions: false },
+};
+
+const byLevel: Rules[] = [NEWEST_RULES];
+for (let level = FEATURE_LEVEL; level > 0; level--)
+  byLevel.unshift({ ...byLevel[0]!, ...BELOW[level] });
+
+/** The rules in a cluster of this feature level. */
+export const rulesAt = (level: FeatureLevel = FEATURE_LEVEL): Rules =>
+  byLevel[Math.min(level, FEATURE_LEVEL)]!;

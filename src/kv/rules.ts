@@ -1,0 +1,83 @@
+import { type Edition, NEWEST_EDITION } from '../lua/edition.ts';
+import { RESP_MEASURE, type ReplyMeasure } from './commands/reply-size.ts';
+
+/*
+ * What entries do, as far as that has ever differed between feature levels. An entry must keep its result
+ * for ever: logs are replayed, and a cluster may have older builds. So the state machine compares no
+ * levels, but asks `state.rules`.
+ *
+ * To change what an entry does, add a rule with today's value here, and its former value in
+ * earlier/levels.ts. Code that only former values need belongs into earlier/ too.
+ */
+const rules = {
+  /** A missing key has the revision of the last removal in its hash slot. */
+  removalRevisions: true,
+  /** The state has a history of changes, for CHANGES. */
+  changeFeed: true,
+  /** The ACL categories `connection` and `dangerous` contain the same commands as in Redis. */
+  completeAclCategories: true,
+  /** A session records whether a stored error came from the command itself or from the cluster. */
+  markedResults: true,
+  /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
+   *  one when it deletes a field. */
+  completeKeyEvents: true,
+
+  // Single commands.
+
+  /** SCAN returns more keys than COUNT while that is cheap. */
+  fullScanPages: true,
+  /** The expiry time 0 deletes a field, instead of making it permanent. */
+  fieldExpiryAtZero: true,
+  /** XREADGROUP accepts the option CLAIM. */
+  claimingReads: true,
+  /** How the error about too many elements ends. */
+  elementsAdvice: ' for a command on the elements of one key: send them in several commands',
+
+  // Memory and work.
+
+  /** Above `maxmemory`, a command is refused only if it really adds data. */
+  exactMaxmemory: true,
+  /** Above `maxmemory`, an entry that takes an element from a collection may add a few bytes. */
+  maxmemoryMargin: true,
+  /** Commands cost their measured work, and the work of an entry is limited (work.ts). */
+  measuredWork: true,
+
+  // Replies.
+
+  /** How the items of a list count against `replyBytesMax`. */
+  replyMeasure: RESP_MEASURE as ReplyMeasure,
+  /** `replyBytesMax` applies to every reply, also to that of a transaction. */
+  limitOnAllReplies: true,
+  /** No command has a lower limit of its own (earlier/replies.ts). */
+  oneReplyBudget: true,
+
+  // Transactions.
+
+  /** The most keys that a transaction may watch, if a command may have as many. */
+  guardsMax: 1024,
+  /** A transaction may have this many times as many commands as it may watch keys. */
+  commandsPerGuard: 16,
+  /** All parts of a transaction's replies count against its limit, not only texts in arrays. */
+  transactionReplySizes: true,
+  /** A script within a transaction within a script can be undone. */
+  nestedUndo: true,
+  /** Deleting a missing key records nothing for an undo. */
+  undoWithoutMissingKeys: true,
+
+  // Scripts.
+
+  luaEdition: NEWEST_EDITION as Edition,
+  /** TIME counts microseconds, and never returns the same time twice. */
+  risingScriptTime: true,
+  /** The cache evicts the least recently used script, instead of the oldest. */
+  scriptCacheByUse: true,
+  /** The setting `script-steps-max` can change the step limit. */
+  scriptStepsSetting: true,
+  /** A command that is longer than a client could send is refused before it is parsed. */
+  limitOnScriptCommands: true,
+};
+
+export type Rules = Readonly<typeof rules>;
+
+/** The rules at the feature level of this build. */
+export const NEWEST_RULES: Rules = rules;
