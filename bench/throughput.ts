@@ -91,13 +91,13 @@ export const throughput: Benchmark = {
   quick: { rounds: '1', seconds: '1' },
   examples: ['--full', '--only "set -c 64"', '--full --only "mixed" --rounds 3'],
   async run(context) {
+    const { settings } = context;
+    const cases = casesOf(settings.flag('full'), settings.text('only'));
+    if (cases.length === 0) throw usageError(`no case contains ${settings.text('only')}`);
     const missing = await missingRedisTools(['redis-server', 'redis-benchmark']);
     if (missing !== null) {
       return { lines: [`skipped: ${missing}`], results: { skipped: missing }, failures: [] };
     }
-    const { settings } = context;
-    const cases = casesOf(settings.flag('full'), settings.text('only'));
-    if (cases.length === 0) throw usageError(`no case contains ${settings.text('only')}`);
     return await compare(context, cases);
   },
 };

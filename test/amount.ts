@@ -10,7 +10,7 @@ const size = (process.env[SIZE_SETTING] ?? 'quick') as Size;
 /** Whether all tests run, not only those that everybody runs. */
 export const runsAll: boolean = size !== 'quick';
 
-export const SLOW_REASON = 'slow';
+const SLOW_REASON = 'slow; `npm test -- --all` runs them, and so does naming their file';
 
 /**
  * Marks a test or suite that plain `npm test` leaves out. It runs with `--all`, or if its file is named.

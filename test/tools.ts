@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
+import { createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
 
 /**
@@ -7,11 +8,21 @@ import { delimiter, join } from 'node:path';
  *
  *     it('…', { skip: missingTool('redis-cli') }, () => …)
  *
- * @returns false if the program is installed, else the reason to skip.
+ * @returns false if all programs are installed, else the reason to skip.
  * @throws if DKVS_REQUIRE_TOOLS names the program, so that CI notices a skipped test.
  */
-export function missingTool(name: string): string | false {
-  return pathOfTool(name) !== null ? false : mayMiss(name, `${name} is not installed`);
+export function missingTool(...names: readonly string[]): string | false {
+  const missing = names.filter((name) => pathOfTool(name) === null);
+  return missing.map((name) => mayMiss(name, `${name} is not installed`))[0] ?? false;
+}
+
+/** Like `missingTool`, for a loopback address such as `::1` or `127.0.0.2`. */
+export function missingAddress(host: string): Promise<string | false> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.on('error', () => resolve(`this machine doesn't have the address ${host}`));
+    server.listen(0, host, () => server.close(() => resolve(false)));
+  });
 }
 
 /** @returns the reason to skip a test. @throws when DKVS_REQUIRE_TOOLS names the tool. */

@@ -15,6 +15,7 @@ import {
 } from '../../src/host/tls/local-certificates.ts';
 import { freePorts } from '../cli/ports.ts';
 import { DKVS } from '../real/program.ts';
+import { missingTool } from '../tools.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-embedded-'));
 after(() => rmSync(root, { recursive: true }));
@@ -53,7 +54,9 @@ describe('a node in a program', () => {
     await Promise.all(nodes.map((node) => node.stop()));
   });
 
-  it('is not held up by a full thread pool or a blocked event loop', async () => {
+  it('is not held up by a full thread pool or a blocked event loop', {
+    skip: missingTool('mkfifo'),
+  }, async () => {
     await using node = await startNode(await alone('busy'));
     await using db = node.connect({ timeout: '60s' });
     // Each of these holds a thread until the pipe gets a writer.

@@ -9,6 +9,7 @@ import { Arrivals } from '../../bench/load/arrivals.ts';
 import { baseOrder, fill, runLoad } from '../../bench/load/load.ts';
 import { LoadCommands } from '../../bench/load/load-commands.ts';
 import { RespCounter } from '../../bench/load/resp-counter.ts';
+import { missingTool } from '../tools.ts';
 import { exactly } from './orders.ts';
 
 describe('the commands of an open loop', () => {
@@ -162,7 +163,9 @@ describe('a load', () => {
     assert.ok(latency.percentileMs(99) >= 350, `p99 ${latency.percentileMs(99)}`);
   });
 
-  it('includes its own delays in the latencies of an open loop', async () => {
+  it('includes its own delays in the latencies of an open loop', {
+    skip: missingTool('sleep'),
+  }, async () => {
     const order = { port, connections: 2, ratePerSecond: 500, seconds: 1 };
     const running = runLoad(context, order);
     while (commands < 350) await sleep(5);

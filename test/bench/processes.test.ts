@@ -50,7 +50,7 @@ describe('a process with the lowest priority', () => {
   const needsLinux = process.platform === 'linux' ? false : 'there is no /proc';
 
   it('has it for its autogroup, too', { skip: needsLinux }, () => {
-    const child = spawn('sleep', ['10'], { detached: true, stdio: 'ignore' });
+    const child = spawn('sh', ['-c', 'read line'], { detached: true });
     try {
       giveWay(child.pid!);
       assert.equal(getPriority(child.pid), constants.priority.PRIORITY_LOW);

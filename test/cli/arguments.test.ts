@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { parseArguments } from '../../src/cli/arguments/arguments.ts';
 import { type CliCommand, dataSyntax } from '../../src/cli/command.ts';
 import { commandTable, tableOf } from '../../src/cli/commands.ts';
@@ -9,11 +8,10 @@ import { main } from '../../src/cli/main.ts';
 import { CliError } from '../../src/host/exit.ts';
 import { commonOptions } from '../../src/host/settings/settings.ts';
 import { fc } from '../properties.ts';
+import { DKVS_IN_SHELL } from '../real/program.ts';
 import { missingTool } from '../tools.ts';
 import { FakeIo } from './fake-io.ts';
 import { FakeServer, keyspace } from './fake-server.ts';
-
-const BIN = fileURLToPath(new URL('../../../bin/dkvs.mjs', import.meta.url));
 
 /** How a command line is parsed: flags without dashes, a bar, and the other arguments. */
 async function read(line: string): Promise<string> {
@@ -102,7 +100,7 @@ describe('an argument that is not valid UTF-8', () => {
   /** Runs a line of bash in which `dkvs` is this build. */
   const bash = (line: string, env: Record<string, string> = {}) => {
     return new Promise<{ code: number; out: string; err: string }>((resolve) => {
-      const script = `dkvs() { '${process.execPath}' --no-warnings '${BIN}' "$@"; }; ${line}`;
+      const script = `export NODE_NO_WARNINGS=1; ${DKVS_IN_SHELL}; ${line}`;
       const { npm_command: _, ...own } = process.env;
       const options = { env: { ...own, DKVS_CONNECT: server.address, ...env } };
       execFile('bash', ['-c', script], options, (error, out, err) => {

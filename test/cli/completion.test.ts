@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { commandTable } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
+import { shellWord } from '../real/program.ts';
 import { missingTool } from '../tools.ts';
 import { FakeIo } from './fake-io.ts';
 
@@ -128,7 +129,7 @@ wanted=command; _dkvs; wanted=arguments; words=(status); _dkvs; words=(wal); _dk
       const directory = mkdtempSync(join(tmpdir(), `dkvs-${name}-`));
       const print = `dkvs() { local IFS='|'; echo "<$*>"; }`;
       writeFileSync(join(directory, rc), `${setUp}\n${print}\n${await scriptFor(name)}`);
-      const terminal = `cd '${directory}' && ZDOTDIR=. TERM=dumb exec script -qec '${command}' /dev/null`;
+      const terminal = `cd ${shellWord(directory)} && ZDOTDIR=. TERM=dumb exec script -qec '${command}' /dev/null`;
       const typed = [...typedLines.map(([line]) => line), 'exit']
         .map((line) => `${line}\n`)
         .join('');

@@ -4,14 +4,14 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { main } from '../../src/cli/main.ts';
+import { DKVS_IN_SHELL } from '../real/program.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
+import { missingTool } from '../tools.ts';
 import { until } from '../until.ts';
 import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 
-const DKVS = fileURLToPath(new URL('../../../bin/dkvs.mjs', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'dkvs-io-'));
 after(() => rmSync(root, { recursive: true, force: true }));
 
@@ -24,7 +24,7 @@ writeFileSync(backup, backupOf(pairs));
 
 /** Runs a bash script with `set -o pipefail`, in which `dkvs` is this build. */
 async function shell(script: string): Promise<{ code: number | null; out: string; err: string }> {
-  const prelude = `set -o pipefail; dkvs() { '${process.execPath}' '${DKVS}' "$@"; }`;
+  const prelude = `set -o pipefail; ${DKVS_IN_SHELL}`;
   const child = spawn('bash', ['-c', `${prelude}; ${script}`], {
     env: { ...process.env, BACKUP: backup },
   });
@@ -40,19 +40,23 @@ async function shell(script: string): Promise<{ code: number | null; out: string
 }
 
 describe('the output of a command', () => {
-  it('reaches a slow reader completely', async () => {
+  it('reaches a slow reader completely', { skip: missingTool('bash', 'sleep', 'wc') }, async () => {
     const { code, out, err } = await shell('dkvs export --from "$BACKUP" | (sleep 0.5; wc -l)');
     assert.deepEqual([code, out, err], [0, `${KEYS}`, '']);
   });
 
-  it('arrives completely on standard error too', async () => {
+  it('arrives completely on standard error too', {
+    skip: missingTool('bash', 'yes', 'head', 'sleep', 'grep'),
+  }, async () => {
     // Each invalid line prints its own error, which doesn't repeat the line.
     const bad = `yes '"' | head -n 3000`;
     const { out } = await shell(`${bad} | dkvs 2>&1 >/dev/null | (sleep 0.5; grep -c unbalanced)`);
     assert.equal(out, '3000');
   });
 
-  it('is reported as incomplete if the disk is full, and the command fails', async () => {
+  it('is reported as incomplete if the disk is full, and the command fails', {
+    skip: missingTool('bash'),
+  }, async () => {
     const message = 'dkvs: standard output is incomplete: no space left on device (ENOSPC)\n';
     const help = await shell('dkvs --help > /dev/full');
     assert.deepEqual([help.code, help.err], [1, message]);
@@ -62,7 +66,7 @@ describe('the output of a command', () => {
   });
 
   it('is reported as incomplete if the disk has room for only a part', {
-    skip: missingMount(),
+    skip: missingTool('bash') || missingMount(),
   }, async () => {
     const disk = new SmallDisk(1);
     try {
@@ -74,12 +78,16 @@ describe('the output of a command', () => {
     }
   });
 
-  it('can be cut short by its reader without an error', async () => {
+  it('can be cut short by its reader without an error', {
+    skip: missingTool('bash', 'head'),
+  }, async () => {
     const { code, out, err } = await shell('dkvs export --from "$BACKUP" | head -c 5');
     assert.deepEqual([code, out, err], [0, '{"key', '']);
   });
 
-  it('does not change the exit code if standard error is lost', async () => {
+  it('does not change the exit code if standard error is lost', {
+    skip: missingTool('bash'),
+  }, async () => {
     const { code } = await shell('dkvs nonsense 2> /dev/full');
     assert.equal(code, 2);
     const closed = await shell('dkvs --version 2>&-');

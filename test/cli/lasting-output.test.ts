@@ -7,6 +7,7 @@ import { after, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { LastingOutput } from '../../src/cli/output/lasting-output.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
+import { missingTool } from '../tools.ts';
 import { until } from '../until.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-output-'));
@@ -63,7 +64,9 @@ const received = (text: string): string[] =>
     .map((each) => each.replace(/ \.{1000}$/, ''));
 
 describe('the output of a process that must outlive it', () => {
-  it('never blocks: a full pipe loses lines, and the gap says how many', async () => {
+  it('never blocks: a full pipe loses lines, and the gap says how many', {
+    skip: missingTool('mkfifo'),
+  }, async () => {
     const pipe = new Pipe('stalled');
     const output = lasting(pipe.writer);
     for (let i = 0; i < 1000; i++) output.write(line(i));
@@ -80,7 +83,9 @@ describe('the output of a process that must outlive it', () => {
     assert.deepEqual(lines, [...expected, loss, 'after']);
   });
 
-  it('can lose its reader, and continues with the next', async () => {
+  it('can lose its reader, and continues with the next', {
+    skip: missingTool('mkfifo'),
+  }, async () => {
     const pipe = new Pipe('left');
     const output = lasting(pipe.writer);
     output.write('one\n');
@@ -102,7 +107,9 @@ describe('the output of a process that must outlive it', () => {
     assert.equal(chunk.toString(), '0 ');
   });
 
-  it('gives a slow reader time to finish, but waits only briefly for a stopped one', () => {
+  it('gives a slow reader time to finish, but waits only briefly for a stopped one', {
+    skip: missingTool('mkfifo'),
+  }, () => {
     const pipe = new Pipe('last');
     const output = lasting(pipe.writer);
     for (let i = 0; i < 100; i++) output.write(line(i));
@@ -156,7 +163,9 @@ describe('the output of a process that must outlive it', () => {
     assert.equal(fs.readFileSync(path, 'utf8'), 'four\n');
   });
 
-  it('includes the error of a crash, after everything that a slow reader still has to read', async () => {
+  it('includes the error of a crash, after everything that a slow reader still has to read', {
+    skip: missingTool('bash', 'sleep', 'cat'),
+  }, async () => {
     const script = fileURLToPath(new URL('./crashing-command.js', import.meta.url));
     // The reader starts only when the process already waits for it.
     const shell = ['-c', 'set -o pipefail; "$0" "$1" 2>&1 | { sleep 0.3; cat; }'];

@@ -12,13 +12,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { main } from '../../src/cli/main.ts';
+import { DKVS_IN_SHELL, shellWord } from '../real/program.ts';
+import { missingTool } from '../tools.ts';
 import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
 
-const DKVS = fileURLToPath(new URL('../../../bin/dkvs.mjs', import.meta.url));
 const root = mkdtempSync(join(tmpdir(), 'dkvs-target-'));
 after(() => rmSync(root, { recursive: true, force: true }));
 
@@ -44,7 +44,9 @@ describe('the file that a backup or an export is written to', () => {
     assert.match(full.err, /can't write \/dev\/full: no space left on device/);
   });
 
-  it('may be a FIFO, and waits for its reader', async () => {
+  it('may be a FIFO, and waits for its reader', {
+    skip: missingTool('mkfifo', 'cat'),
+  }, async () => {
     const fifo = join(root, 'fifo');
     execFileSync('mkfifo', [fifo]);
     const exporting = exportTo(fifo, '--force');
@@ -78,10 +80,9 @@ describe('the file that a backup or an export is written to', () => {
     assert.match((await exportTo(root)).err, /is a directory/);
   });
 
-  it('may be an inherited descriptor', async () => {
+  it('may be an inherited descriptor', { skip: missingTool('bash', 'cat') }, async () => {
     const run = async (script: string) => {
-      const dkvs = `dkvs() { '${process.execPath}' '${DKVS}' "$@"; }`;
-      const child = spawn('bash', ['-c', `${dkvs}; ${script}`], { cwd: root });
+      const child = spawn('bash', ['-c', `${DKVS_IN_SHELL}; ${script}`], { cwd: root });
       let err = '';
       child.stderr.on('data', (chunk) => {
         err += chunk;
@@ -89,15 +90,15 @@ describe('the file that a backup or an export is written to', () => {
       const code = await new Promise((resolve) => child.on('close', resolve));
       return { code, err };
     };
-    const script = `dkvs backup /dev/stdout --data '${data}' | cat > out1 && echo before > out2 &&
-      dkvs export /dev/fd/3 --data '${data}' 3>> out2`;
+    const script = `dkvs backup /dev/stdout --data ${shellWord(data)} | cat > out1 && echo before > out2 &&
+      dkvs export /dev/fd/3 --data ${shellWord(data)} 3>> out2`;
     const { code, err } = await run(script);
     assert.equal(code, 0, err);
     const verified = new FakeIo();
     assert.equal(await main(['snapshot', 'verify', join(root, 'out1')], verified), 0);
     assert.equal(readFileSync(join(root, 'out2'), 'utf8'), `before\n${LINE}`);
     // These descriptors belong to Node.js, which would crash after a write to some of them.
-    const closed = await run(`dkvs export /dev/fd/7 --data '${data}'`);
+    const closed = await run(`dkvs export /dev/fd/7 --data ${shellWord(data)}`);
     assert.deepEqual(closed, { code: 2, err: 'dkvs: /dev/fd/7 is not open\n' });
   });
 });

@@ -9,8 +9,8 @@ const INPUTS = amount('DKVS_FUZZ_INPUTS', 2000, 40_000);
 
 describe('the codecs, with mutated input,', () => {
   it('never crash, and give the same result for any split into chunks', () => {
-    // A new seed each day finds more over time.
-    const seed = Math.floor(Date.now() / 86_400_000);
+    // Scheduled runs find more over time with a new seed each day.
+    const seed = amount('DKVS_FUZZ_SEED', 1, 1, Math.floor(Date.now() / 86_400_000));
     assert.deepEqual(fuzz(seed, INPUTS).crashes.map(describeCrash), []);
   });
 

@@ -12,6 +12,7 @@ import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { Storage } from '../../src/storage/storage.ts';
 import { diskConformance } from '../conformance/disk.ts';
 import { directory, entries, request } from '../storage/world.ts';
+import { missingTool } from '../tools.ts';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'dkvs-disk-'));
 let made = 0;
@@ -35,7 +36,9 @@ test('lists only regular files', () => {
   assert.deepEqual(new NodeDisk(name).list(), []);
 });
 
-test('counts free space in fragments, not in the best size for a transfer', (context) => {
+test('counts free space in fragments, not in the best size for a transfer', {
+  skip: missingTool('stat'),
+}, (context) => {
   const name = newDirectory();
   const real = fs.statfsSync(name);
   const statfs = context.mock.method(fs, 'statfsSync');

@@ -14,6 +14,7 @@ import { acquireDirectoryLock, lockHolder } from '../../src/host/lock.ts';
 import { DiskError } from '../../src/platform/disk.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
 import { Stopwatch } from '../stopwatch.ts';
+import { missingTool } from '../tools.ts';
 
 /** Runs a process that can't see others, as in a container. */
 const CONTAINER = ['unshare', '--pid', '--fork', '--mount-proc', '--net', '--kill-child'];
@@ -73,7 +74,9 @@ describe('the lock of a data directory', () => {
     }
   });
 
-  it('leaves one plain file when it is released, which every tool can copy', async () => {
+  it('leaves one plain file when it is released, which every tool can copy', {
+    skip: missingTool('cp'),
+  }, async () => {
     (await acquire()).release();
     assert.deepEqual(files(), ['lock.2']);
     assert.ok(fs.lstatSync(join(directory, 'lock.2')).isFile());
@@ -81,7 +84,9 @@ describe('the lock of a data directory', () => {
     fs.rmSync(`${directory}-copy`, { recursive: true });
   });
 
-  it('does not hold a copy of the directory', async () => {
+  it('does not hold a copy of the directory', {
+    skip: missingTool('cp', 'mkdir', 'tar'),
+  }, async () => {
     const original = directory;
     const lock = await acquire();
     const copies = [
@@ -203,7 +208,7 @@ describe('the lock of a data directory', () => {
     remove();
     const probe = (pid: number) =>
       probeBeacon(directory, parseBeacon(left)!, { pid, startTime: '', bootId: '' });
-    assert.equal(await probe(spawnSync('true').pid), 'gone');
+    assert.equal(await probe(spawnSync('sh', ['-c', ':']).pid), 'gone');
     assert.equal(await probe(process.ppid), 'alive');
   });
 });

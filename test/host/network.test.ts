@@ -8,6 +8,7 @@ import { NodeNetwork } from '../../src/host/network.ts';
 import { networkConformance, Recorder } from '../conformance/network.ts';
 import { missingStrace } from '../real/strace/strace.ts';
 import { Stopwatch } from '../stopwatch.ts';
+import { missingAddress } from '../tools.ts';
 import { pass, until } from './host.ts';
 
 const fail = (error: Error) => assert.fail(error);
@@ -21,6 +22,9 @@ networkConformance('node', {
   until,
   pass,
 });
+
+const missingIpv6 = await missingAddress('::1');
+const missingSecond = await missingAddress('127.0.0.2');
 
 describe('node: sockets', () => {
   it('joins what is written in one turn', async () => {
@@ -108,7 +112,9 @@ describe('node: sockets', () => {
 
   it('tells an unknown host name from a stopped process', async () => {
     const client = new Recorder();
-    new NodeNetwork(fail).connect({ host: 'no-such-host.invalid', port: 9 }, client);
+    const unknown = Object.assign(new Error('no such name'), { code: 'ENOTFOUND' });
+    const lookup = new SharedLookup((_name, _options, done) => setImmediate(done, unknown, []));
+    new NodeNetwork(fail, lookup).connect({ host: 'no-such-host.invalid', port: 9 }, client);
     await until(() => client.closed.length > 0, 'an answer');
     assert.deepEqual([client.closed, client.isNameUnknown], [['unreachable'], true]);
   });
@@ -158,16 +164,21 @@ describe('node: sockets', () => {
     return typeof outcome === 'string' ? [outcome, ...opened] : opened;
   }
 
-  it('listens at every address of a name, but for those that this host does not have', async () => {
+  it('listens at every address of a name, but for those that this host does not have', {
+    skip: missingSecond,
+  }, async () => {
     assert.deepEqual(await answering(['127.0.0.1', '127.0.0.2', '127.0.0.1']), [
       '127.0.0.1',
       '127.0.0.2',
     ]);
     assert.deepEqual(await answering(['192.0.2.1', '127.0.0.2']), ['127.0.0.2']);
+  });
+
+  it('listens with IPv4 and IPv6 if a name has both', { skip: missingIpv6 }, async () => {
     assert.deepEqual(await answering(['127.0.0.1', '::1']), ['127.0.0.1', '::1']);
   });
 
-  it('listens nowhere when it may not listen everywhere', async () => {
+  it('listens nowhere when it may not listen everywhere', { skip: missingSecond }, async () => {
     assert.deepEqual(await answering(['192.0.2.1'], 9), ['EADDRNOTAVAIL']);
     const other = createServer((socket) => socket.on('error', () => {}));
     await new Promise<void>((resolve) => other.listen(0, '127.0.0.2', resolve));

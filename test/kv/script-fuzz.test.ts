@@ -5,6 +5,7 @@ import { installNodeNative } from '../../src/host/native.ts';
 import { amount } from '../amount.ts';
 import { ScriptMutator } from '../lua/mutated-scripts.ts';
 import { CommandGenerator } from '../real/redis/generated-commands.ts';
+import { cpuLimitMs } from '../runner/calibration.ts';
 import { contentOf, machineOfLevel } from './snapshots.ts';
 import { TestMachine } from './test-machine.ts';
 
@@ -56,6 +57,7 @@ describe('any EVAL', () => {
   it('ends soon with a reply, and changes nothing if it fails', () => {
     const kv = new TestMachine({}, machineOfLevel(3));
     const scripts = new Scripts();
+    const limitMs = cpuLimitMs(CPU_MS_MAX);
     let failed = 0;
     for (let i = 0; i < COUNT; i++) {
       const words = scripts.next();
@@ -65,7 +67,7 @@ describe('any EVAL', () => {
       const reply = kv.runWords(words);
       const { user, system } = process.cpuUsage(started);
       const name = `seed ${SEED}, script ${i}: ${JSON.stringify(words).slice(0, 2000)}`;
-      assert.ok((user + system) / 1000 < CPU_MS_MAX, `${(user + system) / 1000} ms: ${name}`);
+      assert.ok((user + system) / 1000 < limitMs, `${(user + system) / 1000} ms: ${name}`);
       // A script that returns an error has not failed, and its reply names no place.
       if (reply.kind !== 'error' || !FAILED.test(reply.text)) continue;
       failed++;

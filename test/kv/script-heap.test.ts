@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { describe, it } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { runsAll } from '../amount.ts';
+import { runsAll, slow } from '../amount.ts';
 import type { Result, Task } from './script-heap-program.ts';
 
 /** Of a node's 256 MiB, this leaves 64 for everything besides scripts. */
@@ -126,7 +126,7 @@ describe(`with a heap of ${HEAP_MIB} MiB`, () => {
     });
   }
 
-  it('compiled scripts are forgotten', { skip: !runsAll }, async () => {
+  it('compiled scripts are forgotten', { skip: slow }, async () => {
     const sources = Array.from({ length: 40 }, (_, i) => `local a = ${i} ${'a=a '.repeat(16_000)}`);
     for (const { outcome } of await apply(sources.map(evalOf))) assert.equal(outcome, 'null');
   });

@@ -6,6 +6,7 @@ import { type Story, storyOf, storyText } from '../../src/playground/story.ts';
 import { viewOf } from '../../src/playground/view.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
+import { cpuLimitMs } from '../runner/calibration.ts';
 
 const open = (begins: Story['begins'] = 'free') => new Player({ begins, actions: [], atMs: null });
 
@@ -103,7 +104,7 @@ describe('the playground', () => {
     const { system, user } = process.cpuUsage(before);
     const tookMs = (system + user) / 1000;
     t.diagnostic(`${tookMs.toFixed()} ms`);
-    assert.ok(tookMs < 1000, `${tookMs} ms`);
+    assert.ok(tookMs < cpuLimitMs(1000), `${tookMs} ms`);
     player.goTo(180_000);
     assert.equal(player.stage.hash, hash);
   });

@@ -134,7 +134,7 @@ describe('a lock', () => {
 
 /** A whole program that holds a lock until a key is set. */
 const HOLDER = `
-import { connect } from '${new URL('../../src/api/index.js', import.meta.url)}';
+import { connect } from "${new URL('../../src/api/index.js', import.meta.url)}";
 
 const db = connect();
 await db.withLock('report', { ttl: ${STEADY_TTL_MS} }, async ({ signal, token }) => {

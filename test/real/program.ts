@@ -12,6 +12,12 @@ export const DKVS: readonly [program: string, script: string] = [
   fileURLToPath(new URL('../../../bin/dkvs.mjs', import.meta.url)),
 ];
 
+/** A text as one word of a shell. */
+export const shellWord = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
+
+/** Defines `dkvs` in a shell script. */
+export const DKVS_IN_SHELL = `dkvs() { ${DKVS.map(shellWord).join(' ')} "$@"; }`;
+
 /** The environment of `dkvs`, because its usual two seconds are little on a busy machine. */
 export const PATIENT = { DKVS_TIMEOUT: '120s' } as const;
 // All programs that a test starts inherit it.

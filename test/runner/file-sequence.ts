@@ -1,15 +1,15 @@
 import { AsyncResource } from 'node:async_hooks';
-import { readFileSync } from 'node:fs';
 import { describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { releaseAllPorts } from '../real/ports.ts';
+import { cpuMs, measureTests } from './cpu-time.ts';
 import { leftovers, rememberState } from './leftovers.ts';
 import { receiveFile, send } from './messages.ts';
 
 /** A suite belongs to the test from which it is created. Those of the files belong to none. */
 const outside = new AsyncResource('test files');
 
-let processorMsBefore = 0;
+let cpuMsBefore = 0;
 
 /**
  * Runs the next test file in this process. Each file is a suite, so that its hooks apply only to its own
@@ -22,6 +22,7 @@ export function runNextFile(): void {
   outside.runInAsyncScope(() =>
     describe('\0', async () => {
       rememberState();
+      measureTests();
       await import(pathToFileURL(file).href);
     }),
   );
@@ -31,21 +32,9 @@ export function runNextFile(): void {
 export async function fileHasEnded(problem: string | null): Promise<void> {
   const found = problem ?? (await leftovers());
   releaseAllPorts();
-  const nowMs = processorMs();
-  const ms = nowMs === null ? null : nowMs - processorMsBefore;
-  processorMsBefore = nowMs ?? 0;
-  send({ kind: 'file', processorMs: ms, problem: found });
+  const nowMs = cpuMs();
+  send({ kind: 'file', cpuMs: nowMs - cpuMsBefore, problem: found });
+  cpuMsBefore = nowMs;
   if (found !== null) process.exit(1);
   runNextFile();
-}
-
-/** Of this process and all of its children that have ended. Only Linux tells it. */
-function processorMs(): number | null {
-  try {
-    const fields = readFileSync('/proc/self/stat', 'latin1').split(') ')[1]!.split(' ');
-    const ticks = fields.slice(11, 15).reduce((sum, field) => sum + Number(field), 0);
-    return ticks * 10;
-  } catch {
-    return null;
-  }
 }

@@ -1,11 +1,13 @@
-import { mkdtempSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { availableParallelism, tmpdir } from 'node:os';
+import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
 import { PATIENT } from '../real/program.ts';
+import { Calibration } from './calibration.ts';
+import { COSTS_FILE, type MeasuredRun } from './costs.ts';
 import { FileQueue } from './file-queue.ts';
 import { Report } from './report.ts';
 import {
@@ -28,11 +30,19 @@ Runs the tests. FILES are parts of paths below test/, such as raft or raft/elect
   --release      like --all, with as many seeds as a release needs
   --name TEXT    runs only tests whose names contain this text
   --stalls       holds up real nodes now and then, as a busy machine does
-  --times        prints how long each file took
+  --times        prints the costliest files and tests; build/test-costs.json has all
 
   npm test -- raft/election --name 'a vote'
 `;
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
+const CALIBRATE_EVERY_MS = 2000;
+/** More would gain little: each compiles the same modules, and all share one disk. */
+const WORKERS_MAX = 6;
+/** The memory for a process that runs tests, with the nodes that it starts. */
+const WORKER_BYTES = 1024 ** 3;
+/** Variables that would color what programs print, or lead them to the user's cluster. */
+const NOT_INHERITED =
+  /^((FORCE|NO)_COLOR|DKVS_(CONNECT|CONFIG|DATA|USER|(ADMIN_)?PASSWORD.*|TLS.*))$/;
 
 /**
  * `npm test`, after the modules are compiled.
@@ -93,7 +103,8 @@ async function runFiles(
 ): Promise<number> {
   // Whatever the tests leave behind is removed with it.
   const temporary = mkdtempSync(join(tmpdir(), 'dkvs-test-'));
-  const env = { ...process.env, ...PATIENT, ...options.env, TMPDIR: temporary };
+  const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
+  const env = { ...Object.fromEntries(inherited), ...PATIENT, ...options.env, TMPDIR: temporary };
   const workers = new Set<Worker>();
   let interruptedBy: keyof typeof SIGNALS | null = null;
   const interrupt = (signal: NodeJS.Signals) => {
@@ -101,6 +112,9 @@ async function runFiles(
     for (const worker of workers) worker.kill();
   };
   for (const signal of Object.keys(SIGNALS)) process.on(signal, interrupt);
+
+  const calibration = new Calibration();
+  const calibrating = setInterval(() => calibration.runRound(), CALIBRATE_EVERY_MS);
 
   const work = async (queue: FileQueue) => {
     let worker: Worker | null = null;
@@ -116,14 +130,22 @@ async function runFiles(
     }
     worker?.finish();
   };
-  // More files at a time than cores, because many tests wait for timers and other processes.
   const together = new FileQueue(files.filter((file) => !runsAlone(file)));
-  await Promise.all(Array.from({ length: availableParallelism() + 1 }, () => work(together)));
+  await Promise.all(Array.from({ length: workerCount() }, () => work(together)));
   await work(new FileQueue(files.filter(runsAlone)));
 
   for (const signal of Object.keys(SIGNALS)) process.off(signal, interrupt);
   await rm(temporary, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+  clearInterval(calibrating);
+  const measured: MeasuredRun = { ...report.costs, slowness: calibration.slowness() };
+  writeFileSync(COSTS_FILE, JSON.stringify(measured));
   const hasPassed = report.finish(interruptedBy !== null);
   if (interruptedBy !== null) return SIGNALS[interruptedBy];
   return hasPassed ? 0 : 1;
+}
+
+function workerCount(): number {
+  const bytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  // More files at a time than cores, because many tests wait for timers and other processes.
+  return Math.min(availableParallelism() + 1, Math.ceil(bytes / WORKER_BYTES), WORKERS_MAX);
 }

@@ -16,6 +16,7 @@ export interface TestResult {
   /** `test/raft/election.test.ts:12` */
   readonly place: string;
   readonly ms: number;
+  readonly cpuMs: number;
   /** Null unless it has failed. */
   readonly failure: Failure | null;
 }
@@ -30,8 +31,8 @@ export interface Failure {
 /** All tests and hooks of a file have ended. */
 export interface FileResult {
   readonly kind: 'file';
-  /** It includes child processes that have ended; null if unknown. */
-  readonly processorMs: number | null;
+  /** It includes child processes that have ended; 0 if the process has died. */
+  readonly cpuMs: number;
   /** Why the file has failed, apart from its tests; null if it hasn't. After a problem, the process exits. */
   readonly problem: string | null;
 }

@@ -12,7 +12,7 @@ function reportOf(options: Partial<ReportOptions>, outcome: TestResult['outcome'
   const failure = outcome === 'failed' ? { error: 'wrong', evidence: [] } : null;
   const path = ["isn't zero"];
   report.add('sim/seeds.test.js', {
-    ...{ kind: 'test', path, outcome, reason: '', place: '', ms: 1, failure },
+    ...{ kind: 'test', path, outcome, reason: '', place: '', ms: 1, cpuMs: 1, failure },
   });
   const hasPassed = report.finish(false);
   return { text, hasPassed };

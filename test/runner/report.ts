@@ -1,10 +1,10 @@
+import { type Costs, costsText } from './costs.ts';
 import type { TestResult } from './messages.ts';
+import { seconds } from './seconds.ts';
 import type { FileEnd } from './worker.ts';
 
 const PROGRESS_MS = 500;
 const PROGRESS_PLAIN_MS = 15_000;
-/** Files that need less processor time are only counted. */
-const LISTED_MIN_MS = 2000;
 
 /** Where the report goes: a terminal, or a file. */
 interface Output {
@@ -15,7 +15,7 @@ interface Output {
 
 export interface ReportOptions {
   readonly fileCount: number;
-  /** Prints how long each file took. */
+  /** Prints the costliest files and tests. */
   readonly showsTimes: boolean;
   /** Some tests exist only with `--all`. */
   readonly runsAll: boolean;
@@ -25,6 +25,7 @@ export interface ReportOptions {
 
 /** Tells a person how far the tests are, and explains in the end why some have failed. */
 export class Report {
+  readonly costs: Costs = { tests: [], files: [] };
   private readonly options: ReportOptions;
   private readonly output: Output;
   private readonly startedMs = performance.now();
@@ -35,7 +36,6 @@ export class Report {
   /** How many tests were skipped for each reason. */
   private readonly skipped = new Map<string, number>();
   private readonly failures: { readonly explanation: string; readonly repeat: string }[] = [];
-  private readonly times: { readonly file: string; readonly end: FileEnd }[] = [];
   private filesDone = 0;
 
   constructor(options: ReportOptions, output: Output) {
@@ -51,6 +51,8 @@ export class Report {
 
   add(file: string, result: TestResult): void {
     this.counts[result.outcome]++;
+    const { place, path, cpuMs, ms } = result;
+    this.costs.tests.push({ what: `${place} ${path.at(-1)}`, cpuMs, ms });
     if (result.outcome === 'skipped') {
       const reason = result.reason === '' ? result.path.join(' > ') : result.reason;
       this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + 1);
@@ -65,7 +67,7 @@ export class Report {
   ends(file: string, end: FileEnd): void {
     this.running.delete(file);
     this.filesDone++;
-    this.times.push({ file, end });
+    this.costs.files.push({ what: sourceOf(file), cpuMs: end.cpuMs, ms: end.ms });
     if (end.problem === null) return;
     const printed = end.output.trim();
     const explanation = printed === '' ? '' : `It printed last:\n${indent(printed)}`;
@@ -75,7 +77,7 @@ export class Report {
   /** @returns whether everything has passed */
   finish(isInterrupted: boolean): boolean {
     clearInterval(this.timer);
-    if (this.options.showsTimes) this.sayTimes();
+    if (this.options.showsTimes) this.say(costsText(this.costs));
     const { passed, failed, cancelled, skipped } = this.counts;
     for (const [reason, count] of this.skipped) this.say(`skipped ${count}: ${reason}\n`);
     const { name } = this.options;
@@ -128,29 +130,8 @@ export class Report {
     if (this.output.isTTY !== true) this.output.write(`${text}\n`);
     else this.output.write(`\r\x1b[K${text.slice(0, (this.output.columns ?? 80) - 1)}`);
   }
-
-  private sayTimes(): void {
-    const cost = ({ end }: { readonly end: FileEnd }) => end.processorMs ?? end.ms;
-    const sorted = this.times.toSorted((a, b) => cost(b) - cost(a));
-    const total = sorted.reduce((sum, time) => sum + cost(time), 0);
-    this.say(`processor time, time, file\n`);
-    const listed = sorted.filter((time) => cost(time) >= LISTED_MIN_MS);
-    for (const { file, end } of listed) {
-      const processor = end.processorMs === null ? '?' : seconds(end.processorMs);
-      this.say(`${processor.padStart(10)} ${seconds(end.ms).padStart(10)}  ${sourceOf(file)}\n`);
-    }
-    const others = sorted.length - listed.length;
-    this.say(
-      `${seconds(total).padStart(10)} processor time in all, with ${others} shorter files\n`,
-    );
-  }
 }
 
 const sourceOf = (file: string, folder = 'test/') => folder + file.replace(/\.js$/, '.ts');
 
 const indent = (text: string) => text.replaceAll(/^(?=.)/gm, '  ');
-
-function seconds(ms: number): string {
-  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`;
-  return `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
-}

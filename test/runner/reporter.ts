@@ -1,5 +1,6 @@
 import { AssertionError } from 'node:assert';
 import { inspect } from 'node:util';
+import { takeCpuMsOf } from './cpu-time.ts';
 import { evidenceFor } from './evidence.ts';
 import { fileHasEnded } from './file-sequence.ts';
 import { type Failure, send, type TestResult } from './messages.ts';
@@ -86,6 +87,7 @@ function resultOf(
     reason: typeof skip === 'string' ? skip : '',
     place: file === undefined ? '' : sourcePlace(file, line ?? 1, column ?? 1),
     ms: details.duration_ms,
+    cpuMs: takeCpuMsOf(data.name),
     failure: hasPassed || failed === 'cancelled' ? null : failureOf(details),
   };
 }

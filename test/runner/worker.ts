@@ -110,7 +110,7 @@ export class Worker {
     this.silence = setTimeout(() => {
       const minutes = SILENT_MS_MAX / 60_000;
       const problem = `was ended, because this took longer than ${minutes} minutes: ${this.running?.test}`;
-      this.receive({ kind: 'file', processorMs: null, problem });
+      this.receive({ kind: 'file', cpuMs: 0, problem });
       this.kill();
     }, SILENT_MS_MAX);
   }
@@ -136,6 +136,6 @@ export class Worker {
     this.running = null;
     const { startedMs, output, result, onEnd } = running;
     const ms = performance.now() - startedMs;
-    onEnd({ processorMs: null, problem, ...result, ms, output });
+    onEnd({ cpuMs: 0, problem, ...result, ms, output });
   }
 }

@@ -7,6 +7,7 @@ import { LockLog } from '../../../src/cli/lock/lock-log.ts';
 import { type LockOptions, runLocked } from '../../../src/cli/lock/run-locked.ts';
 import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
 import { Stopwatch } from '../../stopwatch.ts';
+import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { FakeCluster } from './fake-cluster.ts';
@@ -62,7 +63,7 @@ describe('a command under a lock', {
     assert.equal(cluster.value, null);
   });
 
-  it('keeps the lock for longer than its TTL', async () => {
+  it('keeps the lock for longer than its TTL', { skip: missingTool('sleep') }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, kinds } = run(cluster, 'sleep 2.5');
     assert.equal(await exitCode, 0);
@@ -70,7 +71,9 @@ describe('a command under a lock', {
     assert.ok(cluster.commands.filter((line) => line.includes('IFEQ')).length >= 3);
   });
 
-  it('waits for another holder, and does not run if that takes too long', async () => {
+  it('waits for another holder, and does not run if that takes too long', {
+    skip: missingTool('sleep'),
+  }, async () => {
     const cluster = new FakeCluster();
     const first = run(cluster, 'until [ -e "$0" ]; do sleep 0.05; done');
     await until(
@@ -120,7 +123,9 @@ describe('a command under a lock', {
     assert.equal(cluster.value, null);
   });
 
-  it('is stopped with everything that it started if another client has the lock', async () => {
+  it('is stopped with everything that it started if another client has the lock', {
+    skip: missingTool('sleep'),
+  }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, file, kinds, written } = run(
       cluster,
@@ -139,7 +144,9 @@ describe('a command under a lock', {
     assert.equal(cluster.value, 'another');
   });
 
-  it('is stopped before the lock expires if the cluster does not answer', async () => {
+  it('is stopped before the lock expires if the cluster does not answer', {
+    skip: missingTool('sleep'),
+  }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, kinds } = run(cluster, 'sleep 600', { ttlMs: 5000 });
     await until(

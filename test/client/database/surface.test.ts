@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { connect, ReplyError, type StandardSchema, UsageError } from '../../../src/api/index.ts';
+import { ROOT } from '../../structure/sources.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -222,12 +223,9 @@ describe('the declarations', () => {
       'messages/subscription': ['message', 'gap', 'ended'],
     };
     for (const [file, members] of Object.entries(internals)) {
-      const text = readFileSync(
-        new URL(`../../../src/client/${file}.d.ts`, import.meta.url),
-        'utf8',
-      );
+      const text = readFileSync(`${ROOT}/src/client/${file}.ts`, 'utf8');
       for (const member of members)
-        assert.match(text, new RegExp(`@deprecated.*\\n\\s*${member}\\(`));
+        assert.match(text, new RegExp(`@deprecated.*\\n\\s*(async )?\\*?${member}\\(`));
     }
   });
 });

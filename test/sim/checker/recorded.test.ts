@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Model, Operation } from '../../../src/sim/checker/history.ts';
 import { checkLinearizability } from '../../../src/sim/checker/linearizability.ts';
+import { cpuMs } from '../../runner/cpu-time.ts';
 import {
   expectedVerdicts,
   historiesAreThere,
@@ -12,9 +13,7 @@ import {
 } from './recorded.ts';
 import { register } from './register.ts';
 
-const skip = historiesAreThere
-  ? false
-  : 'the recorded histories are not there: ../shared/histories';
+const skip = historiesAreThere ? false : 'DKVS_HISTORIES names no folder of recorded histories';
 
 function judge<S, I, O>(
   file: string,
@@ -23,9 +22,9 @@ function judge<S, I, O>(
   expected: boolean,
   withinMs: number,
 ): void {
-  const from = performance.now();
+  const from = cpuMs();
   const { kind } = checkLinearizability(history, model);
-  const ms = performance.now() - from;
+  const ms = cpuMs() - from;
   assert.equal(kind, expected ? 'linearizable' : 'not linearizable', file);
   assert.ok(ms < withinMs, `${file} took ${ms.toFixed(0)} ms`);
 }

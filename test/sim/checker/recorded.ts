@@ -1,15 +1,13 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Model, Operation } from '../../../src/sim/checker/history.ts';
 import type { RegisterInput, RegisterOutput } from './register.ts';
 
-// Published histories, which are stored next to the project and not in it. Their README explains
-// the format.
+// Published histories, which are not part of the project. Their README explains the format.
 
-const FOLDER = fileURLToPath(new URL('../../../../../shared/histories/', import.meta.url));
+const FOLDER = process.env['DKVS_HISTORIES'] ?? '';
 
-export const historiesAreThere = existsSync(join(FOLDER, 'expected.json'));
+export const historiesAreThere = FOLDER !== '';
 
 export function readHistory(file: string): string[] {
   return readFileSync(join(FOLDER, file), 'utf8').trim().split('\n');

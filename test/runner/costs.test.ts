@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { judgeBudget } from './costs.ts';
+
+const judge = (cpuMs: number, slowness: number) =>
+  judgeBudget({
+    slowness,
+    files: [{ what: 'a file', cpuMs, ms: 1 }],
+    tests: [
+      { what: 'cheap', cpuMs: 1, ms: 9000 },
+      { what: 'costly', cpuMs: 5000, ms: 5000 },
+    ],
+  });
+
+it('the quick run fails at 1.5 times its budget, and names the costliest test first', () => {
+  assert.equal(judge(329_000, 1).isKept, true);
+  const { isKept, text } = judge(330_000, 1);
+  assert.equal(isKept, false);
+  assert.match(text, /costly\n.*cheap\n.*1\.50 times its budget/s);
+});
+
+it('the budget follows the speed of the machine', () => {
+  assert.equal(judge(600_000, 2).isKept, true);
+  assert.equal(judge(200_000, 0.5).isKept, false);
+});
