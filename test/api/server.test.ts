@@ -13,6 +13,7 @@ import {
   LOCAL_HOSTS,
   writeCertificates,
 } from '../../src/host/tls/local-certificates.ts';
+import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { DKVS } from '../real/program.ts';
 import { missingTool } from '../tools.ts';
@@ -25,7 +26,7 @@ async function alone(directory: string) {
 }
 
 describe('a node in a program', () => {
-  it('serves, stops, and finds its data again', async () => {
+  it('serves, stops, and finds its data again', { skip: slow }, async () => {
     const port = await freePorts(1);
     const options = { data: join(root, 'alone'), cluster: { n1: `127.0.0.1:${port}` } };
     const first = await startNode(options);
@@ -40,7 +41,7 @@ describe('a node in a program', () => {
     assert.equal(await again.get('greeting'), 'hello');
   });
 
-  it('forms a cluster with others, and goes on without one of them', async () => {
+  it('forms a cluster with others, and goes on without one of them', { skip: slow }, async () => {
     const port = await freePorts(3);
     const names = ['n1', 'n2', 'n3'];
     const cluster = Object.fromEntries(names.map((name, i) => [name, `127.0.0.1:${port + i}`]));
@@ -55,7 +56,7 @@ describe('a node in a program', () => {
   });
 
   it('is not held up by a full thread pool or a blocked event loop', {
-    skip: missingTool('mkfifo'),
+    skip: slow || missingTool('mkfifo'),
   }, async () => {
     await using node = await startNode(await alone('busy'));
     await using db = node.connect({ timeout: '60s' });
@@ -73,7 +74,9 @@ describe('a node in a program', () => {
     }
   });
 
-  it('takes settings from options and from a file, and gives its TLS to its clients', async () => {
+  it('takes settings from options and from a file, and gives its TLS to its clients', {
+    skip: slow,
+  }, async () => {
     const directory = join(root, 'tls');
     writeCertificates(directory, { hosts: LOCAL_HOSTS, days: 2 });
     const { authority, node: own } = certificateFiles(directory);
@@ -89,7 +92,7 @@ describe('a node in a program', () => {
     await assert.rejects(db.command(['FLUSHALL']), /FLUSHALL/);
   });
 
-  it('leaves signals to the program, and reports its own end', async () => {
+  it('leaves signals to the program, and reports its own end', { skip: slow }, async () => {
     const lines: NodeLogLine[] = [];
     await using node = await startNode({
       ...(await alone('killed')),
@@ -111,7 +114,7 @@ describe('a node in a program', () => {
     );
   });
 
-  it('says why it can not start', async () => {
+  it('says why it can not start', { skip: slow }, async () => {
     const data = join(root, 'photos');
     writeFileSync(data, 'not a directory');
     const port = await freePorts(1);

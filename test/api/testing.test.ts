@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { Redis } from 'ioredis';
 import { UnknownOutcomeError } from '../../src/api/index.ts';
 import { testCluster } from '../../src/api/testing.ts';
+import { slow } from '../amount.ts';
 
 /** Enough for several simulated minutes, if time races. */
 async function manyTurns(): Promise<void> {
@@ -10,7 +11,7 @@ async function manyTurns(): Promise<void> {
 }
 
 describe('a cluster for tests', () => {
-  it('serves at once, and time passes only on request', async () => {
+  it('serves at once, and time passes only on request', { skip: slow }, async () => {
     await using cluster = await testCluster({ seed: 7 });
     const db = cluster.connect();
     await db.set('session', 'alice', { ttl: '30m' });
@@ -22,7 +23,7 @@ describe('a cluster for tests', () => {
     assert.equal(await db.get('session'), null);
   });
 
-  it('refuses calls once it is closed', async () => {
+  it('refuses calls once it is closed', { skip: slow }, async () => {
     const cluster = await testCluster();
     const db = cluster.connect();
     cluster.close();
@@ -39,7 +40,7 @@ describe('a cluster for tests', () => {
     assert.ok(takenMiB < 60, `${takenMiB} MiB`);
   });
 
-  it('goes on through failures of its nodes', async () => {
+  it('goes on through failures of its nodes', { skip: slow }, async () => {
     await using cluster = await testCluster();
     const db = cluster.connect();
     for (const fail of ['kill', 'freeze', 'cutOff'] as const) {
@@ -83,7 +84,7 @@ describe('a cluster for tests', () => {
     }
   });
 
-  it('delivers them as soon as real nodes do, whichever node leads', async () => {
+  it('delivers them as soon as real nodes do, whichever node leads', { skip: slow }, async () => {
     for (const seed of [1, 2, 3]) {
       await using cluster = await testCluster({ seed });
       const db = cluster.connect();
@@ -103,7 +104,9 @@ describe('a cluster for tests', () => {
     }
   });
 
-  it('lets time pass while a call waits for a lock, or for a node that has to catch up', async () => {
+  it('lets time pass while a call waits for a lock, or for a node that has to catch up', {
+    skip: slow,
+  }, async () => {
     await using cluster = await testCluster();
     const [db, other] = [cluster.connect(), cluster.connect()];
     const lock = await db.lock('report', { ttl: '1m' });
@@ -127,7 +130,7 @@ describe('a cluster for tests', () => {
     assert.equal((await cluster.connect().command(['RPUSH', 'jobs', 'mail'])).kind, 'integer');
   });
 
-  it('works under fake timers', async (test) => {
+  it('works under fake timers', { skip: slow }, async (test) => {
     test.mock.timers.enable();
     await using cluster = await testCluster();
     const db = cluster.connect();
@@ -147,7 +150,7 @@ describe('a cluster for tests', () => {
     assert.equal((await popped).kind, 'array');
   });
 
-  it('lets an endless pop find a healthy node', async () => {
+  it('lets an endless pop find a healthy node', { skip: slow }, async () => {
     for (const fail of ['kill', 'freeze', 'cutOff'] as const) {
       for (const name of ['n1', 'n2', 'n3']) {
         await using cluster = await testCluster();
@@ -161,7 +164,9 @@ describe('a cluster for tests', () => {
     }
   });
 
-  it('lets time pass for a wait with a time limit, unless the test forbids it', async () => {
+  it('lets time pass for a wait with a time limit, unless the test forbids it', {
+    skip: slow,
+  }, async () => {
     await using usual = await testCluster({ nodes: 1 });
     assert.notEqual((await usual.connect().command(['BLPOP', 'jobs', '30'])).kind, 'array');
 
@@ -178,7 +183,7 @@ describe('a cluster for tests', () => {
     await all;
   });
 
-  it('does the same in one long advance as in many short ones', async () => {
+  it('does the same in one long advance as in many short ones', { skip: slow }, async () => {
     const handOver = async (seed: number, steps: number) => {
       await using cluster = await testCluster({ seed });
       const [first, second] = [cluster.connect(), cluster.connect()];

@@ -6,6 +6,7 @@ import { Prng } from '../../src/base/prng.ts';
 import * as replies from '../../src/base/reply.ts';
 import { ITEM_MEASURE } from '../../src/kv/earlier/reply-measure.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
+import { slow } from '../amount.ts';
 
 type Reply = replies.Reply;
 
@@ -44,7 +45,7 @@ function resp(reply: Reply, settings: Partial<RespWriter>): Uint8Array {
   return concatBytes(parts);
 }
 
-test('a packed reply has the same content, size and RESP as its objects', () => {
+test('a packed reply has the same content, size and RESP as its objects', { skip: slow }, () => {
   const random = new Prng(1);
   for (let round = 0; round < 40; round++) {
     const reply = randomList(random, 3);

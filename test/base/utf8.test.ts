@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8Decode, utf8Encode } from '../../src/base/utf8.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 
 const encoder = new TextEncoder();
@@ -22,7 +23,7 @@ test('encodes as TextEncoder does, halves of pairs included', () => {
   );
 });
 
-test('decodes any bytes as TextDecoder does', () => {
+test('decodes any bytes as TextDecoder does', { skip: slow }, () => {
   const lead = fc.constantFrom(0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5, 0xff);
   const next = fc.constantFrom(0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc0);
   const bytes = fc.array(fc.oneof(lead, next, next, fc.integer({ min: 0, max: 255 })));

@@ -20,6 +20,7 @@ import { call, grpcMessage, PUT_PATH, putMessage } from '../../bench/load/etcd/r
 import { runClean, runLoad } from '../../bench/load/load.ts';
 import { EtcdCluster } from '../../bench/servers/etcd.ts';
 import { EtcdClient } from '../../bench/servers/etcd-client.ts';
+import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { missingTool } from '../tools.ts';
 import { exactly } from './orders.ts';
@@ -126,7 +127,7 @@ describe('a load on the HTTP/2 server of Node.js', () => {
     undo.push(async () => void server.close());
   });
 
-  it('sends valid calls, and counts every answer', async () => {
+  it('sends valid calls, and counts every answer', { skip: slow }, async () => {
     const shape = {
       port,
       protocol: 'etcd',

@@ -7,6 +7,7 @@ import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { benchmarks } from '../../bench/main.ts';
 import { benchmarkText } from '../../bench/runner/help.ts';
+import { slow } from '../amount.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const MAIN = new URL('../../bench/main.js', import.meta.url).href;
@@ -23,7 +24,7 @@ function bench(...argv: string[]) {
 }
 
 describe('the benchmarks', () => {
-  it('are listed with the question that each answers', () => {
+  it('are listed with the question that each answers', { skip: slow }, () => {
     const { status, stdout } = bench('--help');
     assert.equal(status, 0);
     for (const { name, summary } of benchmarks) {
@@ -31,7 +32,7 @@ describe('the benchmarks', () => {
     }
   });
 
-  it('are found by their first word', () => {
+  it('are found by their first word', { skip: slow }, () => {
     assert.match(bench('restart', '--help').stdout, /^usage: npm run bench -- restart data /);
   });
 
@@ -50,7 +51,7 @@ describe('the benchmarks', () => {
     }
   });
 
-  it('reject unknown names and options with exit code 2', () => {
+  it('reject unknown names and options with exit code 2', { skip: slow }, () => {
     for (const [argv, said] of [
       [['nonsense'], /unknown benchmark nonsense/],
       [['follower', 'nonsense'], /unknown benchmark follower nonsense/],

@@ -9,6 +9,7 @@ import { Arrivals } from '../../bench/load/arrivals.ts';
 import { baseOrder, fill, runLoad } from '../../bench/load/load.ts';
 import { LoadCommands } from '../../bench/load/load-commands.ts';
 import { RespCounter } from '../../bench/load/resp-counter.ts';
+import { slow } from '../amount.ts';
 import { missingTool } from '../tools.ts';
 import { exactly } from './orders.ts';
 
@@ -132,13 +133,13 @@ describe('a load', () => {
     assert.ok(uncounted >= 2 && uncounted <= 2 * (300 / 9 + 1), `${uncounted} of ${commands}`);
   });
 
-  it('runs for its time after the lead-in', async () => {
+  it('runs for its time after the lead-in', { skip: slow }, async () => {
     const begunAtMs = performance.now();
     await runLoad(context, { port, leadInSeconds: 0.3, seconds: 0.2 });
     assert.ok(performance.now() - begunAtMs >= 500);
   });
 
-  it('keeps sending in an open loop while the server stalls', async () => {
+  it('keeps sending in an open loop while the server stalls', { skip: slow }, async () => {
     // A closed loop would see only one slow reply.
     let isStill = false;
     const held: [Socket, number][] = [];
@@ -164,7 +165,7 @@ describe('a load', () => {
   });
 
   it('includes its own delays in the latencies of an open loop', {
-    skip: missingTool('sleep'),
+    skip: slow || missingTool('sleep'),
   }, async () => {
     const order = { port, connections: 2, ratePerSecond: 500, seconds: 1 };
     const running = runLoad(context, order);
@@ -179,7 +180,7 @@ describe('a load', () => {
     assert.ok(latency.percentileMs(99) >= lateness.percentileMs(99), 'latencies include it');
   });
 
-  it('counts errors, and fails if every reply is one', async () => {
+  it('counts errors, and fails if every reply is one', { skip: slow }, async () => {
     let n = 0;
     answer = (socket, count) => {
       for (let i = 0; i < count; i++) socket.write(n++ % 2 === 0 ? '+OK\r\n' : '-TRYAGAIN x\r\n');

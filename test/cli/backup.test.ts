@@ -6,6 +6,7 @@ import { after, afterEach, describe, it, mock } from 'node:test';
 import { chooseNode } from '../../src/cli/backup/fetch.ts';
 import { main } from '../../src/cli/main.ts';
 import { type MemberStatus, unreachable } from '../../src/cli/monitor/node-status.ts';
+import { slow } from '../amount.ts';
 import { until } from '../until.ts';
 import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
@@ -112,7 +113,7 @@ const [first, second] = [
 ];
 
 describe('dkvs backup', () => {
-  it('reads from the follower that has applied most', async () => {
+  it('reads from the follower that has applied most', { skip: slow }, async () => {
     const path = newPath();
     const { code, out, err } = await backup(path, '--json', await cluster(first, second));
     assert.equal(code, 0, err);
@@ -182,7 +183,9 @@ describe('dkvs backup', () => {
     assert.equal(JSON.parse(out).node, 'n3');
   });
 
-  it('gives up on a node that stops answering while it writes the snapshot', async () => {
+  it('gives up on a node that stops answering while it writes the snapshot', {
+    skip: slow,
+  }, async () => {
     let looks = 0;
     // It answers until it is chosen.
     const frozen = { ...first, frozen: () => looks++ > 1 };

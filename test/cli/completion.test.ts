@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { commandTable } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
+import { slow } from '../amount.ts';
 import { shellWord } from '../real/program.ts';
 import { missingTool } from '../tools.ts';
 import { FakeIo } from './fake-io.ts';
@@ -143,7 +144,7 @@ wanted=command; _dkvs; wanted=arguments; words=(status); _dkvs; words=(wal); _dk
     });
   }
 
-  it('has every command and every flag in each shell', async () => {
+  it('has every command and every flag in each shell', { skip: slow }, async () => {
     const commands = await commandTable.all();
     for (const shell of ['bash', 'zsh', 'fish']) {
       const script = await scriptFor(shell);

@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { dataCommands } from '../../src/cli/commands/data.ts';
 import { main } from '../../src/cli/main.ts';
 import { commands } from '../../src/protocol/commands/command-table.ts';
+import { slow } from '../amount.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { bulk, FakeServer, keyspace } from './fake-server.ts';
@@ -70,7 +71,9 @@ describe('a data command', () => {
     assert.equal((await dkvs('get', '--', '--json')).out, '--help\n');
   });
 
-  it('runs as a process, and ends without an error if its reader is gone', async () => {
+  it('runs as a process, and ends without an error if its reader is gone', {
+    skip: slow,
+  }, async () => {
     const [out, code] = await new Promise<[string, unknown]>((resolve) => {
       const args = [BIN, 'get', 'a', '--connect', server.address];
       execFile(process.execPath, args, (error, text) => resolve([text, error?.code ?? 0]));
@@ -139,7 +142,7 @@ describe('every command of the table', () => {
     assert.deepEqual(server.received.at(-1), ['XGROUP', 'create', 's', 'g', '$']);
   });
 
-  it('is a command of dkvs, with its syntax and a valid example', async () => {
+  it('is a command of dkvs, with its syntax and a valid example', { skip: slow }, async () => {
     assert.ok(names.length > 30);
     for (const name of names) {
       const command = dataCommands.find((candidate) => candidate.name === name);

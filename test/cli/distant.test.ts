@@ -7,6 +7,7 @@ import { main } from '../../src/cli/main.ts';
 import { Credentials } from '../../src/host/tls/credentials.ts';
 import { TlsPolicy } from '../../src/host/tls/policy.ts';
 import { openServer, type RunningServer } from '../../src/server/open-server.ts';
+import { slow } from '../amount.ts';
 import { DelayProxy } from '../host/delay-proxy.ts';
 import { issue, newAuthority } from '../host/tls/certificates.ts';
 import { members } from '../replica/peer-world.ts';
@@ -59,7 +60,7 @@ for (const isTls of [false, true]) {
       return [code, io.stdout.text + io.stderr.text] as const;
     };
 
-    it('works if the user allows the time', async () => {
+    it('works if the user allows the time', { skip: slow }, async () => {
       assert.deepEqual(await dkvs('set', 'a', '1', '--timeout=20s'), [0, 'OK\n']);
       assert.deepEqual(await dkvs('get', 'a', '--timeout=20s'), [0, '1\n']);
       const [code, text] = await dkvs('status', '--timeout=20s', '--json');

@@ -11,6 +11,7 @@ import {
   linesOf,
 } from '../../src/cli/backup/json-lines.ts';
 import { main } from '../../src/cli/main.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { backupOf, backupOfMachine } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
@@ -201,7 +202,7 @@ describe('dkvs import', () => {
   });
 
   describe('of collections', () => {
-    it('creates what was exported, in several lines for a large one', async () => {
+    it('creates what was exported, in several lines for a large one', { skip: slow }, async () => {
       const [from, to] = [newKv(), newKv()];
       const many = Array.from({ length: 5000 }, (_, i) => [`f${i}`, `value ${i}`]).flat();
       from.runWords(['HSET', 'large', ...many]);

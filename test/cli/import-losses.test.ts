@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { slow } from '../amount.ts';
 import type { TestMachine } from '../kv/test-machine.ts';
 import { backupOf } from './backup-file.ts';
 import { type Answer, FakeServer } from './fake-server.ts';
@@ -221,7 +222,7 @@ describe('the count that a source states', () => {
 });
 
 describe('an RDB file', () => {
-  it('may have back lengths with a leading zero, or without', async () => {
+  it('may have back lengths with a leading zero, or without', { skip: slow }, async () => {
     for (const [entryBytes, backLength] of [
       [16_383, '\x7f\xff'],
       [16_383, '\x00\xff\xff'],
@@ -316,7 +317,7 @@ describe('--dry-run', () => {
     'a collection without its end': [false, { key: 'k', list: ['a'], more: true }],
   };
   for (const [name, [passes, ...objects]] of Object.entries(inputs)) {
-    it(`agrees with the import about ${name}`, async () => {
+    it(`agrees with the import about ${name}`, { skip: slow }, async () => {
       const input = lines(...objects);
       // This node has the limits of the last release.
       const answer = answerOf(newKv({ entryBytesMax: 3 * 2 ** 20 }));

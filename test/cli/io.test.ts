@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
+import { slow } from '../amount.ts';
 import { DKVS_IN_SHELL } from '../real/program.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
 import { missingTool } from '../tools.ts';
@@ -119,7 +120,7 @@ describe('the output of a command', () => {
 });
 
 describe('a process that receives SIGTERM', () => {
-  it('does not wait for a reader that has stopped reading', async () => {
+  it('does not wait for a reader that has stopped reading', { skip: slow }, async () => {
     const script = `
       import { processIo } from ${JSON.stringify(new URL('../../src/cli/output/io.js', import.meta.url).href)};
       const io = processIo();

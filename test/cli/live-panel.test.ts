@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { paint } from '../../src/cli/output/io.ts';
 import { LivePanel } from '../../src/cli/output/live-panel.ts';
+import { slow } from '../amount.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 
@@ -70,7 +71,7 @@ describe('colour', () => {
 });
 
 describe('one Ctrl-C', () => {
-  it('counts once if it arrives from the terminal and again from npm', async () => {
+  it('counts once if it arrives from the terminal and again from npm', { skip: slow }, async () => {
     const module = new URL('../../src/cli/output/io.js', import.meta.url).href;
     const script = `
       const { processIo } = await import(${JSON.stringify(module)});

@@ -16,6 +16,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { packageRoot } from '../../src/host/package-root.ts';
+import { slow } from '../amount.ts';
 
 const ROOT = fileURLToPath(packageRoot);
 const hasOwners = process.getuid !== undefined;
@@ -49,14 +50,16 @@ describe('the installed program', () => {
     return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });
   };
 
-  it('reads no source map for the stack of an error that is handled, which would hold up a node', () => {
+  it('reads no source map for the stack of an error that is handled, which would hold up a node', {
+    skip: slow,
+  }, () => {
     const { stdout } = withProgram(
       'await program.runProcess(null).catch((e) => console.log(e.stack));',
     );
     assert.match(stdout, /^TypeError: .*\n +at .*dkvs\.cjs:\d+:\d+/);
   });
 
-  it('names the lines of the source when it reports a bug', () => {
+  it('names the lines of the source when it reports a bug', { skip: slow }, () => {
     const { stderr } = withProgram('await program.runProcess(null);');
     const [, name, file, line] =
       /^TypeError: .*\n +at (?:async )?(\w+) \((src\/[\w/-]+\.ts):(\d+):\d+\)/m.exec(stderr)!;
@@ -65,7 +68,7 @@ describe('the installed program', () => {
     assert.match(source, /argv\.includes/);
   });
 
-  it('keeps its compiled code for the next start', { skip: !hasOwners }, () => {
+  it('keeps its compiled code for the next start', { skip: slow || !hasOwners }, () => {
     const text = version();
     const { ino } = statSync(compiledFile());
     assert.equal(version(), text);
@@ -73,7 +76,9 @@ describe('the installed program', () => {
     assert.equal(statSync(compiledFile()).ino, ino, 'it was accepted');
   });
 
-  it('replaces compiled code that another user could have written', { skip: !hasOwners }, () => {
+  it('replaces compiled code that another user could have written', {
+    skip: slow || !hasOwners,
+  }, () => {
     const text = version();
     const doubts = [(file: string) => chmodSync(file, 0o666)];
     if (process.getuid!() === 0) doubts.push((file) => chownSync(file, 1, 1));
@@ -88,7 +93,7 @@ describe('the installed program', () => {
     }
   });
 
-  it('runs without compiled code if that can’t be written', () => {
+  it('runs without compiled code if that can’t be written', { skip: slow }, () => {
     writeFileSync(compiled, 'not a folder');
     assert.match(version(), /^dkvs /);
     assert.match(version(), /^dkvs /);

@@ -18,6 +18,7 @@ import {
 import { mayHoldSecret } from '../../src/cli/prompt/secrets.ts';
 import { TypeAhead } from '../../src/cli/prompt/type-ahead.ts';
 import { TypedDecoder, typedBytes } from '../../src/cli/prompt/typed-bytes.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
@@ -207,7 +208,7 @@ describe('the history', () => {
     assert.deepEqual(one.entries, ['GET 3', 'GET 1']);
   });
 
-  it('has a size limit, and a full file is renamed', () => {
+  it('has a size limit, and a full file is renamed', { skip: slow }, () => {
     const history = open();
     const value = 'x'.repeat(4000);
     for (let i = 0; i < 200; i++) history.add(`SET ${i} ${value}`);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { Crc64 } from '../../src/cli/import/redis/crc64.ts';
+import { slow } from '../amount.ts';
 import { dryRun, fileOf, importInto, latin1, text } from './importing.ts';
 import { contentOf } from './key-content.ts';
 import { dataCommands, fieldExpiryCommands, samples, streamCommands } from './rdb-samples.ts';
@@ -126,7 +127,7 @@ describe('dkvs import of an RDB file', () => {
 describe('a damaged RDB file', () => {
   const file = Buffer.from(samples['Redis 8.8'], 'base64');
 
-  it('is reported wherever it ends', async () => {
+  it('is reported wherever it ends', { skip: slow }, async () => {
     for (let length = 9; length < file.length; length += 7) {
       const { code, err } = await dryRun(file.subarray(0, length));
       assert.equal(code, 1);
@@ -134,7 +135,7 @@ describe('a damaged RDB file', () => {
     }
   });
 
-  it('is reported whichever byte is wrong', async () => {
+  it('is reported whichever byte is wrong', { skip: slow }, async () => {
     for (let at = 9; at < file.length; at += 3) {
       const bytes = Buffer.from(file);
       bytes[at]! ^= 1 << (at % 8);

@@ -9,6 +9,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { serveCommand } from '../../src/cli/commands/serve.ts';
 import { commandTable, tableOf } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
+import { slow } from '../amount.ts';
 import { applyLines, words } from '../kv/entry-lines.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
@@ -44,7 +45,7 @@ async function restored(file: string, entry: number, stdin?: Uint8Array): Promis
 }
 
 describe('a backup', () => {
-  it('can be compressed with gzip', async () => {
+  it('can be compressed with gzip', { skip: slow }, async () => {
     // Its blocks lie across the borders of several reads.
     const value = () => randomBytes(300_000).toString('hex');
     const large = backupOf([1, 2, 3, 4].map((i) => [`key ${i}`, value()]));

@@ -8,6 +8,7 @@ import { runSeeds } from '../../src/cli/sim/seeds.ts';
 import { Settings } from '../../src/host/settings/settings.ts';
 import type { CoreRunResult } from '../../src/sim/core/run.ts';
 import type { RunFailure } from '../../src/sim/run-failure.ts';
+import { slow } from '../amount.ts';
 import { FakeIo } from './fake-io.ts';
 
 async function sim(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
@@ -49,7 +50,7 @@ describe('dkvs sim --faults', () => {
 });
 
 describe('a failure of dkvs sim', () => {
-  test('comes with a link to the playground', () => {
+  test('comes with a link to the playground', { skip: slow }, () => {
     const values = Object.entries({ seconds: '1', operations: '20', judges: 'all' });
     const options = values.map(([name, text]) => [name, { text, source: `--${name}` }] as const);
     const mode = clusterMode(new Settings(new Map(options)));
@@ -72,7 +73,7 @@ describe('a failure of dkvs sim', () => {
 });
 
 describe('dkvs sim --core', () => {
-  test('prints the seed, what happened, and the hash', async () => {
+  test('prints the seed, what happened, and the hash', { skip: slow }, async () => {
     const { code, out } = await sim('--core', '--seed', '4');
     assert.equal(code, 0);
     assert.match(out, /^seed 4\n1 seeds, 2,000 steps under faults, /);
@@ -80,7 +81,7 @@ describe('dkvs sim --core', () => {
     assert.match(out, /^hash [0-9a-f]{16}\n$/m);
   });
 
-  test('prints every event with --trace, and the same hash', async () => {
+  test('prints every event with --trace, and the same hash', { skip: slow }, async () => {
     const hash = (out: string) => /^hash .*$/m.exec(out)?.[0];
     const { out } = await sim('--core', '--seed', '4', '--trace');
     assert.match(out, /^ +0\.000 n1 starts \(run 1\): 0 entries, term 0$/m);
@@ -88,7 +89,7 @@ describe('dkvs sim --core', () => {
     assert.equal(hash(out), hash((await sim('--core', '--seed', '4')).out));
   });
 
-  test('runs many seeds on several threads', async () => {
+  test('runs many seeds on several threads', { skip: slow }, async () => {
     const { code, out } = await sim('--core', '--seeds', '1..6', '--threads', '2');
     assert.equal(code, 0, out);
     assert.match(out, /^seeds from 1\n6 seeds, 12,000 steps under faults, /);
@@ -114,7 +115,9 @@ describe('the exit code of dkvs sim', () => {
     { kind: 'crash', invariant: 'TypeError', code: 12, words: 'crashed with TypeError' },
   ] as const;
   for (const { kind, invariant, code, words } of cases) {
-    test(`is ${code} for a ${kind} failure, and the output names the command that repeats it`, async () => {
+    test(`is ${code} for a ${kind} failure, and the output names the command that repeats it`, {
+      skip: slow,
+    }, async () => {
       const { code: exit, out } = await run(failing(kind, invariant), 'seed', '4');
       assert.equal(exit, code);
       assert.ok(out.includes(`seed 4 ${words} at 0.001 s: what it was\n`), out);
@@ -123,7 +126,9 @@ describe('the exit code of dkvs sim', () => {
     });
   }
 
-  test('is 13 if a set of seeds has not covered every required situation', async () => {
+  test('is 13 if a set of seeds has not covered every required situation', {
+    skip: slow,
+  }, async () => {
     const tally = () => Object.assign(new CoreReport(), { runs: 1000 });
     const { code, out } = await run({ ...coreMode, tally }, 'seeds', '7..7');
     assert.equal(code, 13);

@@ -20,6 +20,7 @@ import {
   BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,
 } from '../../src/storage/snapshot/snapshot-file.ts';
+import { slow } from '../amount.ts';
 import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 
@@ -85,7 +86,9 @@ describe('dkvs snapshot', () => {
     );
   });
 
-  it('verifies every byte, and names the first corrupt block and its offset', async () => {
+  it('verifies every byte, and names the first corrupt block and its offset', {
+    skip: slow,
+  }, async () => {
     const good = await dkvs('snapshot', 'verify', backup);
     assert.equal(good.code, 0);
     assert.match(good.out, /^ok: .* is intact: \d+ blocks, .*40 keys at revision 40\n$/);
@@ -163,7 +166,9 @@ describe('dkvs restore', () => {
     assert.equal((await dkvs('wal', 'verify', made.get('n1')!)).code, 0);
   });
 
-  it('creates another cluster for another token, other members or another backup', async () => {
+  it('creates another cluster for another token, other members or another backup', {
+    skip: slow,
+  }, async () => {
     const idOf = async (file: string, cluster: string, ...more: string[]) => {
       const flags = [`--name=n1`, `--data=${newPath()}`, `--cluster=${cluster}`, '--json'];
       const { out, err } = await dkvs('restore', file, ...flags, ...more);

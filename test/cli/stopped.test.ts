@@ -8,6 +8,7 @@ import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
 import { main } from '../../src/cli/main.ts';
 import { acquireDirectoryLock } from '../../src/host/lock.ts';
+import { slow } from '../amount.ts';
 import { entryAt, setCommand } from '../kv/commands.ts';
 import { FakeIo } from './fake-io.ts';
 import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
@@ -139,7 +140,7 @@ describe('the state of stopped members', () => {
     assert.deepEqual(files(), before);
   });
 
-  it('can be backed up and restored as a cluster', async () => {
+  it('can be backed up and restored as a cluster', { skip: slow }, async () => {
     const directories = membersWith('1:a=x 1:b=y', '1:a=x 1:b=y');
     const parent = newParent();
     const file = `${parent}.backup`;

@@ -9,6 +9,7 @@ import { runCluster } from '../../src/cli/commands/cluster.ts';
 import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
 import { CliError } from '../../src/host/exit.ts';
 import { parseMembers } from '../../src/server/settings/member-addresses.ts';
+import { slow } from '../amount.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { freePorts } from './ports.ts';
@@ -56,7 +57,9 @@ function processState(pid: number): string | null {
 }
 
 describe('a supervisor', () => {
-  it('starts nodes, kills one with -9, starts it again, and stops them', async () => {
+  it('starts nodes, kills one with -9, starts it again, and stops them', {
+    skip: slow,
+  }, async () => {
     const exits: [string, NodeExit][] = [];
     const supervisor = await supervise(3, exits);
     await supervisor.startAll();
@@ -115,7 +118,7 @@ describe('a supervisor', () => {
     assert.equal(exits[0]![1].signal, 'SIGKILL');
   });
 
-  it('says why a node did not start, and keeps the others running', async () => {
+  it('says why a node did not start, and keeps the others running', { skip: slow }, async () => {
     process.env['DKVS_FAKE'] = 'n2:crash';
     const supervisor = await supervise(3);
     await assert.rejects(supervisor.startAll(), (error: Error) => {
@@ -136,7 +139,7 @@ describe('a supervisor', () => {
     await assert.rejects(supervisor.start('n1'), /n1 didn't start: .*ENOENT/);
   });
 
-  it('closes a pipe when it ends, and that ends the nodes', async () => {
+  it('closes a pipe when it ends, and that ends the nodes', { skip: slow }, async () => {
     const exits: [string, NodeExit][] = [];
     const supervisor = await supervise(1, exits);
     await supervisor.start('n1');
@@ -160,7 +163,9 @@ describe('a supervisor', () => {
 });
 
 describe('dkvs cluster', () => {
-  it('prints example commands, the state and errors of each node, and stops at Ctrl-C', async () => {
+  it('prints example commands, the state and errors of each node, and stops at Ctrl-C', {
+    skip: slow,
+  }, async () => {
     process.env['DKVS_FAKE'] = 'n3:rot';
     const io = new FakeIo();
     const members = await membersOf(3);
@@ -188,7 +193,7 @@ describe('dkvs cluster', () => {
     assert.equal(io.listeners, 0);
   });
 
-  it('prints a line for nc with the port of the leader', async () => {
+  it('prints a line for nc with the port of the leader', { skip: slow }, async () => {
     process.env['DKVS_FAKE'] = 'n2:leads';
     const io = new FakeIo();
     const members = await membersOf(3);
@@ -215,7 +220,7 @@ describe('dkvs cluster', () => {
     await new Promise((resolve) => blocker.close(resolve));
   });
 
-  it('fails if a node does not start, and leaves no process running', async () => {
+  it('fails if a node does not start, and leaves no process running', { skip: slow }, async () => {
     process.env['DKVS_FAKE'] = 'n1:crash';
     const io = new FakeIo();
     const members = await membersOf(3);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { commandTable } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
+import { slow } from '../amount.ts';
 import { DKVS, Program } from '../real/program.ts';
 import { until } from '../until.ts';
 import { backupOf } from './backup-file.ts';
@@ -67,7 +68,7 @@ async function kill(program: Program, signal: NodeJS.Signals): Promise<void> {
 }
 
 describe('runs that write the same file', () => {
-  it('publish only what they wrote themselves', async () => {
+  it('publish only what they wrote themselves', { skip: slow }, async () => {
     const first = await waitingExport('f', '--force');
     const second = await waitingExport('f', '--force');
     const killed = await waitingExport('f', '--force');
@@ -78,7 +79,9 @@ describe('runs that write the same file', () => {
     assert.equal(fs.readFileSync('f', 'utf8'), lineWith('second'));
   });
 
-  it("don't start, or replace a file that has appeared meanwhile, without --force", async () => {
+  it("don't start, or replace a file that has appeared meanwhile, without --force", {
+    skip: slow,
+  }, async () => {
     const first = await waitingExport('f');
     const second = await dkvs('export', 'f', '--from=b');
     assert.equal(second.code, 2);
@@ -91,14 +94,16 @@ describe('runs that write the same file', () => {
 
 describe('the fragment of a file', () => {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    it(`is removed at ${signal}, which still ends the process`, async () => {
+    it(`is removed at ${signal}, which still ends the process`, { skip: slow }, async () => {
       const program = await waitingExport('f');
       await kill(program, signal);
       assert.deepEqual([program.process.signalCode, names()], [signal, ['b']]);
     });
   }
 
-  it('is removed by the next run in its directory if its process was killed', async () => {
+  it('is removed by the next run in its directory if its process was killed', {
+    skip: slow,
+  }, async () => {
     await kill(await waitingExport('monday'), 'SIGKILL');
     const { code, err } = await dkvs('export', 'tuesday', '--from=b');
     assert.deepEqual([code, names()], [0, ['b', 'tuesday']]);
@@ -141,7 +146,7 @@ describe('a restore that does not complete', () => {
     assert.equal((await dkvs('restore', 'b', '--data=d')).code, 0);
   });
 
-  it('removes its directories at a signal', async () => {
+  it('removes its directories at a signal', { skip: slow }, async () => {
     // The signal comes when the first member is complete, whatever the speed of the machine.
     const hook = `const fs = require('node:fs'), { mkdirSync } = fs;
       fs.mkdirSync = (path, options) => {
@@ -176,7 +181,7 @@ describe('certificates', () => {
     assert.match(err, /another run is writing/);
   });
 
-  it('are not begun if the disk has no room for them', async () => {
+  it('are not begun if the disk has no room for them', { skip: slow }, async () => {
     const limited = ['sh', '-c', 'ulimit -f 0; exec "$@"', 'sh', ...DKVS] as const;
     const program = new Program([...limited, 'certificates', 'tls']);
     await program.closed;
@@ -202,7 +207,7 @@ describe('an output that is also an input', () => {
     assert.equal((await dkvs('snapshot', 'verify', 'b')).code, 0);
   });
 
-  it('is refused if the shell has opened it', async () => {
+  it('is refused if the shell has opened it', { skip: slow }, async () => {
     for (const words of ['b --force --from - < b', '--from b >> b']) {
       const program = new Program(['sh', '-c', `"$@" export ${words}`, 'sh', ...DKVS]);
       await program.closed;

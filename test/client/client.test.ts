@@ -10,6 +10,7 @@ import {
   UsageError,
 } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
+import { slow } from '../amount.ts';
 import {
   FakeCluster,
   type FakeNode,
@@ -192,7 +193,9 @@ describe('routing', () => {
     assert.equal(cluster.armed, 0);
   });
 
-  it('has no write in flight at its deadline that could only be refused', async () => {
+  it('has no write in flight at its deadline that could only be refused', {
+    skip: slow,
+  }, async () => {
     for (let deadlineMs = 600; deadlineMs < 900; deadlineMs += 2) {
       const cluster = new FakeCluster();
       for (const port of [1, 2, 3]) {
@@ -583,7 +586,7 @@ describe('pipelining', () => {
     assert.equal(stream.writes, writesBefore + 1);
   });
 
-  it('finds the leader once for a burst on a new client', async () => {
+  it('finds the leader once for a burst on a new client', { skip: slow }, async () => {
     const cluster = new FakeCluster();
     const followers = [cluster.node(1, follows(3)), cluster.node(2, follows(3))];
     const leader = cluster.node(3, leads);

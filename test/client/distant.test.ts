@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
+import { slow } from '../amount.ts';
 import { FakeCluster, type FakeNode, follows, leads } from './fake-cluster.ts';
 
 const NODES = ['127.0.0.1:1', '127.0.0.1:2', '127.0.0.1:3'];
@@ -91,7 +92,7 @@ describe('a client far away from its cluster', () => {
     }
   });
 
-  it('never sends a write twice, whichever connection opens first', async () => {
+  it('never sends a write twice, whichever connection opens first', { skip: slow }, async () => {
     for (let seed = 1; seed <= 300; seed++) {
       const random = new Prng(seed);
       const { cluster, nodes } = clusterOf();

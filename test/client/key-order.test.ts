@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { KeyOrder, type OrderedCall } from '../../src/client/calls/key-order.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError } from '../../src/client/errors.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { smallLimits, World } from '../replica/world.ts';
 import { FakeCluster, leads, reset, type Script, silence } from './fake-cluster.ts';
 import { type Called, WorldClient } from './world-client.ts';
@@ -41,7 +41,7 @@ describe('commands of one client on one key', () => {
     );
   });
 
-  test('are in order on each of their keys, as text or as bytes', () => {
+  test('are in order on each of their keys, as text or as bytes', { skip: slow }, () => {
     const { client } = start(2);
     for (let i = 0; i < 20; i++) {
       const calls = [
@@ -66,7 +66,7 @@ describe('commands of one client on one key', () => {
   });
 
   for (const deadlineMs of [10_000, 300]) {
-    test(`are pipelined, with a deadline of ${deadlineMs} ms`, () => {
+    test(`are pipelined, with a deadline of ${deadlineMs} ms`, { skip: slow }, () => {
       const { world, client } = start(3, { ...LIBRARY, deadlineMs });
       const timeOf = (count: number, ...args: string[]) => {
         const sinceMs = world.scheduler.nowMs;
@@ -83,7 +83,9 @@ describe('commands of one client on one key', () => {
     });
   }
 
-  test('all succeed in their session, although their replies together are too long for it', () => {
+  test('all succeed in their session, although their replies together are too long for it', {
+    skip: slow,
+  }, () => {
     const { world, client } = start(5);
     client.client.warn = assert.fail;
     const script = "return redis.call('INCR', KEYS[1]) .. string.rep(' ', 500000)";
@@ -98,7 +100,9 @@ describe('commands of one client on one key', () => {
     );
   });
 
-  test('all succeed if the leader steps down, refuses some, and is elected again', () => {
+  test('all succeed if the leader steps down, refuses some, and is elected again', {
+    skip: slow,
+  }, () => {
     for (let outageMs = 900; outageMs <= 2400; outageMs += 300) {
       const { world, client } = start(6);
       const { followers } = world;
@@ -133,7 +137,9 @@ describe('commands of one client on one key', () => {
   });
 
   for (const exactlyOnce of [true, false]) {
-    test(`stay in order through faults, ${exactlyOnce ? 'with' : 'without'} a session`, () => {
+    test(`stay in order through faults, ${exactlyOnce ? 'with' : 'without'} a session`, {
+      skip: slow,
+    }, () => {
       for (let seed = 1; seed <= amount('DKVS_ORDER_SEEDS', 6, 60); seed++) {
         const { world, client } = start(seed, { ...LIBRARY, exactlyOnce });
         const { random } = world.scheduler;
@@ -292,7 +298,9 @@ test('the bytes of an argument are copied when the call is made', () => {
 });
 
 describe('in a new cluster', () => {
-  test('the first write waits for a session, and survives the loss of the leader', () => {
+  test('the first write waits for a session, and survives the loss of the leader', {
+    skip: slow,
+  }, () => {
     for (let seed = 1; seed <= 5; seed++) {
       const world = new World(seed, 3);
       world.startAll();

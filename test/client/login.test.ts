@@ -5,6 +5,7 @@ import { connect, UsageError } from '../../src/api/client.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { Transport } from '../../src/client/transport.ts';
+import { slow } from '../amount.ts';
 import { FakeServer } from '../cli/fake-server.ts';
 import { until } from '../until.ts';
 import { FakeCluster, follows, leads, reset, type Script, silence } from './fake-cluster.ts';
@@ -228,7 +229,7 @@ describe('a client with a user', () => {
 });
 
 describe('a password', () => {
-  it('never appears in what a program prints', async () => {
+  it('never appears in what a program prints', { skip: slow }, async () => {
     const server = await FakeServer.listen(([name]) => (name === 'PING' ? '+PONG\r\n' : null));
     const client = connect([server.address], { user: 'app', password: 'hunter2' });
     const pending = client.command(GET).catch((error) => inspect(error, { depth: 9 }));

@@ -4,6 +4,7 @@ import { Prng } from '../../src/base/prng.ts';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
+import { slow } from '../amount.ts';
 import { FakeCluster, reset, type Script, statusReply } from './fake-cluster.ts';
 
 const NODES = ['127.0.0.1:1', '127.0.0.1:2', '127.0.0.1:3'];
@@ -234,7 +235,9 @@ describe('a lost session', () => {
   });
 });
 
-it('many writes through any accidents have one effect each, and their own results', async () => {
+it('many writes through any accidents have one effect each, and their own results', {
+  skip: slow,
+}, async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new Prng(seed);
     const cluster = new FakeCluster();

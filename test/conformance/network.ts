@@ -9,6 +9,7 @@ import type {
   Stream,
   StreamHandlers,
 } from '../../src/platform/network.ts';
+import { slow } from '../amount.ts';
 
 /** An implementation to test. */
 export interface NetworkWorld {
@@ -266,7 +267,7 @@ export function networkConformance(name: string, world: NetworkWorld): void {
       await settle(client, server);
     });
 
-    it('slows the sender down if the receiver does not read', async () => {
+    it('slows the sender down if the receiver does not read', { skip: slow }, async () => {
       const [client, server] = await pair();
       server.stream.pause();
       const piece = new Uint8Array(1 << 20).fill(7);

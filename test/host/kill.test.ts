@@ -9,6 +9,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { NodeDisk } from '../../src/host/disk.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { Storage } from '../../src/storage/storage.ts';
+import { slow } from '../amount.ts';
 import { directory, someStart } from '../storage/world.ts';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'dkvs-kill-'));
@@ -43,7 +44,7 @@ const WRITER = `
   more();
 `;
 
-test('a storage that is killed repeatedly keeps every durable entry', async () => {
+test('a storage that is killed repeatedly keeps every durable entry', { skip: slow }, async () => {
   const name = path.join(root, 'data');
   fs.mkdirSync(name);
   Storage.create(new NodeDisk(name), limits, directory);

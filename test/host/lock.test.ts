@@ -12,6 +12,7 @@ import type { DirectoryLock } from '../../src/host/lock/directory-lock.ts';
 import { hasOpen, isRunning } from '../../src/host/lock/process-identity.ts';
 import { acquireDirectoryLock, lockHolder } from '../../src/host/lock.ts';
 import { DiskError } from '../../src/platform/disk.ts';
+import { slow } from '../amount.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
 import { Stopwatch } from '../stopwatch.ts';
 import { missingTool } from '../tools.ts';
@@ -112,7 +113,7 @@ describe('the lock of a data directory', () => {
     lock.release();
   });
 
-  it('is free at once when its owner is killed', async () => {
+  it('is free at once when its owner is killed', { skip: slow }, async () => {
     const { child, answer } = locker();
     assert.equal(await answer, 'mine');
     assert.match(await locker().answer, new RegExp(`^process ${child.pid} has the directory`));
@@ -145,7 +146,7 @@ describe('the lock of a data directory', () => {
     assert.ok(watch.stop() < 5000);
   });
 
-  it('goes to one process if several find a dead owner at once', async () => {
+  it('goes to one process if several find a dead owner at once', { skip: slow }, async () => {
     fs.symlinkSync('999999:1:none', join(directory, 'lock.3'));
     const answers = await Promise.all(Array.from({ length: 6 }, () => locker().answer));
     assert.equal(answers.filter((answer) => answer === 'mine').length, 1, answers.join('\n'));
@@ -238,7 +239,9 @@ describe('a lock without a beacon', () => {
     (await acquire()).release();
   });
 
-  it('is free when its process has ended, or another one has its number', async () => {
+  it('is free when its process has ended, or another one has its number', {
+    skip: slow,
+  }, async () => {
     const ended = spawn(process.execPath, ['-e', '']);
     const { pid } = ended;
     await once(ended, 'exit');

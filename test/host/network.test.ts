@@ -5,6 +5,7 @@ import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { SharedLookup } from '../../src/host/lookup.ts';
 import { NodeNetwork } from '../../src/host/network.ts';
+import { slow } from '../amount.ts';
 import { networkConformance, Recorder } from '../conformance/network.ts';
 import { missingStrace } from '../real/strace/strace.ts';
 import { Stopwatch } from '../stopwatch.ts';
@@ -77,7 +78,7 @@ describe('node: sockets', () => {
     server.close();
   });
 
-  it('gives up on a host that does not answer', async () => {
+  it('gives up on a host that does not answer', { skip: slow }, async () => {
     // A suspended process accepts no connection. When its backlog is full, the kernel stops answering.
     const script = `const server = require('net').createServer();
       server.listen({ port: 0, host: '127.0.0.1', backlog: 1 },

@@ -3,6 +3,7 @@ import { createServer, type Socket } from 'node:net';
 import { after, describe, it } from 'node:test';
 import { connect, UnavailableError } from '../../src/api/client.ts';
 import { PatientClock } from '../../src/host/patient-clock.ts';
+import { slow } from '../amount.ts';
 import { clockConformance } from '../conformance/clock.ts';
 import { pass, until } from './host.ts';
 
@@ -15,7 +16,7 @@ function holdUp(ms: number): void {
 }
 
 describe('the clock for deadlines', () => {
-  it('stands still while the process is held up', async () => {
+  it('stands still while the process is held up', { skip: slow }, async () => {
     const clock = new PatientClock();
     const startMs = clock.now();
     let firedMs = 0;
@@ -58,7 +59,9 @@ describe('a command of a client in a process that is held up', () => {
     server.close();
   });
 
-  it('gets the reply that has arrived meanwhile, and still has a deadline', async () => {
+  it('gets the reply that has arrived meanwhile, and still has a deadline', {
+    skip: slow,
+  }, async () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as { port: number };
     const client = connect([`127.0.0.1:${port}`], { deadlineMs: 300 });

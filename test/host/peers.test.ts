@@ -7,6 +7,7 @@ import { NodeClock } from '../../src/host/clock.ts';
 import { SharedLookup } from '../../src/host/lookup.ts';
 import { NodeNetwork } from '../../src/host/network.ts';
 import type { Peers } from '../../src/replica/peers/peers.ts';
+import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { Directory, EventLog, startPeers, timeoutNow } from '../replica/peer-world.ts';
 import { Stopwatch } from '../stopwatch.ts';
@@ -57,7 +58,7 @@ describe('node: peers in two processes', () => {
     assert.deepEqual(events.messages[0], timeoutNow(N2, N1, 7));
   });
 
-  it('notice that the process of the other was killed', async () => {
+  it('notice that the process of the other was killed', { skip: slow }, async () => {
     events.take();
     const watch = new Stopwatch();
     child.kill('SIGKILL');
@@ -66,13 +67,13 @@ describe('node: peers in two processes', () => {
     assert.deepEqual(events.take(), ['disconnected n2', 'gone n2 start 1']);
   });
 
-  it('find each other again after a restart', async () => {
+  it('find each other again after a restart', { skip: slow }, async () => {
     startChild(1);
     await line('connected n2 start 2');
     assert.deepEqual(events.take(), ['connected n2 start 2']);
   });
 
-  it('notice that the other is suspended, and that it continues', async () => {
+  it('notice that the other is suspended, and that it continues', { skip: slow }, async () => {
     const startMs = performance.now();
     const watch = new Stopwatch();
     child.kill('SIGSTOP');

@@ -4,6 +4,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits, type StateLimits } from '../../src/base/limits.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { raiseLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
 
@@ -36,7 +37,9 @@ function fillStream(kv: TestMachine, ids: readonly string[], value: string): voi
 
 describe('a command that finds out late that it must fail', () => {
   for (const level of [7, FEATURE_LEVEL]) {
-    it(`has moved no pending entry and published no event, at level ${level}`, () => {
+    it(`has moved no pending entry and published no event, at level ${level}`, {
+      skip: slow,
+    }, () => {
       // Below level 8, only the limit on repeated elements ends XCLAIM, and that begins at 16 MiB.
       const kv = newKv({ replyBytesMax: 2 ** 24 }, level);
       const ids = numbers(18);
@@ -51,7 +54,7 @@ describe('a command that finds out late that it must fail', () => {
     });
   }
 
-  it('leaves each type as it was when the work is too much', () => {
+  it('leaves each type as it was when the work is too much', { skip: slow }, () => {
     const kv = newKv({ entryWorkMax: 400 });
     for (const n of numbers(2000)) {
       kv.run(`ZADD z ${n} member-${n}`);
@@ -82,7 +85,9 @@ describe('a command that finds out late that it must fail', () => {
 describe('the work of an entry', () => {
   const long = (n: string) => n.padEnd(100_000, '.');
 
-  it('counts the bytes of elements against the steps of a script, from level 8', () => {
+  it('counts the bytes of elements against the steps of a script, from level 8', {
+    skip: slow,
+  }, () => {
     const script = "for i = 1, 100000 do redis.call('SUNIONSTORE', 'to', 'a') end";
     const kv = newKv({});
     kv.runWords(['SADD', 'a', long('1'), long('2')]);
@@ -123,7 +128,7 @@ describe('the work of an entry', () => {
     assert.equal(kv.plain(`SADD s ${numbers(100).join(' ')}`), 100);
   });
 
-  it('lets the node send heartbeats during every kind of long command', () => {
+  it('lets the node send heartbeats during every kind of long command', { skip: slow }, () => {
     const kv = newKv({});
     kv.runWords(['RPUSH', 'l', ...numbers(40_000)]);
     kv.runWords(['SET', 'text', 'ab'.repeat(1000)]);

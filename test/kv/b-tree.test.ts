@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { BTree } from '../../src/kv/memory/b-tree.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { TextKeys } from './text-keys.ts';
 
@@ -145,12 +146,16 @@ function shuffled(seed: number): number[] {
   return list;
 }
 
-test('a tree of three levels keeps its shape, filled and emptied in any order', () => {
+test('a tree of three levels keeps its shape, filled and emptied in any order', {
+  skip: slow,
+}, () => {
   const orders = [ascending, descending, shuffled(1)];
   for (const order of orders) for (const emptying of orders) fillAndEmpty(order, emptying);
 });
 
-test('keys with long common prefixes, or that are prefixes of others, stay in order', () => {
+test('keys with long common prefixes, or that are prefixes of others, stay in order', {
+  skip: slow,
+}, () => {
   const random = new Prng(3);
   const starts = [
     '',
@@ -176,7 +181,7 @@ test('keys with long common prefixes, or that are prefixes of others, stay in or
   assert.deepEqual([...tree.from('')], [...model].sort());
 });
 
-test('random additions and removals keep the tree well-formed', () => {
+test('random additions and removals keep the tree well-formed', { skip: slow }, () => {
   const random = new Prng(2);
   const tree = new KeyTree();
   const model = new Set<string>();

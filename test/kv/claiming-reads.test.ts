@@ -7,6 +7,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { type Command, encodeCommand } from '../../src/kv/commands/command.ts';
 import { replicatedCommand } from '../../src/kv/commands/definitions.ts';
+import { slow } from '../amount.ts';
 import { pick } from './generated/syntax.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
@@ -56,7 +57,9 @@ test('idle entries come first, the longest idle one first, and then new ones', (
   assert.deepEqual(both, [['s', []]], 'nor has it on later streams');
 });
 
-test('it claims what XPENDING shows as idle, whatever other commands have done', () => {
+test('it claims what XPENDING shows as idle, whatever other commands have done', {
+  skip: slow,
+}, () => {
   const random = new Prng(1);
   const kv = started(150, 40);
   const deleted = new Set<string>();
@@ -81,7 +84,9 @@ test('it claims what XPENDING shows as idle, whatever other commands have done',
   }
 });
 
-test("its work doesn't grow with the pending entries, even with deleted ones", () => {
+test("its work doesn't grow with the pending entries, even with deleted ones", {
+  skip: slow,
+}, () => {
   const [few, many] = [20, 2000].map((length) => {
     const kv = started(length, length);
     kv.run('XTRIM s MAXLEN 10');

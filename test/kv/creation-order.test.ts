@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { CreationOrder } from '../../src/kv/memory/creation-order.ts';
+import { slow } from '../amount.ts';
 
 /** The address of a cell is its serial and the number of its moves. */
 const MOVES = 100_000;
@@ -9,7 +10,7 @@ const newOrder = () => new CreationOrder({ serial: (address) => address % MOVES 
 const serials = (cells: Iterable<number>) => [...cells].map((address) => address % MOVES);
 const ALL = Number.POSITIVE_INFINITY;
 
-test('the order matches a sorted array while it grows and shrinks', () => {
+test('the order matches a sorted array while it grows and shrinks', { skip: slow }, () => {
   const random = new Prng(7);
   const order = newOrder();
   let model: number[] = [];

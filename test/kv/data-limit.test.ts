@@ -14,6 +14,7 @@ import { encodeOperation } from '../../src/kv/commands/transaction.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { encodeStateHeader } from '../../src/kv/snapshot/state-stream.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { bytes, commandOver, olderCommandOver, setCommand } from './commands.ts';
 import {
@@ -56,7 +57,9 @@ describe('the size of the data', () => {
 });
 
 describe('above the limit', () => {
-  it('so many long values are not replaced at once that undoing it would need much memory', () => {
+  it('so many long values are not replaced at once that undoing it would need much memory', {
+    skip: slow,
+  }, () => {
     const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
     const keys = Array.from({ length: 66 }, (_, i) => `k${i}`);
     const text = 'x'.repeat(1_048_000);
@@ -219,7 +222,7 @@ describe('above the limit, from feature level 7 on', () => {
     });
   });
 
-  it('any command is refused exactly if it would add data', () => {
+  it('any command is refused exactly if it would add data', { skip: slow }, () => {
     const few = fc.constantFrom('', 'a', 'b', 'ab', '7', '10').map(bytes);
     const commands = fc.array(olderCommandOver(few, few), { maxLength: 30, size: 'max' });
     const property = fc.property(commands, fc.constantFrom(70, 150), (commands, limit) => {
@@ -312,7 +315,7 @@ describe('a command that may not grow the data, whatever there is', () => {
       ? Math.max(0, command.newKey.length - command.key.length)
       : 0;
 
-  it('never does; only RENAME may, by the length of the new name', () => {
+  it('never does; only RENAME may, by the length of the new name', { skip: slow }, () => {
     const property = fc.property(fc.array(commandOver(few, few), { maxLength: 40 }), (commands) => {
       const machine = machineOfLevel(7);
       for (const command of commands) {

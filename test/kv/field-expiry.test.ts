@@ -4,6 +4,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { unpack } from '../../src/base/packed-reply.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { array, asResult, bulk, error, integer, NULL, type Reply } from '../../src/base/reply.ts';
+import { slow } from '../amount.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { TestMachine } from './test-machine.ts';
 
@@ -127,7 +128,9 @@ describe('a field with a time to live', () => {
     assert.equal(machine.earliestDeadlineMs, Number.POSITIVE_INFINITY);
   });
 
-  it('is as in a Map with times, also through snapshots and in large hashes', () => {
+  it('is as in a Map with times, also through snapshots and in large hashes', {
+    skip: slow,
+  }, () => {
     const random = new Prng(5);
     let kv = newKv();
     const model = new Map<string, { value: string; deadlineMs: number }>();

@@ -4,6 +4,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { unpack } from '../../src/base/packed-reply.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { asResult, bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
+import { slow } from '../amount.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { TestMachine } from './test-machine.ts';
 
@@ -21,7 +22,7 @@ function fieldsIn(packed: Reply): readonly string[] {
 }
 
 describe('a hash', () => {
-  it('has the fields that a Map has, whether it is small or large', () => {
+  it('has the fields that a Map has, whether it is small or large', { skip: slow }, () => {
     const random = new Prng(3);
     const kv = newKv();
     const model = new Map<string, string>();

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { byteString } from '../../src/base/bytes.ts';
 import { revision } from '../../src/base/ids.ts';
 import { type Changes, DEL, History, SET } from '../../src/kv/changes/history.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { bytes } from './commands.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
@@ -157,7 +158,7 @@ describe('a full history', () => {
     assert.equal(read(history, 1, 2), 'abj 3');
   });
 
-  it('agrees with a list, whatever the sizes', () => {
+  it('agrees with a list, whatever the sizes', { skip: slow }, () => {
     const entries = fc.array(
       fc.array(fc.record({ length: fc.nat(90_000), isUndone: fc.boolean() }), { maxLength: 5 }),
       { maxLength: 40 },

@@ -4,7 +4,7 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { revision } from '../../src/base/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { Keyspace } from '../../src/kv/memory/keyspace.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 
 const HASH_KEY = { low: 3, high: 4 };
 
@@ -55,7 +55,7 @@ class Postponed {
   }
 }
 
-test('changes made during the sort are part of the order', () => {
+test('changes made during the sort are part of the order', { skip: slow }, () => {
   for (let seed = 1; seed <= amount('DKVS_ORDER_SEEDS', 12, 30); seed++) {
     const model = new Postponed(seed);
     model.change(seed * 60);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { bytesWithMargin, MARGIN_STEP_BYTES } from '../../src/kv/memory-margin.ts';
+import { slow } from '../amount.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
 
@@ -28,7 +29,9 @@ function filled(level: number, maxmemory: number): { kv: TestMachine; jobs: numb
 
 describe('the margin above maxmemory', () => {
   for (const maxmemory of [1000, 200_000]) {
-    it(`lets workers take all jobs that have filled ${maxmemory} bytes, and admits no producer`, () => {
+    it(`lets workers take all jobs that have filled ${maxmemory} bytes, and admits no producer`, {
+      skip: slow,
+    }, () => {
       const { kv, jobs } = filled(FEATURE_LEVEL, maxmemory);
       assert.ok(kv.machine.dataBytes < maxmemory + 200);
       for (let job = 0; job < jobs; job++) assert.equal(evaluate(kv, TAKE), `job-number-${job}`);

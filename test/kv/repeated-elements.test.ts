@@ -38,7 +38,7 @@ test('at level 8, a command that returns a long element many times is refused, a
   assert.equal((kv.plain('HMGET h f f') as string[]).length, 2);
 });
 
-test('a long collection can be returned as a whole', () => {
+test('a long collection can be returned as a whole', { skip: slow }, () => {
   const kv = newKv();
   const names = Array.from({ length: 20 }, (_, i) => `f${i}`);
   for (const name of names) {

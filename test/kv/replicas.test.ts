@@ -14,7 +14,7 @@ import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import type { StateSnapshot } from '../../src/kv/snapshot/state-snapshot.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { CollectionCommands } from '../real/redis/collection-commands.ts';
 import { CommandGenerator, type Words } from '../real/redis/generated-commands.ts';
 import { bytes } from './commands.ts';
@@ -189,7 +189,9 @@ function factsOf(machine: StateMachine): unknown {
 const coverage = { applied: 0, restarts: 0, errors: 0 };
 
 for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
-  test(`a node that restarts gives the same replies as one that never does, seed ${seed}`, () => {
+  test(`a node that restarts gives the same replies as one that never does, seed ${seed}`, {
+    skip: slow,
+  }, () => {
     const steady = new StateMachine(undefined, LIMITS);
     const restarted = new Restarted();
     for (const machine of [steady, restarted.machine]) raiseLevel(machine, FEATURE_LEVEL);

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { raiseLevel } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
 
@@ -57,7 +58,7 @@ describe('the limit on replies', () => {
     assert.equal(replies[3], 2);
   });
 
-  it('counts the digits of scores', () => {
+  it('counts the digits of scores', { skip: slow }, () => {
     const kv = newKv();
     const members = Array.from({ length: 30_000 }, (_, i) => [`${i + 1 / 3}`, `m${i}`]);
     kv.runWords(['ZADD', 'z', ...members.flat()]);

@@ -11,6 +11,7 @@ import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { Sessions } from '../../src/kv/sessions/sessions.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { flipBit, flipValue } from '../../src/sim/faults/memory-flip.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { bytes, commandOver } from './commands.ts';
 import { applyTo, machineOfLevel2 } from './snapshots.ts';
@@ -56,7 +57,9 @@ test('whatever commands run meanwhile, a walk through intact memory finds nothin
   fc.assert(property, { numRuns: 300 });
 });
 
-test('a flipped bit is found in a value of any size, and is gone after the next write', () => {
+test('a flipped bit is found in a value of any size, and is gone after the next write', {
+  skip: slow,
+}, () => {
   const kv = machineWithAllSizes();
   const { machine } = kv;
   const random = new Prng(1);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { installNodeNative } from '../../src/host/native.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { ScriptMutator } from '../lua/mutated-scripts.ts';
 import { CommandGenerator } from '../real/redis/generated-commands.ts';
 import { cpuLimitMs } from '../runner/calibration.ts';
@@ -54,7 +54,7 @@ class Scripts {
 }
 
 describe('any EVAL', () => {
-  it('ends soon with a reply, and changes nothing if it fails', () => {
+  it('ends soon with a reply, and changes nothing if it fails', { skip: slow }, () => {
     const kv = new TestMachine({}, machineOfLevel(3));
     const scripts = new Scripts();
     const limitMs = cpuLimitMs(CPU_MS_MAX);

@@ -84,27 +84,29 @@ const REPLACING: readonly string[] = [
 
 describe(`with a heap of ${HEAP_MIB} MiB`, () => {
   for (const source of REPLACING) {
-    it(`the node survives: ${source}`, async () => {
+    it(`the node survives: ${source}`, { skip: slow }, async () => {
       const results = await apply([evalOf(source), ['SET', 'k', 'v']]);
       assert.deepEqual(results[1], { outcome: 'simple', hasChanged: true });
     });
   }
 
   for (const source of GREEDY) {
-    it(`a script is stopped and undone: ${source.slice(0, 100)}`, async () => {
+    it(`a script is stopped and undone: ${source.slice(0, 100)}`, { skip: slow }, async () => {
       const [result] = await apply([evalOf(`redis.call('SET', 'k', 'v') ${source}`)]);
       assert.match(result!.outcome, /bytes of memory|reply of the script is too large/);
       assert.equal(result!.hasChanged, false);
     });
   }
 
-  it('a reply with gigabytes of errors is harmless at level 7, and the changes stay', async () => {
+  it('a reply with gigabytes of errors is harmless at level 7, and the changes stay', {
+    skip: slow,
+  }, async () => {
     const results = await apply([evalOf(`redis.call('SET', 'k', 'v') ${MANY_ERRORS}`)], 7);
     const outcome = 'ERR the reply of the script is too large';
     assert.deepEqual(results, [{ outcome, hasChanged: true }]);
   });
 
-  it('the messages of the scripts in one transaction count together', async () => {
+  it('the messages of the scripts in one transaction count together', { skip: slow }, async () => {
     const script = evalOf(
       "local s = ('x'):rep(1e6) for i = 1, 50 do redis.call('PUBLISH', 'c', s) end",
     );

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { sha1Hex } from '../../src/base/sha1.ts';
 import { installNodeNative } from '../../src/host/native.ts';
+import { slow } from '../amount.ts';
 import { corpus } from './script-corpus.ts';
 import { golden } from './script-results.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
@@ -25,14 +26,16 @@ describe('the result of a script', () => {
    * test fails, nodes of this build and of the last one would come to different states in one cluster.
    * Undo the change, or make it depend on a new feature level (docs/internals/upgrades.md).
    */
-  it('is the same in every build', () => {
+  it('is the same in every build', { skip: slow }, () => {
     const results = Object.fromEntries(
       corpus.map(([name, run]) => [name, sha1Hex(bytesOf(escaped(run(newKv())))).slice(0, 8)]),
     );
     assert.deepEqual(results, golden);
   });
 
-  it('is the same on nodes that have started in another way, or with another hash key', () => {
+  it('is the same on nodes that have started in another way, or with another hash key', {
+    skip: slow,
+  }, () => {
     const old = newKv();
     const replaying = newKv();
     replaying.machine.postponeOrder();
@@ -54,7 +57,7 @@ describe('the result of a script', () => {
     }
   });
 
-  it('costs the same on both', () => {
+  it('costs the same on both', { skip: slow }, () => {
     const old = newKv();
     for (let i = 0; i < 100; i++) old.run(`EVAL return(${i}/7) 0`);
     const young = newKv(restoreMachine(takeAll(old.machine.beginSnapshot())));

@@ -5,7 +5,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { sha1Hex } from '../../src/base/sha1.ts';
 import { ScriptCache } from '../../src/kv/scripts/script-cache.ts';
 import type { StateSnapshot } from '../../src/kv/snapshot/state-snapshot.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
@@ -169,7 +169,7 @@ describe('a script that fails', () => {
     assert.match(String(evaluate(kv, `${RUN} error('the end')`, [], ...words)), /the end/);
   };
 
-  it('changes nothing, whatever it has done', () => {
+  it('changes nothing, whatever it has done', { skip: slow }, () => {
     const steps = fc.array(fc.tuple(changes, changes, fc.nat(8)), { maxLength: 8 });
     fc.assert(
       fc.property(steps, fc.boolean(), (rounds, postponesOrder) => {
@@ -200,7 +200,9 @@ describe('a script that fails', () => {
   });
 
   /** Reading keys would complete their order, so both are only compared at the end. */
-  it('changes nothing while a started node puts its keys in order and writes snapshots', () => {
+  it('changes nothing while a started node puts its keys in order and writes snapshots', {
+    skip: slow,
+  }, () => {
     const step = fc.record({
       kept: changes,
       undone: changes,
@@ -231,7 +233,7 @@ describe('a script that fails', () => {
     );
   });
 
-  it('leaves a snapshot as it was begun', () => {
+  it('leaves a snapshot as it was begun', { skip: slow }, () => {
     const rounds = fc.array(fc.tuple(changes, fc.boolean(), fc.nat(60)), { maxLength: 12 });
     fc.assert(
       fc.property(changes, rounds, (first, list) => {

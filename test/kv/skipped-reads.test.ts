@@ -6,6 +6,7 @@ import { operations } from '../../src/kv/commands/definitions.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { SKIPPED } from '../../src/kv/skipped-reads.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { argumentsOf } from './commands.ts';
 import { applyLines, nextEntry, words } from './entry-lines.ts';
 import { machineOfLevel, streamOf, takeAll } from './snapshots.ts';
@@ -33,7 +34,9 @@ const keysOf = (line: string): readonly string[] => [
   ),
 ];
 
-test('a node that skips a read has the same state as one that answers it, also among expired keys', () => {
+test('a node that skips a read has the same state as one that answers it, also among expired keys', {
+  skip: slow,
+}, () => {
   let skipped = 0;
   const reads = operations.filter((operation) => 'isRead' in operation && operation.isRead);
   const lines = reads.flatMap(({ examples }) => examples);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { type Address, NOWHERE, offsetOf, pageOf, Slab } from '../../src/kv/memory/slab.ts';
+import { slow } from '../amount.ts';
 
 /** Fills a cell with its own pattern. The result checks whether the pattern is unchanged. */
 function fill(slab: Slab, address: Address, bytes: number): void {
@@ -14,7 +15,7 @@ function isIntact(slab: Slab, address: Address, bytes: number): boolean {
   return cell.length === bytes && cell.every((byte) => byte === ((address * 31) & 0xff));
 }
 
-test('cells never overlap', () => {
+test('cells never overlap', { skip: slow }, () => {
   const random = new Prng(7);
   const slab = new Slab();
   const cells: { address: Address; bytes: number }[] = [];
@@ -39,7 +40,7 @@ test('cells never overlap', () => {
   for (const { address, bytes } of cells) assert.ok(isIntact(slab, address, bytes));
 });
 
-test('freed memory is reused for cells of other sizes', () => {
+test('freed memory is reused for cells of other sizes', { skip: slow }, () => {
   const slab = new Slab();
   const fillOnce = (bytes: number) => {
     const cells = Array.from({ length: Math.floor(16e6 / bytes) }, () => slab.allocate(bytes));

@@ -9,6 +9,7 @@ import type { SetCondition } from '../../src/kv/commands/encoding.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { replyText, wordsOf } from '../../src/sim/reference/command-text.ts';
 import { ReferenceMachine } from '../../src/sim/reference/machine.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { bytes, entryAt, entryOf, olderCommandOver, setCommand } from './commands.ts';
 import { machineOfLevel } from './snapshots.ts';
@@ -257,7 +258,9 @@ const hugePositions: [Command, number][] = [
 ];
 
 for (const level of [1, FEATURE_LEVEL]) {
-  test(`replies and the whole state match the reference machine at feature level ${level}`, () => {
+  test(`replies and the whole state match the reference machine at feature level ${level}`, {
+    skip: slow,
+  }, () => {
     const command = olderCommandOver(fewKeys, fewValues);
     const commands = fc.array(fc.tuple(command, fc.nat({ max: 5 })), {
       maxLength: 60,

@@ -11,6 +11,7 @@ import {
   writeVarint,
 } from '../../src/kv/snapshot/state-stream.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { bytes, setCommand } from './commands.ts';
 import {
   applyTo,
@@ -183,7 +184,7 @@ test('a header that announces many items uses no memory for them', () => {
   assert.throws(() => restoreState(encodeStateHeader(header)), /it ends early/);
 });
 
-test('the work after the last piece is done in slices', () => {
+test('the work after the last piece is done in slices', { skip: slow }, () => {
   const machine = new StateMachine();
   for (let i = 0; i < 20_000; i++) {
     applyTo(machine, setCommand(`key:${(i * 7919) % 20_000}`, 'v'));

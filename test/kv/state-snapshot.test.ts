@@ -6,6 +6,7 @@ import type { Command } from '../../src/kv/commands/command.ts';
 import type { Cells } from '../../src/kv/memory/cells.ts';
 import type { StateSnapshot } from '../../src/kv/snapshot/state-snapshot.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { bytes, commandOver, setCommand } from './commands.ts';
 import {
@@ -33,7 +34,9 @@ const del = (...keys: string[]): Command => ({ kind: 'del', keys: keys.map(bytes
 const applyLater = (machine: StateMachine, command: Command) =>
   applyTo(machine, command, machine.clockMs + 2);
 
-test('a snapshot contains the state at its start, whatever commands run meanwhile', () => {
+test('a snapshot contains the state at its start, whatever commands run meanwhile', {
+  skip: slow,
+}, () => {
   const commands = fc.array(anyCommand, { maxLength: 40 });
   /** A number stands for a call of `next` with this limit. */
   const meanwhile = fc.array(fc.oneof(anyCommand, fc.integer({ min: 1, max: 200 })), {
@@ -100,7 +103,9 @@ class Crowd {
   }
 }
 
-test('a snapshot of a thousand keys is consistent at any rate of changes and reads', () => {
+test('a snapshot of a thousand keys is consistent at any rate of changes and reads', {
+  skip: slow,
+}, () => {
   for (const [seed, changes] of [
     [1, 0],
     [2, 3],

@@ -15,6 +15,7 @@ import {
   UnknownState,
 } from '../../src/kv/snapshot/state-stream.ts';
 import { StateVerifier } from '../../src/kv/snapshot/state-verifier.ts';
+import { slow } from '../amount.ts';
 import { applyLines, words } from './entry-lines.ts';
 import { changeWithoutStoring } from './half-change.ts';
 import { machineOfLevel, restoreState, streamOf, takeAll } from './snapshots.ts';
@@ -58,7 +59,7 @@ function withEveryType() {
   return machine;
 }
 
-test('the verifier refuses exactly the streams that do not load', () => {
+test('the verifier refuses exactly the streams that do not load', { skip: slow }, () => {
   const machine = withEveryType();
   const snapshot = machine.beginSnapshot();
   // These come out of order.

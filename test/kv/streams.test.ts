@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { slow } from '../amount.ts';
 import { CollectionCommands } from '../real/redis/collection-commands.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
 import { checkStreams } from './stream-records.ts';
@@ -249,7 +250,9 @@ for (const [size, entries] of [
   ['small', 6],
   ['large', 3000],
 ] as const) {
-  it(`a ${size} stream with groups survives a snapshot, a script that fails, and a new name`, () => {
+  it(`a ${size} stream with groups survives a snapshot, a script that fails, and a new name`, {
+    skip: slow,
+  }, () => {
     const kv = newKv();
     kv.run('XGROUP CREATE s g 0 MKSTREAM');
     for (let i = 1; i <= entries; i++) kv.run(`XADD s ${i} field value${i}`);
@@ -285,7 +288,7 @@ for (const [size, entries] of [
   });
 }
 
-it('the records of a stream agree after any commands', () => {
+it('the records of a stream agree after any commands', { skip: slow }, () => {
   const kv = newKv();
   const commands = new CollectionCommands('stream', 1);
   let checks = 0;

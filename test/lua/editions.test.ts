@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { machineOfLevel, raiseLevel } from '../kv/snapshots.ts';
 import { plain, TestMachine } from '../kv/test-machine.ts';
 import { cases } from './cases.ts';
@@ -39,7 +40,9 @@ describe('a script', () => {
     assert.equal(replyOf(8), 1);
   });
 
-  it('pays for compiling, in a transaction with more scripts than a cache holds', () => {
+  it('pays for compiling, in a transaction with more scripts than a cache holds', {
+    skip: slow,
+  }, () => {
     const sources = ['a', 'b', 'c'].map((name) => `local ${name} ${`${name}=1 `.repeat(8000)}`);
     const limits = { ...defaultLimits, entryWorkMax: 150_000 };
     const kv = new TestMachine({}, new StateMachine(undefined, limits));

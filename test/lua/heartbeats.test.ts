@@ -8,7 +8,7 @@ import { STEPS_PER_SLICE, scriptLimits } from '../../src/lua/limits.ts';
 import { redisLibrary } from '../../src/lua/redis/redis-library.ts';
 import { ScriptRunner } from '../../src/lua/redis/redis-script.ts';
 import { LuaTable } from '../../src/lua/runtime/table.ts';
-import { runsAll } from '../amount.ts';
+import { runsAll, slow } from '../amount.ts';
 import { longestSilence } from './native-work.ts';
 import { evaluate, noCommands, replyText } from './scripts.ts';
 
@@ -98,7 +98,9 @@ for (const edition of EDITIONS) {
       });
     }
     for (const source of AWKWARD) {
-      it(source, () => assert.notEqual(checked(`return ${source}`, edition).kind, 'error'));
+      it(source, { skip: slow }, () =>
+        assert.notEqual(checked(`return ${source}`, edition).kind, 'error'),
+      );
     }
   });
 }

@@ -5,6 +5,7 @@ import { createEnvironment } from '../../src/lua/environment.ts';
 import { type ScriptLimits, STEPS_PER_SLICE, scriptLimits } from '../../src/lua/limits.ts';
 import { LimitExceeded } from '../../src/lua/runtime/errors.ts';
 import { Machine } from '../../src/lua/runtime/machine.ts';
+import { slow } from '../amount.ts';
 import { evaluate, replyText } from './scripts.ts';
 
 const list = (name: string, count: number, separator: string) =>
@@ -71,7 +72,7 @@ const recursions: readonly string[] = [
 
 describe('a limit', () => {
   for (const [source, limits, error] of endless) {
-    it(`ends ${source.slice(0, 60)}`, () => {
+    it(`ends ${source.slice(0, 60)}`, { skip: slow }, () => {
       assert.match(replyText(evaluate(source, { limits })), error);
     });
   }
@@ -97,7 +98,9 @@ describe('a limit', () => {
     }
   });
 
-  it('counts long lists, long keys and iterators, from the third edition on', () => {
+  it('counts long lists, long keys and iterators, from the third edition on', {
+    skip: slow,
+  }, () => {
     for (const source of [
       "local function f(...) for i = 1, 300 do type(...) end end f(('x'):rep(7000):byte(1, -1))",
       `local a for i = 1, 1000 do ${'a, '.repeat(2000)} a = 1 end`,
@@ -119,7 +122,7 @@ describe('a limit', () => {
     }
   });
 
-  it('leaves room for very long lists', () => {
+  it('leaves room for very long lists', { skip: slow }, () => {
     const many = '1, '.repeat(300_000);
     const source = `local function f(...) return {x = 1, ...} end return #f(${many} 1)`;
     assert.equal(replyText(evaluate(source, { limits: { sourceBytesMax: 2 ** 20 } })), '300001');
@@ -136,7 +139,7 @@ describe('a limit', () => {
     }
   });
 
-  it('leaves the stack as it was after an error that pcall caught', () => {
+  it('leaves the stack as it was after an error that pcall caught', { skip: slow }, () => {
     const source = `
       local function deep(n) if n == 0 then error('x') end return 1 + deep(n - 1) end
       for i = 1, 1000 do pcall(deep, 100) end

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { slow } from '../amount.ts';
 import type { Probe } from './memory-probe.ts';
 import { evaluate, replyText } from './scripts.ts';
 
@@ -14,7 +15,9 @@ const run = (source: string, memoryBytesMax = 24 * MIB): string =>
 const NOISE_BYTES = 400_000;
 
 describe('the memory of a script', () => {
-  it('is counted as at least five sixths of what it takes of the real heap', async () => {
+  it('is counted as at least five sixths of what it takes of the real heap', {
+    skip: slow,
+  }, async () => {
     const program = fileURLToPath(new URL('./memory-probe.js', import.meta.url));
     const flags = ['--expose-gc', '--single-threaded'];
     const { stdout } = await promisify(execFile)(process.execPath, [...flags, program]);
@@ -26,7 +29,7 @@ describe('the memory of a script', () => {
     );
   });
 
-  it('has no garbage in it', () => {
+  it('has no garbage in it', { skip: slow }, () => {
     for (const body of [
       'local t = {id = i, {}}',
       'local f = function() return i end',

@@ -4,6 +4,7 @@ import { byteString } from '../../src/base/bytes.ts';
 import type { Reply } from '../../src/base/reply.ts';
 import { ForwardedReplyReader } from '../../src/protocol/resp/forwarded-reply-reader.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
+import { slow } from '../amount.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
 import { TestMachine } from '../kv/test-machine.ts';
 
@@ -88,7 +89,7 @@ describe('the types of RESP3 in scripts', () => {
     }
   });
 
-  it("can't confuse a follower, or nest without end", () => {
+  it("can't confuse a follower, or nest without end", { skip: slow }, () => {
     const run = machine();
     assert.equal(sent(forwarded(run('return {set = {[{1, 2, 3}] = true}}')), 3), '*1 *3 :1 :2 :3');
     assert.equal(sent(forwarded(run('return {double = 0/0}')), 3), '$3 nan');

@@ -8,6 +8,7 @@ import { Player } from '../../src/playground/player.ts';
 import { commands } from '../../src/protocol/commands/command-table.ts';
 import { splitInline } from '../../src/protocol/resp/typed-line.ts';
 import { TypedCommands } from '../../src/sim/judges/chronicle/typed-commands.ts';
+import { slow } from '../amount.ts';
 
 /** Sends commands one after the other in free play. @returns the invariants that were reported */
 function verdictsAfter(lines: readonly string[]): readonly string[] {
@@ -25,11 +26,13 @@ const operationNamed = (name: string) => operations.find((one) => one.name === n
 describe('after commands that the reference machine lacks, the checkers', () => {
   const UNKNOWN = ['SETBIT x 1 1', 'ZADD z 1 a', `EVAL "redis.call('SET', 'y', 7)" 0`, 'KEYS *'];
 
-  it('accept right replies about the keys of those commands', () => {
+  it('accept right replies about the keys of those commands', { skip: slow }, () => {
     assert.deepEqual(verdictsAfter([...UNKNOWN, 'GET x', 'INCR y', 'GET z', 'DEL x y z']), []);
   });
 
-  it('find a wrong reply about another key, or one that a SET has replaced', (t) => {
+  it('find a wrong reply about another key, or one that a SET has replaced', {
+    skip: slow,
+  }, (t) => {
     t.mock.method(operationNamed('incrby'), 'apply', () => integer(99));
     assert.deepEqual(verdictsAfter([...UNKNOWN, 'INCR other']), ['S22']);
     assert.deepEqual(verdictsAfter([...UNKNOWN, 'SET y 1', 'INCR y']), ['S22']);

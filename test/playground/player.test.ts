@@ -6,6 +6,7 @@ import { type Story, storyOf, storyText } from '../../src/playground/story.ts';
 import { viewOf } from '../../src/playground/view.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
+import { slow } from '../amount.ts';
 import { cpuLimitMs } from '../runner/calibration.ts';
 
 const open = (begins: Story['begins'] = 'free') => new Player({ begins, actions: [], atMs: null });
@@ -26,7 +27,7 @@ const leaderOf = ({ stage }: Player) => stage.world.leader?.name ?? null;
 
 describe('the playground', () => {
   for (const seed of [1, 2, 11]) {
-    it(`gives seed ${seed} the hash of dkvs sim, in whatever steps`, () => {
+    it(`gives seed ${seed} the hash of dkvs sim, in whatever steps`, { skip: slow }, () => {
       const settings = { ...defaultSettings, seed, seconds: 6 };
       const expected = runSeed(settings);
       const player = open(settings);
@@ -39,7 +40,7 @@ describe('the playground', () => {
     });
   }
 
-  it('shows the same again after going back and forth, and after a link', () => {
+  it('shows the same again after going back and forth, and after a link', { skip: slow }, () => {
     const player = open();
     const actions: readonly Action[] = [
       ['ask', 'you', 'SET x 1'],
@@ -64,7 +65,7 @@ describe('the playground', () => {
     assert.deepEqual(viewOf(again, 300), viewOf(player, 300));
   });
 
-  it('steps from event to event, and back to the same ones', () => {
+  it('steps from event to event, and back to the same ones', { skip: slow }, () => {
     const player = open();
     player.perform(['ask', 'you', 'SET x 1']);
     const moments = Array.from({ length: 12 }, () => {
@@ -93,7 +94,7 @@ describe('the playground', () => {
     assert.equal(player.story.actions.length, 2);
   });
 
-  it('goes back a minute in less than a second', (t) => {
+  it('goes back a minute in less than a second', { skip: slow }, (t) => {
     const player = open();
     player.advance(180_000);
     while (player.prepare());

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { Player } from '../../src/playground/player.ts';
 import type { RecordedCall } from '../../src/playground/recording.ts';
 import { viewOf } from '../../src/playground/view.ts';
+import { slow } from '../amount.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 
@@ -49,7 +50,7 @@ describe('full disks in the playground', () => {
     assert.match(viewOf(player, 0).status.text, /^Disks are full/);
   });
 
-  it('never refuse a write while the headline says that writes can commit', () => {
+  it('never refuse a write while the headline says that writes can commit', { skip: slow }, () => {
     for (const filled of [['n1'], ['n2'], ['n1', 'n2'], ['n1', 'n3'], NODES]) {
       const player = open();
       const tones = new Set<string>();
@@ -108,7 +109,7 @@ describe('a command that needs a connection of its own', () => {
     }
   });
 
-  it('gets advice that works when it is typed', () => {
+  it('gets advice that works when it is typed', { skip: slow }, () => {
     const advised = {
       MULTI: '1) OK\n2) (integer) 1',
       'WATCH a': '1) OK',

@@ -10,6 +10,7 @@ import { Session } from '../../src/playground/session.ts';
 import { linkTo } from '../../src/playground/story.ts';
 import type { PlaybackState } from '../../src/playground/worker-messages.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
+import { slow } from '../amount.ts';
 import { ROOT } from '../structure/sources.ts';
 import { checkCaptions } from './caption-claims.ts';
 
@@ -35,7 +36,7 @@ function wait(session: Session, ms: number): void {
 
 describe('each scene', () => {
   for (const name of SCENE_NAMES) {
-    it(`${name} says only what its trace shows, and no checker objects`, () => {
+    it(`${name} says only what its trace shows, and no checker objects`, { skip: slow }, () => {
       const player = playerOf(name);
       checkCaptions(player);
       player.advance(player.atMs + 300);
@@ -44,7 +45,7 @@ describe('each scene', () => {
     });
 
     if (name === 'free') continue;
-    it(`${name} takes about a minute, and stops at its result`, (t) => {
+    it(`${name} takes about a minute, and stops at its result`, { skip: slow }, (t) => {
       const session = new Session(`scene=${name}`);
       const seconds = watch(session) / 1000;
       t.diagnostic(`${seconds} s`);
@@ -53,7 +54,7 @@ describe('each scene', () => {
     });
   }
 
-  it('shows each caption long enough to read it, at any speed', () => {
+  it('shows each caption long enough to read it, at any speed', { skip: slow }, () => {
     const session = new Session('scene=replication');
     session.receive({ kind: 'speed', speed: 100 });
     const shownMs = new Map<string, number>();
@@ -64,7 +65,9 @@ describe('each scene', () => {
     for (const [caption, ms] of shownMs) assert.ok(ms > 200 * caption.split(' ').length, caption);
   });
 
-  it('gives way to free play when the visitor interferes, and releases the nodes that it holds', () => {
+  it('gives way to free play when the visitor interferes, and releases the nodes that it holds', {
+    skip: slow,
+  }, () => {
     const session = new Session('scene=figure-8');
     wait(session, 30);
     const isHeld = () =>
@@ -77,7 +80,7 @@ describe('each scene', () => {
     assert.deepEqual([isHeld(), view.status.tone], [false, 'good']);
   });
 
-  it('looks the same in whatever steps the time passes', () => {
+  it('looks the same in whatever steps the time passes', { skip: slow }, () => {
     const whole = new Session('scene=figure-8&at=7000').playback.view;
     const session = new Session('scene=figure-8');
     while (session.playback.view.atMs < 7000) {
@@ -115,7 +118,9 @@ describe('without a rule of Raft', () => {
   after(() => rmSync(folder, { recursive: true }));
 
   for (const rule of Object.keys(RULES) as RuleName[]) {
-    it(`${rule}, its scene ends in an accident, and a judge explains it`, async () => {
+    it(`${rule}, its scene ends in an accident, and a judge explains it`, {
+      skip: slow,
+    }, async () => {
       const broken = await brokenCluster(folder, rule);
       checkCaptions(playerOf(sceneOf(rule), broken.Player));
       const session = new broken.Session(`scene=${sceneOf(rule)}&without=${rule}`);
@@ -142,7 +147,9 @@ describe('without a rule of Raft', () => {
     ['SET x', 'GET x', ['R2', 'R1']],
     ['HSET h f', 'HVALS h', ['R2']],
   ] as const) {
-    it(`a stale ${read} is found, also after commands that the reference machine lacks`, async () => {
+    it(`a stale ${read} is found, also after commands that the reference machine lacks`, {
+      skip: slow,
+    }, async () => {
       const { Session: Broken } = await brokenCluster(folder, 'majority-before-read');
       const session = new Broken('scene=free');
       const ask = (client: string, line: string, waitMs = 300) => {
@@ -166,7 +173,7 @@ describe('without a rule of Raft', () => {
     });
   }
 
-  it('the link of a failed run of dkvs sim opens at the violation', async () => {
+  it('the link of a failed run of dkvs sim opens at the violation', { skip: slow }, async () => {
     const { runSeed, Session: Broken } = await brokenCluster(folder, 'sync-before-answer');
     const settings = { ...defaultSettings, seed: 1, seconds: 10 };
     const { failure, hash } = runSeed(settings);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SCENE_NAMES } from '../../src/playground/scenes/scenes.ts';
 import { Session } from '../../src/playground/session.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { BARE_LINES, EXAMPLES, problemsOf, visit } from './visitor.ts';
 
 const SCENE_COUNT = SCENE_NAMES.length;
@@ -13,14 +13,14 @@ function wait(session: Session, ms: number): void {
 }
 
 describe('with all rules on, there is no verdict and no exception', () => {
-  it(`in ${VISITS} random visits`, () => {
+  it(`in ${VISITS} random visits`, { skip: slow }, () => {
     for (let seed = 0; seed < VISITS; seed++) {
       assert.deepEqual(problemsOf(visit(seed)), [], `seed ${seed}`);
     }
   });
 
   for (const [what, lines] of Object.entries({ example: EXAMPLES, 'bare name': BARE_LINES })) {
-    it(`for the ${what} of every command`, () => {
+    it(`for the ${what} of every command`, { skip: slow }, () => {
       const session = new Session('scene=free');
       for (const line of lines) {
         session.receive({ kind: 'do', action: ['ask', 'you', line] });
@@ -32,7 +32,7 @@ describe('with all rules on, there is no verdict and no exception', () => {
     });
   }
 
-  it('in links of released builds', () => {
+  it('in links of released builds', { skip: slow }, () => {
     const links = [
       'scene=replication&do=1207~kill~n2&at=4207',
       'scene=free&do=1500~ask~you~KEYS%20*&at=2000',

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { defaultLimits, limitsAt } from '../../src/base/limits.ts';
 import { oversizedError } from '../../src/protocol/resp/oversized-error.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
+import { slow } from '../amount.ts';
 import { bytes, pullAll, request } from './chunks.ts';
 
 /** The lower limits of feature level 7 keep the requests of this test short. */
@@ -20,7 +21,9 @@ function errorsOf(stream: Uint8Array): string[] {
 const long = new Uint8Array(5_000_000);
 const keys = (count: number): string[] => Array(count).fill('k');
 
-test('an error about an oversized request names what is too long, the limit and its setting', () => {
+test('an error about an oversized request names what is too long, the limit and its setting', {
+  skip: slow,
+}, () => {
   const value = 'ERR value is 5000000 bytes; the limit is 1048576 (--value-bytes-max)';
   const key = 'ERR key is 5000000 bytes; the limit is 8192 (--key-bytes-max)';
   const cases: readonly (readonly [args: readonly (string | Uint8Array)[], error: string])[] = [

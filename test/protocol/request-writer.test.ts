@@ -4,6 +4,7 @@ import { byteString } from '../../src/base/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import { encodeRequest, encodeRequests } from '../../src/protocol/resp/request-writer.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { pullAll } from './chunks.ts';
 
@@ -14,7 +15,7 @@ test('requests are arrays of bulk strings, with text as UTF-8', () => {
   );
 });
 
-test('the request parser reads what the writer wrote', () => {
+test('the request parser reads what the writer wrote', { skip: slow }, () => {
   const arg = fc.oneof(fc.string({ unit: 'binary' }), fc.uint8Array({ maxLength: 300 }));
   const requests = fc.array(fc.array(arg, { minLength: 1, maxLength: 5 }), { maxLength: 5 });
   const encoder = new TextEncoder();

@@ -23,6 +23,7 @@ import {
 } from '../../src/base/reply.ts';
 import { RespReader, type RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { type ProtocolVersion, RespWriter } from '../../src/protocol/resp/reply-writer.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { anyCuts, bytes, cutAt, pullAll } from './chunks.ts';
 
@@ -201,7 +202,7 @@ test('integers keep their digits around each power of ten', () => {
     assert.equal(written(integer(value)), `:${value}\r\n`);
 });
 
-test('written replies are read back unchanged, for any chunk sizes', () => {
+test('written replies are read back unchanged, for any chunk sizes', { skip: slow }, () => {
   const turns = fc.array(fc.array(anyReply, { maxLength: 6 }), { maxLength: 6 });
   fc.assert(
     fc.property(turns, anyCuts, fc.constantFrom(2, 3), (turns, cuts, protocol) => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CoreReport, coreMode } from '../../src/cli/sim/cores.ts';
 import { CORE_MUST_HAPPEN } from '../../src/sim/core/core-coverage.ts';
 import { runCores } from '../../src/sim/core/run.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 
 // `npm test -- --all` takes more seeds. To run other ones, set RAFT_FIRST_SEED, or use `dkvs sim --core`.
 const seeds = amount('RAFT_SEEDS', 40, 200);
@@ -17,7 +17,9 @@ const NEEDS_MUCH = new Set<string>([
   'log compacted while reading back',
 ]);
 
-test('random faults never break safety, and the cluster converges after they stop', (t) => {
+test('random faults never break safety, and the cluster converges after they stop', {
+  skip: slow,
+}, (t) => {
   const report = new CoreReport();
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const result = runCores({ seed });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, World } from './world.ts';
 
 function startWorld(seed: number): { world: World; leader: Node; follower: Node } {
@@ -59,7 +60,9 @@ describe('every answer is true', () => {
     assert.ok(world.scheduler.nowMs - sinceMs <= 2000);
   });
 
-  test('without any room for the log, every node names the reason and none names a leader', () => {
+  test('without any room for the log, every node names the reason and none names a leader', {
+    skip: slow,
+  }, () => {
     const { world, leader } = startWorld(10);
     for (const { disk } of world.nodes) disk.capacityBytes = 1;
     const client = world.client(leader);

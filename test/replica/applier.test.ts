@@ -8,6 +8,7 @@ import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import { Applier, type CommittedLog } from '../../src/replica/applier.ts';
 import type { Turns } from '../../src/replica/turns.ts';
+import { slow } from '../amount.ts';
 import { bytes, entryOf } from '../kv/commands.ts';
 
 /** Turns that never run: the test does. */
@@ -91,7 +92,9 @@ class Log implements CommittedLog {
 for (const isInMemory of [true, false]) {
   const place = isInMemory ? 'memory' : 'disk';
 
-  test(`short commands that cause much work are spread over many turns, from ${place}`, () => {
+  test(`short commands that cause much work are spread over many turns, from ${place}`, {
+    skip: slow,
+  }, () => {
     const log = new Log(isInMemory);
     for (let i = 0; i < 10_000; i++) log.add(`SET key:${i} v`);
     log.runAll();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
+import { slow } from '../amount.ts';
 import { type SimClient, show, smallLimits, World } from './world.ts';
 
 const count = (client: SimClient, form: RegExp): number =>
@@ -40,7 +41,7 @@ describe('limits', () => {
     assert.equal(client.ask('GET', 'n'), '$8', 'what was refused was not applied');
   });
 
-  test('requests wait while the leader has too much that is not committed', () => {
+  test('requests wait while the leader has too much that is not committed', { skip: slow }, () => {
     const world = new World(2, 3, { ...smallLimits, uncommittedBytesMax: 4000 });
     world.startAll();
     const leader = world.elect();
@@ -58,7 +59,9 @@ describe('limits', () => {
   });
 
   for (const follower of ['redirect', 'proxy'] as const) {
-    test(`a leader whose disk hangs appends no more than its limit (${follower})`, () => {
+    test(`a leader whose disk hangs appends no more than its limit (${follower})`, {
+      skip: slow,
+    }, () => {
       const world = new World(8, 3, { ...smallLimits, uncommittedBytesMax: 4000 });
       world.follower = follower;
       world.startAll();
@@ -95,7 +98,9 @@ describe('limits', () => {
     assert.equal(count(client, /^\+OK$/), 60);
   });
 
-  test('a node stops reading from a client that reads no replies, and others are not affected', () => {
+  test('a node stops reading from a client that reads no replies, and others are not affected', {
+    skip: slow,
+  }, () => {
     const limits = { ...smallLimits, clientPauseOutputBytes: 32 * 1024, clientPipelineMax: 64 };
     const world = new World(3, 3, limits);
     world.startAll();
@@ -114,7 +119,9 @@ describe('limits', () => {
     assert.ok(world.until(() => slow.replies.length === 2001, 20_000));
   });
 
-  test('a client that reads no long replies can not fill the log with requests for them', () => {
+  test('a client that reads no long replies can not fill the log with requests for them', {
+    skip: slow,
+  }, () => {
     const world = new World(7, 3, { ...smallLimits, clientPauseOutputBytes: 64 * 1024 });
     world.startAll();
     const leader = world.elect();
@@ -168,7 +175,7 @@ describe('limits', () => {
     assert.equal(world.client(leader).ask('PING'), '+PONG');
   });
 
-  test('a flood of commands causes no election, and all are answered', () => {
+  test('a flood of commands causes no election, and all are answered', { skip: slow }, () => {
     const world = new World(4, 3);
     world.startAll();
     const leader = world.elect();

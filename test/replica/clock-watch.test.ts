@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slow } from '../amount.ts';
 import { World } from './world.ts';
 
 const HOUR_MS = 3_600_000;
@@ -10,7 +11,9 @@ const clockLines = (world: World): readonly string[] =>
     logs.filter(({ event }) => event === 'clock').map(({ message }) => message),
   );
 
-test('the leader tells once that a clock is wrong, and once that it is right again', () => {
+test('the leader tells once that a clock is wrong, and once that it is right again', {
+  skip: slow,
+}, () => {
   for (const [errorMs, text] of [
     [3 * YEAR_MS, 'The clock of n2 is 3 years ahead of the time of the cluster'],
     [-HOUR_MS, 'The clock of n2 is 1 hour behind the time of the cluster'],

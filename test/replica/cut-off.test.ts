@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, World } from './world.ts';
 
 /** No request waits longer at a node that can't help, in ms. */
@@ -98,7 +99,9 @@ class Asker {
 describe('a leader that is cut off', () => {
   for (const follower of ['redirect', 'proxy'] as const) {
     for (const [name, cut] of Object.entries(cuts)) {
-      test(`${name}: every node replies within a second (--follower ${follower})`, () => {
+      test(`${name}: every node replies within a second (--follower ${follower})`, {
+        skip: slow,
+      }, () => {
         for (const seed of [1, 4]) {
           const world = new World(seed, 3);
           world.follower = follower;

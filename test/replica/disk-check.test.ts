@@ -7,6 +7,7 @@ import { flipValue } from '../../src/sim/faults/memory-flip.ts';
 import { SimDisk } from '../../src/sim/platform/disk.ts';
 import { inspect } from '../../src/storage/recovery/inspect.ts';
 import { readSnapshotSync } from '../../src/storage/snapshot/snapshot-reader.ts';
+import { slow } from '../amount.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
 const limits = {
@@ -55,7 +56,7 @@ function flip(node: Node, name: string, at: number): void {
 const checkedAt = (node: Node) => node.replica!.view.figures.diskCheckedAtMs;
 
 describe('a running node', () => {
-  test('repairs every file in which a bit has changed', () => {
+  test('repairs every file in which a bit has changed', { skip: slow }, () => {
     const world = worldWithFiles(101, 3);
     const [node] = world.followers as [Node];
     assert.ok(world.until(() => checkedAt(node) !== null, 60_000));
@@ -108,7 +109,9 @@ describe('a running node', () => {
     assert.ok(right.length > 0, 'a snapshot with the right data is left');
   });
 
-  test('refuses a snapshot with wrong data from a leader with faulty memory', (t) => {
+  test('refuses a snapshot with wrong data from a leader with faulty memory', {
+    skip: slow,
+  }, (t) => {
     const world = worldWithFiles(102, 3);
     const leader = world.leader!;
     const [node] = world.followers as [Node];

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CommandContext } from '../../src/kv/command-context.ts';
 import { Peers } from '../../src/replica/peers/peers.ts';
+import { slow } from '../amount.ts';
 import { World } from './world.ts';
 
 function worldWithList(reads: World['reads']): World {
@@ -17,7 +18,7 @@ function worldWithList(reads: World['reads']): World {
   return world;
 }
 
-test('only the node whose client waits for a read in the log does its work', () => {
+test('only the node whose client waits for a read in the log does its work', { skip: slow }, () => {
   const world = worldWithList('log');
   const before = world.nodes.map(({ machine }) => machine.work);
   assert.match(world.client(world.leader!).ask('SORT_RO', 'list', 'LIMIT', '0', '1'), /^\[\$0+\]$/);
@@ -31,7 +32,7 @@ test('only the node whose client waits for a read in the log does its work', () 
 });
 
 for (const role of ['leader', 'follower']) {
-  test(`a ${role} sends signs of life during a long read outside the log`, (t) => {
+  test(`a ${role} sends signs of life during a long read outside the log`, { skip: slow }, (t) => {
     const world = worldWithList('index');
     const node = role === 'leader' ? world.leader! : world.followers[0]!;
     const { state } = node.machine as unknown as { state: CommandContext };

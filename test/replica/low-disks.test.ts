@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { show, smallLimits, World } from './world.ts';
 
 const KIB = 1024;
@@ -33,7 +34,7 @@ function clusterOn(seed: number, ...capacities: readonly number[]) {
 }
 
 describe('disks that fill up together', () => {
-  test('accept deletes and reads, and then writes again, without a restart', () => {
+  test('accept deletes and reads, and then writes again, without a restart', { skip: slow }, () => {
     const { world, leader, client } = clusterOn(31, CAPACITY, CAPACITY, CAPACITY);
     const { term } = leader.replica!.view;
     let next = 0;
@@ -113,7 +114,7 @@ describe('disks that fill up together', () => {
     assert.equal(client.ask('GET', 'b'), '(nil)');
   });
 
-  test('keep their reserve while the log goes on and on', () => {
+  test('keep their reserve while the log goes on and on', { skip: slow }, () => {
     const { world, leader, client } = clusterOn(33, CAPACITY, CAPACITY, CAPACITY);
     const { term } = leader.replica!.view;
     fill(client, 0);
@@ -129,7 +130,9 @@ describe('disks that fill up together', () => {
     assert.equal(again.ask('DEL', 'k0'), ':1');
   });
 
-  test('keep their reserve while the disk hasn’t taken all of a snapshot yet', () => {
+  test('keep their reserve while the disk hasn’t taken all of a snapshot yet', {
+    skip: slow,
+  }, () => {
     // Such snapshots need several writes, so the log asks for its next segment in between.
     const scale = 16;
     const world = new World(41, 3, { ...limits, segmentBytes: scale * limits.segmentBytes });
@@ -207,7 +210,7 @@ describe('a node with a tight disk', () => {
     assert.ok(ageMs() >= 490);
   });
 
-  test('keeps no snapshot for a follower that has no room for it', () => {
+  test('keeps no snapshot for a follower that has no room for it', { skip: slow }, () => {
     const { world, client } = clusterOn(43, CAPACITY, CAPACITY, CAPACITY);
     const full = world.followers[0]!;
     world.kill(full);
@@ -288,7 +291,7 @@ describe('disks of different sizes', () => {
     assert.ok(world.until(() => client.ask('SET', 'b', '1') === '+OK'));
   });
 
-  test('are no reason to transfer the leadership to a full one', () => {
+  test('are no reason to transfer the leadership to a full one', { skip: slow }, () => {
     const { world, client } = clusterOn(37, LARGE, LARGE, LARGE);
     const [full, other] = world.followers;
     full!.disk.capacityBytes = 1;

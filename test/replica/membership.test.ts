@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../amount.ts';
 import { add, type Node, type SimClient, World } from './world.ts';
 
 function started(size = 3, seed = 81): { world: World; leader: Node; client: SimClient } {
@@ -30,7 +31,7 @@ describe('a running cluster', () => {
     assert.equal(world.client(world.elect()).ask('GET', 'k7'), '$v');
   });
 
-  it('calls a new member a voter only when it can do without another one', () => {
+  it('calls a new member a voter only when it can do without another one', { skip: slow }, () => {
     for (let seed = 1; seed <= 8; seed++) {
       const { world, client, leader } = started(2, seed);
       const others = [...world.followers, add(world, client, 'n3')];
@@ -227,7 +228,7 @@ describe('a running cluster', () => {
     assert.deepEqual(misled.replies, []);
   });
 
-  it('finds its members at other addresses, even if all have moved', () => {
+  it('finds its members at other addresses, even if all have moved', { skip: slow }, () => {
     const { world, client } = started();
     client.ask('SET', 'a', '1');
     for (const node of world.nodes) world.kill(node);

@@ -4,6 +4,7 @@ import type { LogLine } from '../../src/platform/log.ts';
 import { LogThrottle } from '../../src/replica/reports/log-throttle.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
+import { slow } from '../amount.ts';
 import { add, type Node, World } from './world.ts';
 
 const MINUTE = 60_000;
@@ -39,7 +40,9 @@ describe('the log of a node', () => {
     assert.deepEqual(texts(lines), [`info peer-connected: Connected to ${name}`]);
   });
 
-  test('warns once when the majority is lost, and names the missing members', () => {
+  test('warns once when the majority is lost, and names the missing members', {
+    skip: slow,
+  }, () => {
     const world = new World(2, 3);
     world.startAll();
     const leader = world.elect();
@@ -92,7 +95,7 @@ describe('the log of a node', () => {
     }
   });
 
-  test('reports when the data disk is full, and when it has room again', () => {
+  test('reports when the data disk is full, and when it has room again', { skip: slow }, () => {
     const world = new World(21, 3);
     world.startAll();
     const leader = world.elect();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { type SimClient, show, smallLimits, World } from './world.ts';
 
 // Everything is 128 times smaller than on a real node: disks of 100 MB, and a list of 25 MB.
@@ -58,7 +58,7 @@ describe('a cluster that has too much data for its disks lets DEL through, and r
   const LEVEL = 7;
   for (let seed = 1; seed <= amount('DKVS_DISK_SEEDS', 4, 24); seed++) {
     const copies = 1 + (seed % 4);
-    test(`seed ${seed}: ${copies} copies`, () => {
+    test(`seed ${seed}: ${copies} copies`, { skip: slow }, () => {
       const { world, client } = withList(seed, LEVEL);
       push(client, 24);
       const keys = Array.from({ length: copies }, (_, at) => `copy${at}`);

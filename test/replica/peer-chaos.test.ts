@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
+import { slow } from '../amount.ts';
 import { type PeerNode, PeerWorld } from './peer-world.ts';
 
 const NODES = 4;
@@ -80,7 +81,9 @@ class Chaos {
 }
 
 describe('peers: under random faults', () => {
-  it('deliver each message at most once and in order, and reconnect soon after the faults end', () => {
+  it('deliver each message at most once and in order, and reconnect soon after the faults end', {
+    skip: slow,
+  }, () => {
     const struck = new Map<string, number>();
     for (let seed = 1; seed <= 60; seed++) {
       const chaos = new Chaos(seed);

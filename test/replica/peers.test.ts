@@ -6,6 +6,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { PING } from '../../src/protocol/peer/frame-encoder.ts';
 import type { AppendEntries } from '../../src/raft/messages.ts';
 import { defaultPipeOptions } from '../../src/sim/platform/network.ts';
+import { slow } from '../amount.ts';
 import { PeerWorld } from './peer-world.ts';
 
 const N1 = nodeId(1);
@@ -98,7 +99,9 @@ describe('peers: connections between members', () => {
     assert.deepEqual(world.node(2).events.messages, []);
   });
 
-  it('drop AppendEntries, and nothing else, while too many bytes are buffered', () => {
+  it('drop AppendEntries, and nothing else, while too many bytes are buffered', {
+    skip: slow,
+  }, () => {
     const world = opened(2);
     world.node(2).process.pause();
     const append = appendOfAMegabyte();

@@ -4,6 +4,7 @@ import { Client } from '../../src/client/client.ts';
 import { SimClientTransport } from '../../src/sim/clients/client-transport.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
+import { slow } from '../amount.ts';
 import { type Node, World } from './world.ts';
 
 const CLIENTS = 10;
@@ -69,7 +70,7 @@ function underLoad(change: (world: World, leader: Node) => void, longestMs: numb
 }
 
 describe('clients notice nothing but a short delay', () => {
-  it('when their leader is told to stop', () => {
+  it('when their leader is told to stop', { skip: slow }, () => {
     underLoad((world, leader) => {
       let isStopped = false;
       leader.replica!.stop(() => {
@@ -80,7 +81,7 @@ describe('clients notice nothing but a short delay', () => {
     }, 50);
   });
 
-  it('when it has to stop while the other disks are slow', () => {
+  it('when it has to stop while the other disks are slow', { skip: slow }, () => {
     underLoad((world, leader) => {
       const followers = [...world.followers];
       for (const node of followers) node.diskDelayMs = 400;
@@ -97,13 +98,13 @@ describe('clients notice nothing but a short delay', () => {
     }, 1000);
   });
 
-  it('when their leader hands over the leadership', () => {
+  it('when their leader hands over the leadership', { skip: slow }, () => {
     underLoad((world, leader) => {
       assert.match(world.client(leader).ask('TRANSFER'), /^\$n/);
     }, 50);
   });
 
-  it('when their leader is removed', () => {
+  it('when their leader is removed', { skip: slow }, () => {
     underLoad((world, leader) => {
       assert.match(world.client(leader).ask('MEMBER', 'REMOVE', leader.member.name), /^\[/);
     }, 50);

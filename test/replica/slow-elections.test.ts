@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultTiming } from '../../src/raft/timing.ts';
 import { statusJson } from '../../src/replica/reports/status-json.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { type Node, World } from './world.ts';
 
 const SEEDS = amount('DKVS_ELECTION_SEEDS', 3, 20);
@@ -63,7 +63,7 @@ describe('L15: a new cluster starts, keeps its leader, and replaces it within te
     [all(3, 700), 100],
   ];
   for (const [syncMs, oneWayMs] of cases) {
-    test(`syncs of ${syncMs.join(', ')} ms, and messages of ${oneWayMs} ms`, () => {
+    test(`syncs of ${syncMs.join(', ')} ms, and messages of ${oneWayMs} ms`, { skip: slow }, () => {
       for (let seed = 1; seed <= SEEDS; seed++) {
         const world = started(seed, syncMs, oneWayMs);
         const term = termOf(world);

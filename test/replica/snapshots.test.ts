@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Limits } from '../../src/base/limits.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, smallLimits, World } from './world.ts';
 
 const KIB = 1024;
@@ -61,7 +62,9 @@ function started(size = 3, seed = 31): { world: World; leader: Node; client: Sim
 }
 
 describe('the log while the same keys are overwritten again and again', () => {
-  test('is truncated after automatic snapshots, so that the disk does not fill', () => {
+  test('is truncated after automatic snapshots, so that the disk does not fill', {
+    skip: slow,
+  }, () => {
     const { world, client } = started();
     overwrite(client, 10, 20);
     world.run(500);
@@ -124,7 +127,9 @@ describe('the log while the same keys are overwritten again and again', () => {
     assert.equal(again.ask('GET', 'k7'), `$${'r19'.padEnd(200, '.')}`);
   });
 
-  test('causes no snapshot at a start before enough of it has been replayed', () => {
+  test('causes no snapshot at a start before enough of it has been replayed', {
+    skip: slow,
+  }, () => {
     const MIB = 1024 * KIB;
     const never = new World(32, 1, { ...limits, snapshotLogBytesMin: 64 * MIB });
     never.startAll();
@@ -142,7 +147,7 @@ describe('the log while the same keys are overwritten again and again', () => {
     assert.ok(Number(index) >= 900, `the first one covers ${index} entries`);
   });
 
-  test('is replayed from the older snapshot if the newest one is corrupt', () => {
+  test('is replayed from the older snapshot if the newest one is corrupt', { skip: slow }, () => {
     const { world, client } = started();
     overwrite(client, 20, 20);
     world.run(500);
@@ -204,7 +209,7 @@ describe('a follower that has missed more than the log contains', () => {
     agree(world);
   });
 
-  test('catches up although the leader changes and the follower restarts', () => {
+  test('catches up although the leader changes and the follower restarts', { skip: slow }, () => {
     for (let seed = 40; seed < 52; seed++) {
       const { world, leader, client } = started(3, seed);
       const away = world.followers[0]!;

@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { STARTS_MAX } from '../../src/base/start-history.ts';
 import type { Failure } from '../../src/replica/failure.ts';
 import type { DirectoryClaim } from '../../src/replica/start/directory-claim.ts';
+import { slow } from '../amount.ts';
 import { type Node, World } from './world.ts';
 
 /** Three nodes that have written something, and the one whose disk is tampered with. */
@@ -90,7 +91,7 @@ describe('an old copy of a data directory', () => {
     assertGoesOn(world, victim);
   });
 
-  test('is refused whatever the original went through since', () => {
+  test('is refused whatever the original went through since', { skip: slow }, () => {
     for (const starts of [2, 3, 10]) {
       const { world, victim } = cluster(10 + starts);
       const copy = backUp(world, victim);
@@ -186,7 +187,9 @@ describe('an old copy of a data directory', () => {
 });
 
 describe('a directory that was never restored', () => {
-  test('is welcome after any number of starts, also to a member that slept through them', () => {
+  test('is welcome after any number of starts, also to a member that slept through them', {
+    skip: slow,
+  }, () => {
     for (const starts of [STARTS_MAX - 1, STARTS_MAX, STARTS_MAX + 1, 2 * STARTS_MAX + 5]) {
       const { world, victim } = cluster(100 + starts);
       const [sleeper, witness] = others(world, victim);

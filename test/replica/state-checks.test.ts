@@ -7,6 +7,7 @@ import type { CommandContext } from '../../src/kv/command-context.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { flipValue } from '../../src/sim/faults/memory-flip.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
+import { slow } from '../amount.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
 const limits = { ...smallLimits, stateCheckMs: 2000 };
@@ -64,7 +65,9 @@ describe('state checks', () => {
     }
   });
 
-  test('a node that has applied a command differently uses none of its later snapshots', () => {
+  test('a node that has applied a command differently uses none of its later snapshots', {
+    skip: slow,
+  }, () => {
     const world = worldOf(95, 3, { snapshotLogBytesMin: 8 * 1024, snapshotLogFactor: 0 });
     agree(world);
     const [victim] = world.followers as [Node];
@@ -91,7 +94,7 @@ describe('state checks', () => {
     assert.ok(victim.logs.some(({ event }) => event === 'state-replaced'));
   });
 
-  test('a copy of wrong data does not outvote the right data', () => {
+  test('a copy of wrong data does not outvote the right data', { skip: slow }, () => {
     const world = worldOf(96, 3, { snapshotLogBytesMin: 8 * 1024, snapshotLogFactor: 0 });
     agree(world);
     const leader = world.leader!;
@@ -116,7 +119,9 @@ describe('state checks', () => {
     assert.ok(differingOf(right).length > 0);
   });
 
-  test('without a majority that agrees, all nodes continue and report the difference', () => {
+  test('without a majority that agrees, all nodes continue and report the difference', {
+    skip: slow,
+  }, () => {
     const world = worldOf(92, 3);
     agree(world);
     const leader = world.elect();

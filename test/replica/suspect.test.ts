@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acceptDataLoss } from '../../src/storage/recovery/accept-data-loss.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { CountingClient } from './counting-client.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
@@ -172,7 +172,9 @@ test('corruption found while running ends the process, and the next start has no
   assert.match(world.client(world.leader!).ask('GET', 'k29'), /v29/);
 });
 
-test('repeated power loss of all nodes leaves half-written tails, but no corruption', () => {
+test('repeated power loss of all nodes leaves half-written tails, but no corruption', {
+  skip: slow,
+}, () => {
   let torn = 0;
   for (let seed = 1; seed <= BLACKOUT_SEEDS; seed++) {
     const world = new World(seed, 3);

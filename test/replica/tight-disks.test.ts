@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { show, smallLimits, World } from './world.ts';
 
 // The log waits for a snapshot to free space, and a snapshot needs space and the log. Whatever happens
@@ -113,7 +113,7 @@ class TightCluster {
 describe('nodes on tight disks never get stuck', () => {
   const others = Array.from({ length: SEEDS }, (_, i) => [i + 1, 'any fault'] as const);
   for (const [seed, what] of [...PINNED, ...others]) {
-    test(`seed ${seed}: ${what}`, () => {
+    test(`seed ${seed}: ${what}`, { skip: slow }, () => {
       const cluster = new TightCluster(seed);
       for (let round = 0; round < ROUNDS; round++) cluster.round();
     });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { StateVerifier } from '../../src/kv/snapshot/state-verifier.ts';
+import { slow } from '../amount.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
@@ -36,7 +37,7 @@ function restartAll(world: World): void {
 }
 
 describe('a snapshot that would not load', () => {
-  test('replaces no log, and the node names the key', () => {
+  test('replaces no log, and the node names the key', { skip: slow }, () => {
     const world = afterBug(1);
     for (let times = 0; times < 4; times++) write(world);
     for (const node of world.nodes) {
@@ -49,7 +50,7 @@ describe('a snapshot that would not load', () => {
     assert.equal(world.client(world.elect()).ask('GET', 'precious'), '$data');
   });
 
-  test('reaches no follower, and snapshots go on when the key is deleted', () => {
+  test('reaches no follower, and snapshots go on when the key is deleted', { skip: slow }, () => {
     const world = afterBug(2);
     const [absent] = world.followers as [Node];
     world.kill(absent);
@@ -83,7 +84,7 @@ describe('a start with snapshots that an older build has not verified', () => {
     assert.equal(world.client(world.elect()).ask('GET', 'precious'), '$data');
   });
 
-  test('otherwise refuses, and changes no file', (t) => {
+  test('otherwise refuses, and changes no file', { skip: slow }, (t) => {
     const world = withSnapshots(t, 3);
     const [node] = world.nodes as [Node];
     world.kill(node);

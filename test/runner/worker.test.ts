@@ -3,6 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { slow } from '../amount.ts';
 import type { TestResult } from './messages.ts';
 import { type FileEnd, Worker } from './worker.ts';
 
@@ -48,7 +49,7 @@ describe('a process for several test files', () => {
     ['leaves a timer', 'setInterval(() => {}, 1000);', /didn't close this.*:\n {2}Timeout$/],
   ];
   for (const [title, code, problem] of disturbing) {
-    it(`names a file that ${title}, and runs no other file after it`, async () => {
+    it(`names a file that ${title}, and runs no other file after it`, { skip: slow }, async () => {
       const worker = start();
       const end = await run(worker, title.replaceAll(' ', '-'), `it('one', () => { ${code} });`);
       assert.match(end.problem ?? 'no problem', problem);
@@ -56,7 +57,7 @@ describe('a process for several test files', () => {
     });
   }
 
-  it('names a file that fails outside its tests', async () => {
+  it('names a file that fails outside its tests', { skip: slow }, async () => {
     const hook = await run(
       start(),
       'hook',

@@ -6,6 +6,7 @@ import type { LogLine } from '../../src/platform/log.ts';
 import type { Member } from '../../src/raft/configuration.ts';
 import { awaitLeader } from '../../src/server/joining/await-leader.ts';
 import type { LeaderContact } from '../../src/server/open-server.ts';
+import { slow } from '../amount.ts';
 import { bulk, FakeServer } from '../cli/fake-server.ts';
 import { until } from '../until.ts';
 
@@ -45,7 +46,7 @@ const leads = (trouble: string | null) => ({
 });
 
 describe('a new member that gets no data', () => {
-  it('says why the leader can’t reach it, and what to check', async () => {
+  it('says why the leader can’t reach it, and what to check', { skip: slow }, async () => {
     const [refused, wrongHost, unheard, leaderless] = await Promise.all([
       told(leads('refused'), null),
       told(leads('wrong-host'), null),
@@ -64,7 +65,7 @@ describe('a new member that gets no data', () => {
     assert.match(leaderless, /: the cluster has no leader that answers$/);
   });
 
-  it('says why it can’t reach the leader', async () => {
+  it('says why it can’t reach the leader', { skip: slow }, async () => {
     const message = await told(leads(null), { trouble: 'certificate-needed' });
     assert.match(
       message,

@@ -6,6 +6,7 @@ import { nodeTransport } from '../../src/host/client-transport.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../src/protocol/errors.ts';
 import { joinCluster } from '../../src/server/joining/join-cluster.ts';
+import { slow } from '../amount.ts';
 import { type Answer, FakeServer } from '../cli/fake-server.ts';
 import { Stopwatch } from '../stopwatch.ts';
 
@@ -50,7 +51,7 @@ describe('joining a cluster', () => {
     assert.ok(lines.length <= 1);
   });
 
-  it('says after a second what it waits for', async () => {
+  it('says after a second what it waits for', { skip: slow }, async () => {
     const isReady = Date.now() + 1200;
     const { lines } = await joined(() => (Date.now() < isReady ? null : ADDED));
     assert.match(lines[0]!.message, /^Waiting for the cluster at 127\.0\.0\.1:\d+ to add n4$/);
@@ -104,7 +105,7 @@ describe('joining a cluster', () => {
     server.close();
   });
 
-  it('asks for another certificate if it has one', async () => {
+  it('asks for another certificate if it has one', { skip: slow }, async () => {
     const lines: LogLine[] = [];
     const refusing = createServer((socket) => {
       socket.on('error', () => {});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 const limits = { ...smallLimits, snapshotLogBytesMin: 128 * 1024, snapshotLogFactor: 0 };
@@ -221,7 +222,7 @@ describe('The rights of a user', () => {
     assert.equal(told(again, 'GET a:1'), '(nil)');
   });
 
-  test('end with an `off` that a node has skipped by installing a snapshot', () => {
+  test('end with an `off` that a node has skipped by installing a snapshot', { skip: slow }, () => {
     const { world, leader } = worldWith(25, ANN, 'bob on >pw +@all');
     const follower = world.followers[0]!;
     const admin = world.client(leader);

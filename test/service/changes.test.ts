@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 const KIB = 1024;
@@ -104,7 +105,9 @@ describe('CHANGES', () => {
     assert.match(client.ask('CHANGES', 'none', 'FROM', String(Number(begin) - 1)), /^-TOOOLD /);
   });
 
-  it('searches a long history in slices, and replies after the first one with a change', () => {
+  it('searches a long history in slices, and replies after the first one with a change', {
+    skip: slow,
+  }, () => {
     const { world, leader } = started(5, defaultLimits);
     const client = world.client(leader);
     client.ask('SET', 'rare', '1');
@@ -131,7 +134,7 @@ describe('CHANGES', () => {
 });
 
 describe('CHANGES with BLOCK', () => {
-  it('waits for a change with its prefix, on a follower too', () => {
+  it('waits for a change with its prefix, on a follower too', { skip: slow }, () => {
     const { world, leader } = started(11);
     const readers = world.nodes.map((node) => world.client(node));
     for (const reader of readers) reader.send('CHANGES', 'a:', 'FROM', 'NOW', 'BLOCK', '0');
@@ -263,7 +266,9 @@ describe('a follower of changes', () => {
     return position;
   }
 
-  it('sees each change once when it moves between nodes that restart and install snapshots', () => {
+  it('sees each change once when it moves between nodes that restart and install snapshots', {
+    skip: slow,
+  }, () => {
     for (let seed = 21; seed < 24; seed++) {
       const limits = { ...smallLimits, snapshotLogBytesMin: 64 * KIB };
       const { world } = started(seed, limits);

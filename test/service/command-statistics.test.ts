@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../amount.ts';
 import { type SimClient, World } from '../replica/world.ts';
 
 function start(): { world: World; client: SimClient } {
@@ -114,7 +115,7 @@ describe('SLOWLOG', () => {
     assert.deepEqual(askAll(client, 'SLOWLOG RESET', 'SLOWLOG LEN'), ['+OK', ':0']);
   });
 
-  it('follows the settings of Redis', () => {
+  it('follows the settings of Redis', { skip: slow }, () => {
     const client = withSlowCommands();
     for (const [setting, length] of [
       ['slowlog-log-slower-than 30000', ':1'],

@@ -8,6 +8,7 @@ import {
   BACKUPS_MAX,
 } from '../../src/service/backups/backups.ts';
 import { SnapshotVerifier } from '../../src/storage/snapshot/snapshot-verifier.ts';
+import { slow } from '../amount.ts';
 import { stateItems } from '../kv/snapshots.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
@@ -116,7 +117,7 @@ describe('BACKUP', () => {
     assert.equal(files().length, 2, 'its connection is gone, and so is the pin');
   });
 
-  test('a snapshot is released after a minute without READ', () => {
+  test('a snapshot is released after a minute without READ', { skip: slow }, () => {
     const { world, client } = started(4);
     client.ask('SET', 'a', '1');
     const { id } = begin(client);

@@ -5,6 +5,7 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { REDIS_VERSION } from '../../src/base/version.ts';
 import { NodeHost } from '../../src/host/process-figures.ts';
 import { keySlot } from '../../src/kv/hash-slot.ts';
+import { slow } from '../amount.ts';
 import { type Node, smallLimits, World } from '../replica/world.ts';
 
 const started = (seed: number): World => {
@@ -166,7 +167,7 @@ describe('INFO', () => {
     }
   });
 
-  test('of a follower, and of a leader whose follower is down', () => {
+  test('of a follower, and of a leader whose follower is down', { skip: slow }, () => {
     const world = started(2);
     const leader = world.leader!;
     const [follower, gone] = world.followers as [(typeof world.followers)[0], never];
@@ -191,7 +192,9 @@ describe('INFO', () => {
     assert.match(client.ask('ROLE'), /^\[\$master :\d+ \[\[\$n\d \$7001 \$\d+\]\]\]$/);
   });
 
-  test('reports that there is no leader, and commands that need one are refused', () => {
+  test('reports that there is no leader, and commands that need one are refused', {
+    skip: slow,
+  }, () => {
     const world = started(3);
     const leader = world.leader!;
     for (const other of world.followers) world.kill(other);
@@ -280,7 +283,7 @@ test('TIME returns the clock of the host', () => {
   assert.ok(Math.abs(drift) < 2, `${drift} ms`);
 });
 
-test('CLUSTER COUNTKEYSINSLOT looks at every key, in several turns', () => {
+test('CLUSTER COUNTKEYSINSLOT looks at every key, in several turns', { skip: slow }, () => {
   const world = started(8);
   const client = world.client(world.leader!);
   const keys = Array.from({ length: 5000 }, (_, i) => (i % 3 === 0 ? `{a}${i}` : `k${i}`));

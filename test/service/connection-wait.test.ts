@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { type Node, show, World } from '../replica/world.ts';
 
 function started(seed: number): { world: World; leader: Node; others: readonly Node[] } {
@@ -30,7 +31,7 @@ describe('WAIT', () => {
     }
   });
 
-  test('ends with the last acknowledgement, even if no other event follows', () => {
+  test('ends with the last acknowledgement, even if no other event follows', { skip: slow }, () => {
     for (let seed = 10; seed < 20; seed++) {
       const { world, leader } = started(seed);
       const client = world.client(leader);

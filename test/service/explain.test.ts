@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ExplainedReply, ExplainedStep, Explanation } from '../../src/protocol/explain.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, World } from '../replica/world.ts';
 
 /** What a disk of `World` takes besides its `diskDelayMs`, in µs. */
@@ -205,7 +206,7 @@ describe('EXPLAIN RECENT', () => {
   const recent = (client: SimClient, ...options: readonly string[]): readonly Explanation[] =>
     JSON.parse(client.ask('EXPLAIN', 'RECENT', ...options).slice(1));
 
-  it('returns the slowest commands of ten minutes, without keys and values', () => {
+  it('returns the slowest commands of ten minutes, without keys and values', { skip: slow }, () => {
     const { world, client, leader } = startWorld(11);
     for (const delayMs of [0, 40, 20]) {
       world.run(300);
@@ -248,7 +249,7 @@ describe('EXPLAIN RECENT', () => {
 });
 
 describe('STATUS', () => {
-  it('says who has the vote of a node', () => {
+  it('says who has the vote of a node', { skip: slow }, () => {
     const { world, leader } = startWorld(15);
     const votes = world.nodes.map((node) => {
       const { term, votedFor } = JSON.parse(world.client(node).ask('STATUS').slice(1));
@@ -261,7 +262,7 @@ describe('STATUS', () => {
     assert.ok(given.length >= 2, JSON.stringify(votes));
   });
 
-  it('has what is on disk, and counters and latencies of commands', () => {
+  it('has what is on disk, and counters and latencies of commands', { skip: slow }, () => {
     const { world, client, leader } = startWorld(14);
     const status = () => JSON.parse(client.ask('STATUS').slice(1));
     world.run(2000);

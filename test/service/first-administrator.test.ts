@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
+import { slow } from '../amount.ts';
 import { type Node, World } from '../replica/world.ts';
 
 const PASSWORD = 'first password';
@@ -24,7 +25,7 @@ const usersOf = ({ replica }: Node) =>
     .users;
 
 describe('a new cluster with a password for its administrator', () => {
-  test('has the user admin, and nobody gets in before', () => {
+  test('has the user admin, and nobody gets in before', { skip: slow }, () => {
     for (let seed = 1; seed <= 4; seed++) {
       const world = worldWithPassword(seed);
       world.startAll();
@@ -84,7 +85,7 @@ describe('a new cluster with a password for its administrator', () => {
     assert.ok(alone.scheduler.nowMs - before < 4500);
   });
 
-  test('has it after any crash, once', () => {
+  test('has it after any crash, once', { skip: slow }, () => {
     for (let seed = 20; seed < 40; seed++) {
       const world = worldWithPassword(seed);
       world.startAll();
@@ -112,7 +113,7 @@ describe('a new cluster with a password for its administrator', () => {
     }
   });
 
-  test('waits for the feature level that users need', () => {
+  test('waits for the feature level that users need', { skip: slow }, () => {
     const world = worldWithPassword(3);
     for (const node of world.nodes) node.featureLevel = 4;
     world.startAll();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { slow } from '../amount.ts';
 import { WorldClient } from '../client/world-client.ts';
 import { type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
@@ -55,7 +56,7 @@ const linksOf = (client: SimClient) =>
   client.ask('CLIENT', 'LIST').match(/id=\d+(?=.*dkvs-follower)/g);
 
 describe('a follower that forwards', () => {
-  test('passes on every reply byte for byte, on one connection', () => {
+  test('passes on every reply byte for byte, on one connection', { skip: slow }, () => {
     const world = start();
     const direct = world.client(world.leader!);
     const forwarded = world.client(world.followers[0]!);

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { Prng } from '../../src/base/prng.ts';
 import type { FollowerMode } from '../../src/service/options.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { CountingClient } from '../replica/counting-client.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
@@ -87,7 +87,7 @@ describe('a follower that forwards', () => {
     assert.equal(leader.replica!.view.figures.clients, 1);
   });
 
-  test('limits what is in flight, and every command is answered', () => {
+  test('limits what is in flight, and every command is answered', { skip: slow }, () => {
     const { world, follower } = startWorld(5);
     const clients = Array.from({ length: 8 }, () => world.client(follower));
     const commands = Array.from({ length: 800 }, () => 'INCR n');
@@ -106,7 +106,7 @@ describe('a follower that forwards', () => {
     assert.equal(client.ask('GET', 'a'), '$2');
   });
 
-  test('repeats a write whose leader died, and it takes effect once', () => {
+  test('repeats a write whose leader died, and it takes effect once', { skip: slow }, () => {
     const { world, leader, follower } = startWorld(7);
     world.upgraded();
     const client = world.client(follower);
@@ -146,7 +146,9 @@ const numbered = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => `$${i}`);
 
 describe('the session of a follower', () => {
-  test('has its replies acknowledged after it was full, and leaves room for others', () => {
+  test('has its replies acknowledged after it was full, and leaves room for others', {
+    skip: slow,
+  }, () => {
     const { world, leader, follower } = startWorld(11, tightSessions);
     const rounds = 8;
     const consumers = startConsumers(world, leader, follower, 8 * rounds);
@@ -423,7 +425,7 @@ function judge(world: World, clients: readonly CountingClient[]): void {
 describe('clients of forwarding followers, with faults', () => {
   for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
     const follower = seed % 2 === 0 ? 'redirect' : 'proxy';
-    test(`seed ${seed}, ${follower}`, () => torture(seed, follower));
+    test(`seed ${seed}, ${follower}`, { skip: slow }, () => torture(seed, follower));
   }
 
   test('the faults had an effect', {

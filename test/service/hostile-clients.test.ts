@@ -5,6 +5,7 @@ import type { Limits } from '../../src/base/limits.ts';
 import type { Stream } from '../../src/platform/network.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
+import { slow } from '../amount.ts';
 import { type Node, smallLimits, World } from '../replica/world.ts';
 
 const KIB = 1024;
@@ -83,7 +84,9 @@ describe('clients: places for connections', () => {
     assert.equal(leader.replica!.view.figures.clients, 10);
   });
 
-  it('a new connection has a minute for its first command, and a client may be idle', () => {
+  it('a new connection has a minute for its first command, and a client may be idle', {
+    skip: slow,
+  }, () => {
     const { world, leader } = cluster();
     const client = new Raw(world, leader).say('PING\r\n');
     const silent = new Raw(world, leader);

@@ -5,6 +5,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits, type Limits, limitsAt } from '../../src/base/limits.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { limitsFor } from '../../src/server/settings/serve-settings.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 const KIB = 1024;
@@ -91,7 +92,9 @@ describe('below feature level 8', () => {
 });
 
 describe('with the default limits', () => {
-  test('the longest entry reaches all nodes through a follower, also one that was down', () => {
+  test('the longest entry reaches all nodes through a follower, also one that was down', {
+    skip: slow,
+  }, () => {
     const world = start(defaultLimits);
     const [follower, late] = world.followers as [Node, Node];
     world.kill(late);
@@ -103,7 +106,7 @@ describe('with the default limits', () => {
     world.until(() => world.nodes.every(({ machine }) => machine.size === 3), 20_000);
   });
 
-  test('a command has 65,536 keys, and a transaction watches 1,024', () => {
+  test('a command has 65,536 keys, and a transaction watches 1,024', { skip: slow }, () => {
     const world = start(defaultLimits, FEATURE_LEVEL, 1);
     const client = world.client(world.leader!);
     const keys = names(defaultLimits.commandKeysMax);
@@ -121,7 +124,9 @@ describe('with the default limits', () => {
     assert.match(client.ask('TRANSACTION', ...guards), /the limit is 1024$/);
   });
 
-  test('a follower forwards a transaction whose command has more arguments than a call can', () => {
+  test('a follower forwards a transaction whose command has more arguments than a call can', {
+    skip: slow,
+  }, () => {
     const world = start(defaultLimits, FEATURE_LEVEL, 2);
     const client = world.client(world.followers[0]!);
     const count = 200_000;

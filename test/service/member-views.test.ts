@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../amount.ts';
 import { World } from '../replica/world.ts';
 
 /** A cluster of three, and a learner that was not started yet. */
@@ -16,7 +17,7 @@ function withLearner() {
 }
 
 describe('what clients see of a member that has no vote yet', () => {
-  it('is not a replica of the slots', () => {
+  it('is not a replica of the slots', { skip: slow }, () => {
     const { client } = withLearner();
     assert.doesNotMatch(client.ask('CLUSTER', 'SLOTS'), /n4/);
     assert.match(client.ask('CLUSTER', 'NODES'), / n4:7001@17001 handshake - 0 0 \d+ connected\n/);

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slow } from '../amount.ts';
 import { show, World } from '../replica/world.ts';
 
-test('no read in a pipeline returns an older value than the one before it, whatever their levels', () => {
+test('no read in a pipeline returns an older value than the one before it, whatever their levels', {
+  skip: slow,
+}, () => {
   const world = new World(1, 3);
   world.follower = 'proxy';
   world.startAll();

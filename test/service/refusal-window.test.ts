@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { show, smallLimits, World } from '../replica/world.ts';
 
 const REFUSED_AFTER_MS = 1000;
@@ -43,7 +44,7 @@ describe('after a write of an ordered client was refused', () => {
     assert.deepEqual(replies(3), ['+OK', '-TRYAGAIN', '-TRYAGAIN']);
   });
 
-  test('those that were waiting in the input of the connection are refused', () => {
+  test('those that were waiting in the input of the connection are refused', { skip: slow }, () => {
     const { client, replies } = withFullLog(true);
     const count = 4 * smallLimits.clientPipelineMax;
     for (let i = 0; i < count; i++) client.send('INCR', 'n');

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Limits } from '../../src/base/limits.ts';
 import { NodeHost } from '../../src/host/process-figures.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 const KIB = 1024;
@@ -99,7 +100,9 @@ describe('a subscriber', () => {
     assert.deepEqual(textsOf(client), ['new']);
   });
 
-  it('gets nothing that is older than the start of all nodes, and everything after it', () => {
+  it('gets nothing that is older than the start of all nodes, and everything after it', {
+    skip: slow,
+  }, () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = cluster(3, slowReplay, seed);
       const before = world.client(world.leader!);

@@ -4,6 +4,7 @@ import { concatBytes } from '../../src/base/bytes.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import { commandsMaxOf } from '../../src/kv/commands/transaction.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, World } from '../replica/world.ts';
 
 function started(
@@ -119,7 +120,7 @@ describe('a transaction', () => {
     assert.match(a!, /^\[\$1 :\d+\]$/);
   });
 
-  test('is limited in commands and bytes', () => {
+  test('is limited in commands and bytes', { skip: slow }, () => {
     const { world, leader } = started(7, 1, 'redirect', defaultLimits);
     const client = world.client(leader);
     const commandsMax = commandsMaxOf(world.limits);
@@ -358,7 +359,9 @@ test('a transaction can contain no other one', () => {
   assert.equal(client.ask('GET', 'a'), '(nil)');
 });
 
-test('a transaction reads no more values once its replies are too long, and loses none', () => {
+test('a transaction reads no more values once its replies are too long, and loses none', {
+  skip: slow,
+}, () => {
   const world = new World(18, 1, defaultLimits);
   world.startAll();
   const client = world.client(world.elect());

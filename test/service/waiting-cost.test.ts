@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Work } from '../../src/kv/work.ts';
 import { WaitingCommand } from '../../src/service/waiting/waiting-command.ts';
+import { slow } from '../amount.ts';
 import { World } from '../replica/world.ts';
 
 interface Case {
@@ -66,7 +67,9 @@ function stepsOf({ mock }: TestContext, { waits, change }: Case, clients: number
 }
 
 for (const [name, each] of Object.entries(CASES)) {
-  test(`the cost of a change doesn't grow with the clients that keep waiting: ${name}`, (t) => {
+  test(`the cost of a change doesn't grow with the clients that keep waiting: ${name}`, {
+    skip: slow,
+  }, (t) => {
     const [few, many] = [3, 100].map((clients) => stepsOf(t, each, clients));
     assert.ok(many! <= 1.5 * few!, `${few} steps with 3 clients, ${many} with 100`);
   });

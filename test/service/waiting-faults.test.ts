@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import type { Prng } from '../../src/base/prng.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import type { FollowerMode } from '../../src/service/options.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { type Node, type SimClient, show, World } from '../replica/world.ts';
 
 const QUEUES = ['q0', 'q1'];
@@ -199,7 +199,9 @@ function torture(seed: number, follower: FollowerMode): void {
 
 describe('clients that wait for elements, with faults', () => {
   for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
-    test(`seed ${seed}`, () => torture(seed, seed % 2 === 0 ? 'proxy' : 'redirect'));
+    test(`seed ${seed}`, { skip: slow }, () =>
+      torture(seed, seed % 2 === 0 ? 'proxy' : 'redirect'),
+    );
   }
 
   test('the faults had an effect', (t) => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../amount.ts';
 import { show, World } from '../replica/world.ts';
 
 const VALUE = 'x'.repeat(10_000);
@@ -53,7 +54,7 @@ describe('a client that sends much more while its command waits', () => {
     assert.deepEqual([...new Set(client.replies.map(show))], ['[$q $job]', '+OK']);
   });
 
-  test('gets an error for the wait above 16 MiB, and keeps its connection', () => {
+  test('gets an error for the wait above 16 MiB, and keeps its connection', { skip: slow }, () => {
     const { world, leader } = started(3);
     const client = world.client(leader);
     client.send('BLPOP', 'q', '0');

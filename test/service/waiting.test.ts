@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { FollowerMode } from '../../src/service/options.ts';
+import { slow } from '../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 interface Started {
@@ -557,7 +558,7 @@ describe('clients that wait for entries of a stream', () => {
     assert.match(ask(`EVAL return(redis.pcall(unpack(ARGV))) 0 ${line}`), /^-NOPERM /);
   });
 
-  test('a consumer learns that its group is gone', () => {
+  test('a consumer learns that its group is gone', { skip: slow }, () => {
     const { world, leader } = started(32);
     const other = world.client(leader);
     for (const command of ['XGROUP DESTROY s g', 'DEL s', 'SET s v', 'FLUSHALL']) {
@@ -572,7 +573,7 @@ describe('clients that wait for entries of a stream', () => {
 });
 
 describe('CLIENT UNBLOCK', () => {
-  test('ends a wait as its timeout does, or with an error', () => {
+  test('ends a wait as its timeout does, or with an error', { skip: slow }, () => {
     const { world, leader } = started(15);
     const other = world.client(leader);
     const clients = [

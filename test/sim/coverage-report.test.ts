@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { slow } from '../amount.ts';
 import { ROOT } from '../structure/sources.ts';
 
 const SCRIPT = join(ROOT, 'scripts', 'sim-coverage.mjs');
@@ -48,7 +49,7 @@ test('a block is unreached if no thread has executed it', () => {
   ]);
 });
 
-test('one seed: the report names branches by file and line', async () => {
+test('one seed: the report names branches by file and line', { skip: slow }, async () => {
   const run = promisify(execFile);
   const { stdout } = await run(process.execPath, [SCRIPT, '--seeds', '1..1', '--core', 'raft']);
   assert.match(stdout, /^src\/raft\/[a-z-]+\.ts:\d+ {2}\S/m);

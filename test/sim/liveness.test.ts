@@ -8,6 +8,7 @@ import { defaultSettings } from '../../src/sim/plan.ts';
 import { Scheduler } from '../../src/sim/platform/scheduler.ts';
 import { runSeed } from '../../src/sim/run.ts';
 import type { World } from '../../src/sim/world.ts';
+import { slow } from '../amount.ts';
 
 prepareForRuns();
 
@@ -117,7 +118,9 @@ describe('L2, if the majority needs a follower that is far behind', () => {
     assert.throws(() => pair.judge(feed), breaksL2);
   });
 
-  test('seed 5, with two operations a second: holds if no client asks for anything', () => {
+  test('seed 5, with two operations a second: holds if no client asks for anything', {
+    skip: slow,
+  }, () => {
     const { failure } = runSeed({ ...defaultSettings, seed: 5, nodes: 3, operationsPerSecond: 2 });
     assert.equal(failure, null);
   });
@@ -139,27 +142,29 @@ describe('L4', () => {
 describe('L3: stability', () => {
   // The leader's disk hung when the faults stopped, and the leader stepped down a second later
   // (L10).
-  test('seed 5000029: is judged only after all disks work again', () => {
+  test('seed 5000029: is judged only after all disks work again', { skip: slow }, () => {
     const smaller = { nodes: 5, onlyFaults: [38] };
     const { failure } = runSeed({ ...defaultSettings, seed: 5_000_029, ...smaller });
     assert.equal(failure, null);
   });
 
   // The operator was done a millisecond before the machine started that would replace the leader.
-  test('seed 54000617: is judged only after a new member has taken its place', () => {
+  test('seed 54000617: is judged only after a new member has taken its place', {
+    skip: slow,
+  }, () => {
     assert.equal(runSeed({ ...defaultSettings, seed: 54_000_617 }).failure, null);
   });
 });
 
 describe('D6: old files are verified', () => {
-  test('seed 56000518: a busy node may take longer', () => {
+  test('seed 56000518: a busy node may take longer', { skip: slow }, () => {
     const { failure } = runSeed({ ...defaultSettings, seed: 56_000_518, seconds: 21 });
     assert.equal(failure, null);
   });
 });
 
 describe('the damage limit', () => {
-  test('seed 8000138: always leaves one slot of the hard state', () => {
+  test('seed 8000138: always leaves one slot of the hard state', { skip: slow }, () => {
     const smaller = { nodes: 2, operationsPerSecond: 1, onlyFaults: [0, 2] };
     const { failure } = runSeed({ ...defaultSettings, seed: 8_000_138, ...smaller });
     assert.equal(failure, null);
@@ -168,7 +173,7 @@ describe('the damage limit', () => {
 
 describe('D5: a node that has failed', () => {
   // A write failed in the middle of a turn, which continued and began a snapshot.
-  test('seed 9307913: ends its turn at once', () => {
+  test('seed 9307913: ends its turn at once', { skip: slow }, () => {
     const { failure } = runSeed({ ...defaultSettings, seed: 9_307_913, nodes: 3 });
     assert.equal(failure, null);
   });
@@ -176,7 +181,7 @@ describe('D5: a node that has failed', () => {
 
 describe('L10: a leader whose disk hangs', () => {
   // The leader was paused for 473 ms when it should have stepped down.
-  test('seed 9307521: may lead for longer if it was paused', () => {
+  test('seed 9307521: may lead for longer if it was paused', { skip: slow }, () => {
     const smaller = { nodes: 2, operationsPerSecond: 10, onlyFaults: [19, 28, 29] };
     const { failure } = runSeed({ ...defaultSettings, seed: 9_307_521, ...smaller });
     assert.equal(failure, null);

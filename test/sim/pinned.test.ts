@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 
 prepareForRuns();
 
@@ -73,7 +73,7 @@ describe('seeds that once failed', () => {
   for (const { what, seed, smaller } of pinned.filter(
     ({ smaller }) => smaller.nodes <= NODES_MAX,
   )) {
-    test(`seed ${seed}: ${what}`, () => {
+    test(`seed ${seed}: ${what}`, { skip: slow }, () => {
       assert.equal(runSeed({ ...defaultSettings, seed, ...smaller }).failure, null);
     });
   }

@@ -10,7 +10,7 @@ import {
   snapshotIndexOf,
   snapshotName,
 } from '../../src/storage/snapshot/snapshot-file.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { type Explored, type ExploreOptions, explore } from './crash-images/explore.ts';
 import { Life } from './crash-images/life.ts';
 import { type Image, Killed, RecordingDisk } from './crash-images/recording-disk.ts';
@@ -203,7 +203,7 @@ function grown(random: Prng): Image {
   return life.disk.image();
 }
 
-test('recovers after a crash at any point of random operations', () => {
+test('recovers after a crash at any point of random operations', { skip: slow }, () => {
   fromSeeds((random) => {
     exploreLife(grown(random), random, (life, work) => {
       work.run();
@@ -213,7 +213,9 @@ test('recovers after a crash at any point of random operations', () => {
   });
 });
 
-test('recovers after a crash while a snapshot is written and the log is compacted', () => {
+test('recovers after a crash while a snapshot is written and the log is compacted', {
+  skip: slow,
+}, () => {
   fromSeeds((random) => {
     exploreLife(grown(random), random, (life, work) => {
       work.append(3, 500);
@@ -227,7 +229,7 @@ test('recovers after a crash while a snapshot is written and the log is compacte
   });
 });
 
-test('recovers after a crash while received snapshots replace the log', () => {
+test('recovers after a crash while received snapshots replace the log', { skip: slow }, () => {
   fromSeeds((random) => {
     exploreLife(grown(random), random, (life, work) => {
       work.append(2, 300);
@@ -241,7 +243,7 @@ test('recovers after a crash while received snapshots replace the log', () => {
   });
 });
 
-test('syncs again what a killed process left unsynced, snapshots included', () => {
+test('syncs again what a killed process left unsynced, snapshots included', { skip: slow }, () => {
   fromSeeds((random) => {
     const before = grown(random);
     for (let killAt = 1; ; killAt += 1 + random.below(5)) {

@@ -9,6 +9,7 @@ import type { DiskError } from '../../src/platform/disk.ts';
 import { PowerCut, SimDisk } from '../../src/sim/platform/disk.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { Storage } from '../../src/storage/storage.ts';
+import { slow } from '../amount.ts';
 import { entry, request, directory as small, vote } from './world.ts';
 
 /**
@@ -227,7 +228,7 @@ function live(disk: SimDisk, later: Shuffle, ledger: Ledger): void {
   life.work(life.start());
 }
 
-test('no power cut loses what was durable', () => {
+test('no power cut loses what was durable', { skip: slow }, () => {
   let cuts = 0;
   for (let seed = 1; seed <= 3; seed++) {
     for (let cutAfter = 1; ; cutAfter++) {
@@ -247,7 +248,9 @@ test('no power cut loses what was durable', () => {
 });
 
 for (const first of ['crash', 'kill'] as const) {
-  test(`a ${first} at any operation, then a power cut at every operation of the recovery`, () => {
+  test(`a ${first} at any operation, then a power cut at every operation of the recovery`, {
+    skip: slow,
+  }, () => {
     let cuts = 0;
     for (let cutAfter = 1; ; cutAfter += 3) {
       const prng = new Prng(cutAfter);
@@ -272,7 +275,7 @@ for (const first of ['crash', 'kill'] as const) {
   });
 }
 
-test('a crash while the directory is created leaves it usable or empty', () => {
+test('a crash while the directory is created leaves it usable or empty', { skip: slow }, () => {
   // The name of the second slot may survive the crash while that of the first one doesn't.
   for (let seed = 1; seed <= 25; seed++) {
     for (let cutAfter = 1; cutAfter <= 14; cutAfter++) {
@@ -291,7 +294,7 @@ test('a crash while the directory is created leaves it usable or empty', () => {
   }
 });
 
-test('after a failed write or sync nothing more is reported as durable', () => {
+test('after a failed write or sync nothing more is reported as durable', { skip: slow }, () => {
   let failures = 0;
   for (const operation of ['sync', 'write'] as const) {
     for (const code of ['EIO', 'EROFS']) {

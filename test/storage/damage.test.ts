@@ -10,7 +10,7 @@ import { isZero } from '../../src/storage/log/sectors.ts';
 import { describeCorruption } from '../../src/storage/recovery/corruption.ts';
 import type { RemovedCorruption } from '../../src/storage/recovery/recovered-log.ts';
 import { Storage } from '../../src/storage/storage.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import {
   create,
   directory,
@@ -138,7 +138,7 @@ function judgeSuspect(image: Image, world: World, rot: RemovedCorruption): void 
   );
 }
 
-test('finds a flipped bit in any byte of the log', () => {
+test('finds a flipped bit in any byte of the log', { skip: slow }, () => {
   for (const [image, marks] of [
     [killed, 0],
     [closed, 1],
@@ -161,7 +161,7 @@ test('finds a flipped bit in any byte of the log', () => {
   }
 });
 
-test('finds a segment that was truncated at any length', () => {
+test('finds a segment that was truncated at any length', { skip: slow }, () => {
   for (let length = 0; length <= limits.segmentBytes; length++) {
     if (!isTried(length)) continue;
     const cut = damaged(killed, SEGMENT, (bytes) => bytes.slice(0, length));
@@ -172,7 +172,9 @@ test('finds a segment that was truncated at any length', () => {
   }
 });
 
-test('tells a torn tail from corruption when the log ends in zeros at any offset', () => {
+test('tells a torn tail from corruption when the log ends in zeros at any offset', {
+  skip: slow,
+}, () => {
   for (let from = 0; from < limits.segmentBytes; from++) {
     if (!isTried(from)) continue;
     const zero = (bytes: Uint8Array) => bytes.fill(0, from);

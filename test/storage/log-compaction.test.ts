@@ -7,6 +7,7 @@ import { segmentIdOf } from '../../src/storage/log/segment.ts';
 import { type InspectItem, inspect } from '../../src/storage/recovery/inspect.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
 import { decodeSlot, encodeSlot, SLOT_NAMES } from '../../src/storage/state/hard-state.ts';
+import { slow } from '../amount.ts';
 import {
   compact,
   contents,
@@ -138,7 +139,7 @@ test('measures the length of the log after an entry', () => {
   }
 });
 
-test('keeps the segments whose entries a later truncation removes', () => {
+test('keeps the segments whose entries a later truncation removes', { skip: slow }, () => {
   // The log is compacted at every index, with truncations in different places, and must read the same.
   for (let removedFrom = 12; removedFrom <= 24; removedFrom++) {
     const { disk, run } = create(limits);

@@ -9,6 +9,7 @@ import { INCIDENTS_MAX } from '../../src/storage/recovery/corrupt-copies.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { decodeSlot } from '../../src/storage/state/hard-state.ts';
 import { Storage } from '../../src/storage/storage.ts';
+import { slow } from '../amount.ts';
 import {
   create,
   entries,
@@ -107,7 +108,9 @@ test('truncates a corrupt log, keeps a copy, and makes the node a suspect', () =
   }
 });
 
-test('a power cut during that recovery loses neither the copy nor the suspicion', () => {
+test('a power cut during that recovery loses neither the copy nor the suspicion', {
+  skip: slow,
+}, () => {
   let cuts = 0;
   for (const [what, good, image] of damages) {
     for (let cutAfter = 1; ; cutAfter++) {

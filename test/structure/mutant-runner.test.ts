@@ -7,6 +7,7 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { slow } from '../amount.ts';
 import { ROOT } from './sources.ts';
 
 interface Catch {
@@ -72,7 +73,7 @@ function hunt(mutant: string, options: HuntOptions = {}) {
 }
 
 describe('a hunt', () => {
-  it('ends with the first violation', async () => {
+  it('ends with the first violation', { skip: slow }, async () => {
     const caught = await hunt(`(seed) => seed < 12 ? null : ${failure('correctness', 'S7')}`);
     assert.deepEqual(caught, { seeds: 3, judge: 'S7' });
     assert.deepEqual(await hunt(`() => ${failure('liveness', 'L2')}`, { isCore: true }), {
@@ -109,7 +110,7 @@ describe('a hunt', () => {
     );
   });
 
-  it('fails if its thread dies', async () => {
+  it('fails if its thread dies', { skip: slow }, async () => {
     await assert.rejects(hunt('(seed) => {'), /its thread died: SyntaxError/);
     await assert.rejects(hunt('() => { process.exit(3); }'), /its thread ended with 3/);
     const devours = '() => { const all = []; for (;;) all.push(new Array(1e5).fill({})); }';
@@ -166,7 +167,7 @@ describe('the table of planted bugs', () => {
     ]);
   });
 
-  it('keeps the rows of several runs that write at the same time', async () => {
+  it('keeps the rows of several runs that write at the same time', { skip: slow }, async () => {
     const path = join(folder, 'table.md');
     writeFileSync(path, empty);
     const writer = (from: number) => `
@@ -188,7 +189,7 @@ describe('the table of planted bugs', () => {
 
 describe('npm run mutants, interrupted', () => {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-    it(`leaves nothing behind (${signal})`, async () => {
+    it(`leaves nothing behind (${signal})`, { skip: slow }, async () => {
       const temporary = mkdtempSync(join(folder, 'tmp-'));
       const run = `
         const { runMutants } = await import(${JSON.stringify(script('mutants.mjs'))});

@@ -6,6 +6,7 @@ import { after, describe, it } from 'node:test';
 import { LockLog } from '../../../src/cli/lock/lock-log.ts';
 import { type LockOptions, runLocked } from '../../../src/cli/lock/run-locked.ts';
 import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
+import { slow } from '../../amount.ts';
 import { Stopwatch } from '../../stopwatch.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
@@ -124,7 +125,7 @@ describe('a command under a lock', {
   });
 
   it('is stopped with everything that it started if another client has the lock', {
-    skip: missingTool('sleep'),
+    skip: slow || missingTool('sleep'),
   }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, file, kinds, written } = run(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { amount } from '../../amount.ts';
+import { amount, slow } from '../../amount.ts';
 import { OneNode } from './one-node.ts';
 
 const CALLS = amount('DKVS_BURST_CALLS', 20_000, 50_000);
@@ -8,7 +8,7 @@ const CALLS = amount('DKVS_BURST_CALLS', 20_000, 50_000);
 const node = new OneNode();
 
 describe('a new client', () => {
-  it(`carries out ${CALLS} calls that begin at once`, async () => {
+  it(`carries out ${CALLS} calls that begin at once`, { skip: slow }, async () => {
     const db = node.connect();
     const { signal } = new AbortController();
     const writes = Array.from({ length: CALLS / 2 }, () => db.increment('burst'));
@@ -21,7 +21,7 @@ describe('a new client', () => {
 });
 
 describe('a burst that takes longer than the time limit of a call', () => {
-  it('waits in the client, and succeeds', async () => {
+  it('waits in the client, and succeeds', { skip: slow }, async () => {
     const db = node.connect({ timeout: '3s' });
     const value = 'x'.repeat(100_000);
     const writes = Array.from({ length: 2000 }, (_, i) => db.set(`large:${i % 10}`, value));
@@ -30,7 +30,7 @@ describe('a burst that takes longer than the time limit of a call', () => {
 });
 
 describe('a process that was blocked for three seconds', () => {
-  it('gets the replies to all calls, however short their time limit', async () => {
+  it('gets the replies to all calls, however short their time limit', { skip: slow }, async () => {
     const run = node.program(`
       const hurried = connect(${JSON.stringify(node.address)}, { timeout: '1s' });
       const block = () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { type Database, LockLostError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { killAll, watch, worlds } from '../test-world.ts';
 import { OneNode } from './one-node.ts';
 
@@ -14,7 +15,7 @@ const timersOf = (db: Database): number =>
   (db.map('').clock as unknown as { timers: Set<unknown> }).timers.size;
 
 describe('close', () => {
-  it('leaves no timer, whatever the client was doing', async () => {
+  it('leaves no timer, whatever the client was doing', { skip: slow }, async () => {
     for (const isOutage of [false, true]) {
       const world = await start({ autoAdvance: false });
       const db = world.cluster.connect();
@@ -44,7 +45,7 @@ describe('close', () => {
     }
   });
 
-  it('tells the holder of a lock at once, and leaves the lock taken', async () => {
+  it('tells the holder of a lock at once, and leaves the lock taken', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const { signal } = await db.lock('lock', { ttl: '1h' });
@@ -71,7 +72,9 @@ describe('close', () => {
     assert.equal(second.state, 'rejected');
   });
 
-  it('lets the process end, even with locks and unfinished iterations', async () => {
+  it('lets the process end, even with locks and unfinished iterations', {
+    skip: slow,
+  }, async () => {
     const run = node.program(`
       await db.lock('a', { ttl: '1h' });
       await new Promise((begun) => db.withLock('b', { ttl: '1h' }, () => new Promise(begun)));

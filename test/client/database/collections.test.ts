@@ -7,6 +7,7 @@ import {
   type StandardSchema,
   UsageError,
 } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { allKeys, belowLevel8 } from '../jobs/helpers.ts';
 import { worlds } from '../test-world.ts';
 
@@ -28,7 +29,7 @@ const slowNumber: StandardSchema<number> = {
 };
 
 describe('collections', () => {
-  it('a hash has JSON values', async () => {
+  it('a hash has JSON values', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const hash = db.hash<unknown>('h');
     assert.deepEqual([await hash.set('a', { n: 1 }), await hash.set('a', 'text')], [true, false]);
@@ -124,7 +125,7 @@ describe('collections', () => {
     await assert.rejects(db.list('l').pop(), RemovedValueError);
   });
 
-  it('a list behaves like an array', async () => {
+  it('a list behaves like an array', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const list = db.list<number>('l');
     assert.deepEqual(
@@ -161,7 +162,7 @@ describe('collections', () => {
     assert.deepEqual(await all(list.values()), range(100));
   });
 
-  it('a set has distinct texts', async () => {
+  it('a set has distinct texts', { skip: slow }, async () => {
     const set = (await start()).cluster.connect().setOf('s');
     const members = range(1500).map(String);
     assert.deepEqual([await set.add(...members, '1'), await set.add()], [1500, 0]);
@@ -197,7 +198,9 @@ describe('collections', () => {
     await assert.rejects(board.set('ann', Number.NaN), UsageError);
   });
 
-  it('an iteration over equal scores skips no member while others are deleted', async () => {
+  it('an iteration over equal scores skips no member while others are deleted', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const board = db.sortedSet('board');
     const members = range(700).map((i) => `${'aZé😀'.match(/./gu)![i % 4]}${i}`);
@@ -247,7 +250,9 @@ describe('tx.in', () => {
     assert.notEqual((await db.entry('m:a'))!.expiresAt, null);
   });
 
-  it('runs the function again if a collection that it has read is changed', async () => {
+  it('runs the function again if a collection that it has read is changed', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const book = (name: string) => {
       const db = cluster.connect();
@@ -301,7 +306,9 @@ describe('tx.require', () => {
   });
 
   for (const hasConflict of [false, true]) {
-    it(`throws without a retry if the lock is lost${hasConflict ? ', despite a conflict' : ''}`, async () => {
+    it(`throws without a retry if the lock is lost${hasConflict ? ', despite a conflict' : ''}`, {
+      skip: slow,
+    }, async () => {
       const db = (await start()).cluster.connect();
       const lock = await db.lock('lock');
       let runs = 0;

@@ -12,6 +12,7 @@ import {
   UsageError,
 } from '../../../src/api/index.ts';
 import { ANY_READ } from '../../../src/client/messages/message-stream.ts';
+import { slow } from '../../amount.ts';
 import { OneNode } from './one-node.ts';
 
 const node = new OneNode();
@@ -37,7 +38,7 @@ describe('plain values', () => {
     assert.deepEqual([await db.delete('plain'), await db.delete('plain')], [true, false]);
   });
 
-  it('can be too long for one reply together', async () => {
+  it('can be too long for one reply together', { skip: slow }, async () => {
     const db = node.connect();
     const map = db.map<string>('long:');
     const names = Array.from({ length: 18 }, (_, i) => `${i}`);
@@ -228,7 +229,7 @@ describe('a map', () => {
     await assert.rejects(jobs.set('4', undefined as unknown as Job), /can't be stored as JSON/);
   });
 
-  it('loses no update', async () => {
+  it('loses no update', { skip: slow }, async () => {
     const clients = Array.from({ length: 4 }, () => node.connect().map<Job>('update:'));
     await clients[0]!.set('1', { attempts: 0 });
     const tries = clients.flatMap((jobs) =>
@@ -323,7 +324,7 @@ describe('a transaction', () => {
     assert.deepEqual(await db.getMany(['stock', 'order:1']), ['0', 'paid']);
   });
 
-  it('begins again if another client changes what it has read', async () => {
+  it('begins again if another client changes what it has read', { skip: slow }, async () => {
     const db = node.connect();
     await db.set('t', 1);
     let runs = 0;

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { DkvsError, LockedError, UnavailableError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { aborted, killAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();
 
 describe('end', () => {
-  it('finishes pending calls, and then refuses new ones', async () => {
+  it('finishes pending calls, and then refuses new ones', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const counts = db.map<number>('');
@@ -22,7 +23,7 @@ describe('end', () => {
     assert.deepEqual(await cluster.connect().getMany(['a', 'b']), ['3', '3']);
   });
 
-  it('leaves no outcome unknown under constant load', async () => {
+  it('leaves no outcome unknown under constant load', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     let count = 0;
@@ -37,7 +38,7 @@ describe('end', () => {
     assert.ok(count < 30);
   });
 
-  it('cancels waits', async () => {
+  it('cancels waits', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     await cluster.connect().lock('taken');
@@ -55,7 +56,9 @@ describe('end', () => {
     assert.deepEqual(warnings, []);
   });
 
-  it('releases a lock after its function has returned, and renews it until then', async () => {
+  it('releases a lock after its function has returned, and renews it until then', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const [db, rival] = [cluster.connect(), cluster.connect()];
     let ended: Promise<void> | undefined;

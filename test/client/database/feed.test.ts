@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Feed, TooOldError, type UsageError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { watch, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -24,7 +25,7 @@ describe('a feed', () => {
     assert.equal(await oneOf(feed), undefined);
   });
 
-  it('says where an invalid value is, and how to go on without a gap', async () => {
+  it('says where an invalid value is, and how to go on without a gap', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const schema = (value: unknown) => (value === 0 ? assert.fail('zero') : value);
     const map = db.map('m:', { schema });
@@ -43,7 +44,9 @@ describe('a feed', () => {
     }
   });
 
-  it('ends after one huge transaction on other keys, but a mirror goes on', async () => {
+  it('ends after one huge transaction on other keys, but a mirror goes on', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start({ nodes: 1 });
     const db = cluster.connect();
     const mirror = await db.map('config:').mirror();

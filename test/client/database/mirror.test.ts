@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Database, type Mirror, UnavailableError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { killAll, restartAll, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -61,7 +62,9 @@ describe('a mirror', () => {
     assert.deepEqual(sums, [0, 0]);
   });
 
-  it('has all of a transaction when it opens, although it reads in pages', async () => {
+  it('has all of a transaction when it opens, although it reads in pages', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     await Promise.all(Array.from({ length: 600 }, (_, i) => db.set(`n:${1000 + i}`, 0)));
@@ -75,7 +78,7 @@ describe('a mirror', () => {
     assert.equal(sum, 0);
   });
 
-  it('reports that no node can be reached, and goes on afterwards', async () => {
+  it('reports that no node can be reached, and goes on afterwards', { skip: slow }, async () => {
     const world = await start();
     const flags = world.cluster.connect().map<number>('flag:');
     const problems: Error[] = [];
@@ -125,7 +128,7 @@ describe('a mirror', () => {
     assert.deepEqual(told, ['set slow 3', 'set missed 4', 'del goes null']);
   });
 
-  it('asks less and less often while the cluster refuses', async () => {
+  it('asks less and less often while the cluster refuses', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     await db.map('n:').mirror();

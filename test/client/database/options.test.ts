@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { connect as connectLowLevel } from '../../../src/api/client.ts';
 import { connect, type Database, UsageError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -45,7 +46,7 @@ describe('an option', () => {
     }
   });
 
-  it('that is a signal or a listener may be null', async () => {
+  it('that is a signal or a listener may be null', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     for (const [names, call] of methodsOf(db)) {

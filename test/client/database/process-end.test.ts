@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../../amount.ts';
 import { sleep, until } from '../../until.ts';
 import { OneNode } from './one-node.ts';
 
 const node = new OneNode();
 
 describe('a program', () => {
-  it('ends when it waits for nothing, whatever is open', async () => {
+  it('ends when it waits for nothing, whatever is open', { skip: slow }, async () => {
     const run = node.program(`
       await db.set('flag:a', '1');
       await db.subscribe('news');
@@ -17,7 +18,7 @@ describe('a program', () => {
     assert.equal(run.text, '1\n');
   });
 
-  it('goes on while it iterates over messages or changes', async () => {
+  it('goes on while it iterates over messages or changes', { skip: slow }, async () => {
     const db = node.connect();
     for (const [open, act] of [
       [`db.subscribe('held')`, () => db.publish('held', 'hello')],

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { UsageError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
 
 describe('a rate limit', () => {
-  it('is exact for concurrent clients, also through a failover, with one command a call', async () => {
+  it('is exact for concurrent clients, also through a failover, with one command a call', {
+    skip: slow,
+  }, async () => {
     const { cluster, commands } = await start();
     const clients = [cluster.connect(), cluster.connect(), cluster.connect()];
     commands.length = 0;
@@ -44,7 +47,7 @@ describe('a rate limit', () => {
     assert.equal(await db.call('DBSIZE'), 0);
   });
 
-  it('counts each time span on one key by itself', async () => {
+  it('counts each time span on one key by itself', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const allowed: boolean[][] = [];
@@ -63,7 +66,7 @@ describe('a rate limit', () => {
     assert.equal(await db.call('DBSIZE'), 0);
   });
 
-  it('leaves any other sorted set alone', async () => {
+  it('leaves any other sorted set alone', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     for (const score of [0, 5]) {
       const board = db.sortedSet('board');

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { connect, ReplyError, type StandardSchema, UsageError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { worlds } from '../test-world.ts';
 
@@ -39,7 +40,7 @@ describe('a mistake of the program', () => {
     assert.match(warnings[0]!, /was dropped/);
   });
 
-  it('is a warning if an asynchronous listener rejects', async () => {
+  it('is a warning if an asynchronous listener rejects', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const fail = (name: string) => () => Promise.reject(new Error(`in ${name}`));

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { type Database, ReplyError, UnavailableError } from '../../../src/api/index.ts';
 import type { Caller } from '../../../src/client/database/caller.ts';
 import { TransactionRun } from '../../../src/client/database/transaction-run.ts';
+import { slow } from '../../amount.ts';
 import { killAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -73,7 +74,7 @@ describe('a transaction of the library', () => {
     assert.equal(sum, 100);
   });
 
-  it('passes on the error of a function whose reads were consistent', async () => {
+  it('passes on the error of a function whose reads were consistent', { skip: slow }, async () => {
     const { db } = await accounts();
     let runs = 0;
     const failing = db.transaction(async (tx) => {
@@ -85,7 +86,7 @@ describe('a transaction of the library', () => {
     assert.equal(runs, 1);
   });
 
-  it('counts from 0 after it has deleted a key', async () => {
+  it('counts from 0 after it has deleted a key', { skip: slow }, async () => {
     const { db } = await accounts();
     const seen = await db.transaction((tx) => {
       tx.delete('a');
@@ -95,7 +96,7 @@ describe('a transaction of the library', () => {
     assert.deepEqual([seen, await db.get('a')], ['5', '5']);
   });
 
-  it('takes turns with others of its client after a conflict', async () => {
+  it('takes turns with others of its client after a conflict', { skip: slow }, async () => {
     const { commands, db } = await accounts();
     commands.length = 0;
     const add = () => db.transaction(async (tx) => tx.set('b', Number(await tx.get('b')) + 1));
@@ -108,7 +109,9 @@ describe('a transaction of the library', () => {
 describe('updates of one key', () => {
   const add = (db: Database) => db.map<number>('').update('b', (n) => n + 1);
 
-  it('need two commands each, and take effect in the order of the calls', async () => {
+  it('need two commands each, and take effect in the order of the calls', {
+    skip: slow,
+  }, async () => {
     const { commands, db } = await accounts();
     commands.length = 0;
     const sums = await Promise.all(Array.from({ length: 200 }, () => add(db)));

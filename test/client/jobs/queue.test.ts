@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type FailedJob, UsageError } from '../../../src/api/index.ts';
 import { QUEUE_PARTS, queueKey, queueOfKey } from '../../../src/client/jobs/queue-layout.ts';
+import { slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 import { allKeys, forever, nowOf } from './helpers.ts';
 
@@ -12,7 +13,9 @@ const fail = (): never => {
 };
 
 describe('a queue', () => {
-  it('runs jobs in the order in which they became due, and leaves nothing behind', async () => {
+  it('runs jobs in the order in which they became due, and leaves nothing behind', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const queue = db.queue<number>('q');
@@ -31,7 +34,7 @@ describe('a queue', () => {
     assert.deepEqual([seen.at(-1), await allKeys(db), warnings], [300, [], []]);
   });
 
-  it('has run a delayed job when advance returns', async () => {
+  it('has run a delayed job when advance returns', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue('q');
@@ -59,7 +62,9 @@ describe('a queue', () => {
     assert.deepEqual(seen, ['a', 'again', 'c']);
   });
 
-  it('retries with a backoff that doubles, and keeps a job that has failed for good', async () => {
+  it('retries with a backoff that doubles, and keeps a job that has failed for good', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const queue = db.queue<{ to: string }>('q', { attempts: 3, backoff: '2s' });
@@ -84,7 +89,7 @@ describe('a queue', () => {
     assert.deepEqual(await allKeys(db), ['sent']);
   });
 
-  it('lists each failed job once, while they are retried and removed', async () => {
+  it('lists each failed job once, while they are retried and removed', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue<string>('q', { attempts: 1 });
@@ -101,7 +106,7 @@ describe('a queue', () => {
     assert.deepEqual([await allKeys(db), await queue.remove('none')], [[], false]);
   });
 
-  it('checks payloads when they are added, and again in the worker', async () => {
+  it('checks payloads when they are added, and again in the worker', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const schema = (value: unknown) => (typeof value === 'number' ? value : fail());
@@ -115,7 +120,9 @@ describe('a queue', () => {
     assert.deepEqual([seen, (await queue.failed().next()).value?.payload], [[1], 'text']);
   });
 
-  it('keeps the order of calls whose asynchronous schema takes different times', async () => {
+  it('keeps the order of calls whose asynchronous schema takes different times', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const validate = async (value: unknown) => {
@@ -130,7 +137,7 @@ describe('a queue', () => {
     assert.deepEqual(seen, [1, 2, 3]);
   });
 
-  it('takes any name, id, payload and delay', async () => {
+  it('takes any name, id, payload and delay', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const odd = '{a}*"\\ ü\n:queue:jobs';
     const queue = cluster.connect().queue(odd, { attempts: 2, backoff: 0 });
@@ -164,7 +171,7 @@ describe('a queue', () => {
     assert.deepEqual(await allKeys(db), []);
   });
 
-  it('refuses new jobs at maxmemory, and can still be emptied', async () => {
+  it('refuses new jobs at maxmemory, and can still be emptied', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue('q', { backoff: 10, lease: '1s' });

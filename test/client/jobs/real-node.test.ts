@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { OneNode } from '../database/one-node.ts';
 
 const node = new OneNode();
 
-it('a user with permissions for one prefix can use queues, schedules and limits', async () => {
+it('a user with permissions for one prefix can use queues, schedules and limits', {
+  skip: slow,
+}, async () => {
   const rules = '~app:* +@all -@admin -@dangerous'.split(' ');
   const admin = node.connect();
   // A new cluster has users once it has raised its feature level.
@@ -45,7 +48,9 @@ it('a user with permissions for one prefix can use queues, schedules and limits'
   await assert.rejects(db.queue('other').add(1), { replyCode: 'NOPERM' });
 });
 
-it('a worker and a schedule keep a program running until they are closed', async () => {
+it('a worker and a schedule keep a program running until they are closed', {
+  skip: slow,
+}, async () => {
   const program = node.program(`
     const queue = db.queue('own');
     const worker = queue.work(() => { console.log('job'); void worker.close(); });
@@ -56,7 +61,9 @@ it('a worker and a schedule keep a program running until they are closed', async
   assert.deepEqual([await program.exited, program.text], [[0, null], 'job\n']);
 });
 
-it("a handler that never returns doesn't keep a program running after close", async () => {
+it("a handler that never returns doesn't keep a program running after close", {
+  skip: slow,
+}, async () => {
   const program = node.program(`
     const queue = db.queue('stuck', { lease: '1h', timeout: '1h' });
     await queue.add(1);

@@ -7,6 +7,7 @@ import {
   type PeriodContext,
   UsageError,
 } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { aborted, watch, worlds } from '../test-world.ts';
 import { forever, nowOf, sleep } from './helpers.ts';
 
@@ -37,7 +38,7 @@ function every(
 }
 
 describe('a schedule', () => {
-  it('runs on one instance in each period, also through a failover', async () => {
+  it('runs on one instance in each period, also through a failover', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const runs: Run[] = [];
     for (let i = 0; i < 3; i++) {
@@ -56,7 +57,9 @@ describe('a schedule', () => {
     assert.deepEqual([await cluster.connect().get('reports'), warnings], ['5', []]);
   });
 
-  it("isn't repeated by a restart, and makes up for missed periods with one run", async () => {
+  it("isn't repeated by a restart, and makes up for missed periods with one run", {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const runs: Run[] = [];
     const open = () => every(cluster.connect(), 'report', '10s', (run) => runs.push(runOf(run)));
@@ -72,7 +75,7 @@ describe('a schedule', () => {
     assert.deepEqual([gapsOf(runs), runs[1]!.missed], [[40_000], 3]);
   });
 
-  it('never overlaps, and goes on after an error or a timeout', async () => {
+  it('never overlaps, and goes on after an error or a timeout', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const runs: Run[] = [];
@@ -88,7 +91,7 @@ describe('a schedule', () => {
     assert.match(warnings.join('\n'), /^the schedule report: no luck\n.*timed out after 5500 ms$/);
   });
 
-  it('repeats a run whose instance has died, but not for ever', async () => {
+  it('repeats a run whose instance has died, but not for ever', { skip: slow }, async () => {
     const { cluster } = await start();
     const runs: Run[] = [];
     const spawn = () => {
@@ -127,7 +130,9 @@ describe('a schedule', () => {
     assert.deepEqual([ended.state, gapsOf(runs), warnings], ['fulfilled', [0], []]);
   });
 
-  it("is a stored format, and doesn't make the time of a test cluster pass", async () => {
+  it("is a stored format, and doesn't make the time of a test cluster pass", {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     assert.throws(() => db.every('report', 0, () => {}), UsageError);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LockLostError } from '../../../src/api/index.ts';
 import type { ClusterNode } from '../../../src/sim/test-cluster/cluster-node.ts';
+import { slow } from '../../amount.ts';
 import { aborted, killAll, restartAll, type World, watch, worlds } from '../test-world.ts';
 import { allKeys, belowLevel8, forever, nowOf, sleep } from './helpers.ts';
 
@@ -17,7 +18,9 @@ const entries = ({ cluster }: World): number =>
   Math.max(...(cluster['nodes'] as readonly ClusterNode[]).map(({ lastIndex }) => lastIndex));
 
 describe('a worker', () => {
-  it('keeps a long job by renewing its lease, and runs no more than its concurrency', async () => {
+  it('keeps a long job by renewing its lease, and runs no more than its concurrency', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const queue = db.queue('q', { lease: '1s' });
@@ -34,7 +37,7 @@ describe('a worker', () => {
     assert.deepEqual([started, running, most, warnings, await allKeys(db)], [7, 0, 4, [], []]);
   });
 
-  it('needs one round trip for each job', async () => {
+  it('needs one round trip for each job', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue('q');
@@ -67,7 +70,9 @@ describe('a worker', () => {
   });
 
   for (const takesSignal of [true, false]) {
-    it(`that is late writes nothing, ${takesSignal ? 'with' : 'without'} its signal`, async () => {
+    it(`that is late writes nothing, ${takesSignal ? 'with' : 'without'} its signal`, {
+      skip: slow,
+    }, async () => {
       const world = await start();
       const { cluster } = world;
       const [late, db] = [cluster.connect(), cluster.connect()];
@@ -112,7 +117,9 @@ describe('a worker', () => {
     assert.match(warnings.join(), /was removed/);
   });
 
-  it('calls the handler again after a conflict, without using an attempt', async () => {
+  it('calls the handler again after a conflict, without using an attempt', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const attempts: number[] = [];
     for (let i = 0; i < 3; i++) {
@@ -132,7 +139,7 @@ describe('a worker', () => {
     assert.ok(attempts.length > 60 && attempts.every((attempt) => attempt === 1));
   });
 
-  it('runs a handler once although the reply to its commit is lost', async () => {
+  it('runs a handler once although the reply to its commit is lost', { skip: slow }, async () => {
     const world = await start();
     const { cluster } = world;
     const db = cluster.connect({ timeout: '1s' });
@@ -150,7 +157,9 @@ describe('a worker', () => {
     assert.deepEqual([runs, await db.get('n'), await allKeys(db)], [1, '1', ['n']]);
   });
 
-  it('fails an attempt whose writes the cluster refuses, or that takes too long', async () => {
+  it('fails an attempt whose writes the cluster refuses, or that takes too long', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     await db.set('text', 'a');
@@ -177,7 +186,9 @@ describe('a worker', () => {
     );
   });
 
-  it('fails an attempt that has blocked its process beyond the time limit', async (t) => {
+  it('fails an attempt that has blocked its process beyond the time limit', {
+    skip: slow,
+  }, async (t) => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue('q', { attempts: 1, timeout: '100ms' });
@@ -205,7 +216,9 @@ describe('a worker', () => {
     assert.match(problems[0]!, /not renewed for \d+ ms/);
   });
 
-  it('gives up a job that kills its worker each time, but not the jobs beside it', async () => {
+  it('gives up a job that kills its worker each time, but not the jobs beside it', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const options = { attempts: 4, lease: '2s' };
@@ -231,7 +244,7 @@ describe('a worker', () => {
     assert.match(error, /lease expired/);
   });
 
-  it('reports an outage once, and goes on after it', async () => {
+  it('reports an outage once, and goes on after it', { skip: slow }, async () => {
     const world = await start();
     const { cluster, warnings } = world;
     const db = cluster.connect({ timeout: '2s' });
@@ -277,7 +290,9 @@ describe('idle workers', () => {
     assert.equal(entries(world), before);
   });
 
-  it('are woken a few at a time, by a new job and by the end of a delay', async () => {
+  it('are woken a few at a time, by a new job and by the end of a delay', {
+    skip: slow,
+  }, async () => {
     const world = await start();
     const { cluster } = world;
     const db = cluster.connect();
@@ -296,7 +311,9 @@ describe('idle workers', () => {
     assert.equal(done, 2);
   });
 
-  it('run a delayed job in time although the first one that knew of it has left', async () => {
+  it('run a delayed job in time although the first one that knew of it has left', {
+    skip: slow,
+  }, async () => {
     for (const leave of ['dies', 'closes', 'is busy']) {
       const { cluster } = await start();
       const clients = [cluster.connect(), cluster.connect(), cluster.connect()];
@@ -318,7 +335,7 @@ describe('idle workers', () => {
     }
   });
 
-  it('find a job by themselves if the one that was woken is gone', async () => {
+  it('find a job by themselves if the one that was woken is gone', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const stolen = cluster.connect().call('BLPOP', 'q:queue:wake', 0);
@@ -333,7 +350,7 @@ describe('idle workers', () => {
 });
 
 describe('stopping a worker', () => {
-  it('with close finishes the running jobs, and takes no others', async () => {
+  it('with close finishes the running jobs, and takes no others', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue('q', { lease: '1s' });
@@ -360,7 +377,9 @@ describe('stopping a worker', () => {
     assert.deepEqual(attempts, [1]);
   });
 
-  it('with end gives back a job whose handler may have obeyed its signal', async () => {
+  it('with end gives back a job whose handler may have obeyed its signal', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const [ending, db] = [cluster.connect(), cluster.connect()];
     const queue = db.queue<string>('q', { attempts: 1 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Held } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { killAll, restartAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -9,7 +10,7 @@ const start = worlds();
 const untilAborted = ({ signal }: Held): Promise<void> => sleep(3_600_000, undefined, { signal });
 
 describe('an election', () => {
-  it('survives a function that throws when its signal is aborted', async () => {
+  it('survives a function that throws when its signal is aborted', { skip: slow }, async () => {
     const world = await start();
     const problems: Error[] = [];
     const onProblem = (error: Error) => problems.push(error);

@@ -6,6 +6,7 @@ import {
   UnavailableError,
   UnknownOutcomeError,
 } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { OneNode } from '../database/one-node.ts';
 import { aborted, killAll, watch, worlds } from '../test-world.ts';
 
@@ -29,7 +30,7 @@ describe('a lock', () => {
     await assert.rejects(db.lock('lock', { wait: 0 }), LockedError);
   });
 
-  it('ends its wait in time without a reachable node', async () => {
+  it('ends its wait in time without a reachable node', { skip: slow }, async () => {
     for (const outage of ['kill', 'cutOff'] as const) {
       const { cluster } = await start();
       const [db, unconnected] = [cluster.connect(), cluster.connect()];
@@ -73,7 +74,7 @@ describe('a lock', () => {
 });
 
 describe('a holder that blocks its process', () => {
-  it('learns of its loss as soon as it looks, or yields', async () => {
+  it('learns of its loss as soon as it looks, or yields', { skip: slow }, async () => {
     const run = node.program(`
       const [looking, listening] = await Promise.all(['a', 'b'].map((name) => db.lock(name, { ttl: '1500ms' })));
       let isTold = false;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Subscription } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { killAll, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -27,7 +28,9 @@ describe('a subscription', () => {
     assert.deepEqual(rest, ['b', 'c']);
   });
 
-  it("that isn't read drops its own messages, and doesn't stop the others", async () => {
+  it("that isn't read drops its own messages, and doesn't stop the others", {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start({ nodes: 1 });
     const db = cluster.connect();
     const gaps: string[] = [];

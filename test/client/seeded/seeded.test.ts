@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { amount } from '../../amount.ts';
+import { amount, slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 import { bank, order, updates } from './data-workloads.ts';
 import { injectFaults } from './faults.ts';
@@ -53,7 +53,7 @@ async function play(stage: Stage): Promise<void> {
 describe('the library under random faults', () => {
   const seen = new Set<string>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
-    it(`keeps its promises with seed ${seed}`, async () => {
+    it(`keeps its promises with seed ${seed}`, { skip: slow }, async () => {
       const stage = new Stage((await start({ seed })).cluster, seed);
       stage.check(await stage.drive(play(stage), 300_000), 'a call never ends');
       assert.deepEqual(stage.violations.slice(0, 5), []);

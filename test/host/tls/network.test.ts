@@ -11,6 +11,7 @@ import { TlsPolicy } from '../../../src/host/tls/policy.ts';
 import type { TlsIdentity, TlsNotice } from '../../../src/host/tls/settings.ts';
 import type { Address, Listener, TlsTrouble } from '../../../src/platform/network.ts';
 import { PING } from '../../../src/protocol/peer/frame-encoder.ts';
+import { slow } from '../../amount.ts';
 import { networkConformance, Recorder } from '../../conformance/network.ts';
 import { pass, until } from '../host.ts';
 import { expired, issue, newAuthority } from './certificates.ts';
@@ -73,7 +74,7 @@ async function outcome(client: NodeNetwork, address: Address): Promise<string> {
 }
 
 describe('TLS: connections', () => {
-  it('says why one failed', async () => {
+  it('says why one failed', { skip: slow }, async () => {
     const stranger = newAuthority('stranger');
     const rows: [string, NodeNetwork, NodeNetwork][] = [
       ['hello', network(), network({ identity: { ca } })],
@@ -122,7 +123,9 @@ describe('TLS: connections', () => {
     return { replies, isReused };
   }
 
-  it('asks for the certificate again when a client resumes its session', async (t) => {
+  it('asks for the certificate again when a client resumes its session', {
+    skip: slow,
+  }, async (t) => {
     const strict = await greeter(network({ needsClientCertificate: true }));
     t.after(() => strict.close());
     const open = await greeter(network());

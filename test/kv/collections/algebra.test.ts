@@ -5,6 +5,7 @@ import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { blocksOf } from '../../../src/kv/collections/block.ts';
 import type { CommandContext } from '../../../src/kv/command-context.ts';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
@@ -28,7 +29,7 @@ function randomMembers(random: Prng, prefix: string): string[] {
   return Array.from({ length: size }, () => `${prefix}${random.below(2 * size)}`);
 }
 
-test('SUNIONSTORE, SINTERSTORE and SDIFFSTORE store what SADD would', () => {
+test('SUNIONSTORE, SINTERSTORE and SDIFFSTORE store what SADD would', { skip: slow }, () => {
   const random = new Prng(1);
   for (let round = 0; round < 60; round++) {
     const kv = newMachine();
@@ -52,7 +53,9 @@ test('SUNIONSTORE, SINTERSTORE and SDIFFSTORE store what SADD would', () => {
   }
 });
 
-test('ZUNIONSTORE, ZINTERSTORE, ZDIFFSTORE and ZRANGESTORE store what ZADD would', () => {
+test('ZUNIONSTORE, ZINTERSTORE, ZDIFFSTORE and ZRANGESTORE store what ZADD would', {
+  skip: slow,
+}, () => {
   const random = new Prng(2);
   for (let round = 0; round < 40; round++) {
     const kv = newMachine();

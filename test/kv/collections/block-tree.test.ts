@@ -5,6 +5,7 @@ import { Prng } from '../../../src/base/prng.ts';
 import { blocksOf, type Node } from '../../../src/kv/collections/block.ts';
 import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { BlockTree } from '../../../src/kv/collections/block-tree.ts';
+import { slow } from '../../amount.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -17,7 +18,9 @@ function randomText(random: Prng): string {
   return byteString(random.bytes(length));
 }
 
-test('entries by rank behave like an array, also those that a snapshot or an undo keeps', () => {
+test('entries by rank behave like an array, also those that a snapshot or an undo keeps', {
+  skip: slow,
+}, () => {
   for (let seed = 1; seed <= 6; seed++) {
     const random = new Prng(seed);
     const age = new BlockAge();
@@ -60,7 +63,9 @@ test('entries by rank behave like an array, also those that a snapshot or an und
   }
 });
 
-test('the journal takes back any changes of a stored tree, also if they are too many for it', () => {
+test('the journal takes back any changes of a stored tree, also if they are too many for it', {
+  skip: slow,
+}, () => {
   const random = new Prng(11);
   const age = new BlockAge();
   const pairsOf = (tree: BlockTree) =>
@@ -92,7 +97,9 @@ test('the journal takes back any changes of a stored tree, also if they are too 
   }
 });
 
-test('a failed attempt restores a tree, however attempts, commands and snapshots are mixed', () => {
+test('a failed attempt restores a tree, however attempts, commands and snapshots are mixed', {
+  skip: slow,
+}, () => {
   const random = new Prng(13);
   const age = new BlockAge();
   let stored = new BlockTree(age, 0);
@@ -154,7 +161,7 @@ test('an attempt changes blocks in place until it has done much work', () => {
   });
 });
 
-test('entries with keys stay sorted by their bytes', () => {
+test('entries with keys stay sorted by their bytes', { skip: slow }, () => {
   const random = new Prng(7);
   const tree = new BlockTree(new BlockAge(), 0);
   const model = new Map<string, string>();

@@ -13,6 +13,7 @@ import {
   summaryOf,
 } from '../../../src/kv/collections/stored.ts';
 import { murmur3 } from '../../../src/kv/murmur3.ts';
+import { slow } from '../../amount.ts';
 
 interface Field {
   readonly name: string;
@@ -84,7 +85,7 @@ function randomValue(random: Prng): string {
   return byteString(random.bytes(length));
 }
 
-test('fields behave like a map whose order follows from its content', () => {
+test('fields behave like a map whose order follows from its content', { skip: slow }, () => {
   let conversions = 0;
   for (let seed = 1; seed <= 8; seed++) {
     const random = new Prng(seed);

@@ -7,6 +7,7 @@ import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { List } from '../../../src/kv/collections/list.ts';
 import { RankList } from '../../../src/kv/collections/rank-list.ts';
 import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections/stored.ts';
+import { slow } from '../../amount.ts';
 
 const contentOf = (list: List): string[] => Array.from(list.entries(), ({ name }) => name);
 
@@ -18,7 +19,9 @@ function listOf(elements: readonly string[]): List {
   return list;
 }
 
-test('a list behaves like an array, and its hash follows from its elements and their order', () => {
+test('a list behaves like an array, and its hash follows from its elements and their order', {
+  skip: slow,
+}, () => {
   for (let seed = 1; seed <= 8; seed++) {
     const random = new Prng(seed);
     const age = new BlockAge();

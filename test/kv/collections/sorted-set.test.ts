@@ -6,6 +6,7 @@ import { blocksOf } from '../../../src/kv/collections/block.ts';
 import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { SortedSet, scoreIn } from '../../../src/kv/collections/sorted-set.ts';
 import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections/stored.ts';
+import { slow } from '../../amount.ts';
 
 const { NEGATIVE_INFINITY, POSITIVE_INFINITY, MAX_VALUE, MIN_VALUE } = Number;
 const SPECIAL = [0, 1, -1, POSITIVE_INFINITY, NEGATIVE_INFINITY, MAX_VALUE, MIN_VALUE, -MIN_VALUE];
@@ -23,7 +24,9 @@ function randomScore(random: Prng): number {
   return random.chance(0.5) ? random.below(20) : (random.float() - 0.5) * 10 ** random.below(300);
 }
 
-test('members stay sorted by score and bytes, also those that a snapshot or an undo keeps', () => {
+test('members stay sorted by score and bytes, also those that a snapshot or an undo keeps', {
+  skip: slow,
+}, () => {
   for (let seed = 1; seed <= 8; seed++) {
     const random = new Prng(seed);
     const age = new BlockAge();

@@ -4,6 +4,7 @@ import { bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { BlockAge } from '../../../src/kv/collections/block-age.ts';
 import { Sorter } from '../../../src/kv/collections/sorter.ts';
+import { slow } from '../../amount.ts';
 
 /** Keys with common prefixes, zeros at their ends and repetitions. A few are longer than a block. */
 function randomKey(random: Prng): string {
@@ -13,7 +14,7 @@ function randomKey(random: Prng): string {
   );
 }
 
-test('a sorter returns the first entries in the order of their bytes', () => {
+test('a sorter returns the first entries in the order of their bytes', { skip: slow }, () => {
   const random = new Prng(3);
   for (const count of [0, 1, 100, 4096, 9000]) {
     const keys = Array.from({ length: count }, () => randomKey(random));

@@ -8,7 +8,7 @@ import { Prng } from '../../../src/base/prng.ts';
 import { installNodeNative } from '../../../src/host/native.ts';
 import { arityFits } from '../../../src/kv/commands/command-info.ts';
 import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
-import { amount } from '../../amount.ts';
+import { amount, slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 import { loadCountingBuild } from './build.ts';
@@ -35,12 +35,12 @@ describe('the rules for all commands hold', () => {
   after(() => rmSync(folder, { recursive: true }));
   const run = (scenario: Scenario) => Checks.run(scenario, counting);
 
-  it('for each extreme value of each operand', () => {
+  it('for each extreme value of each operand', { skip: slow }, () => {
     runSeeds(seedsUpTo(replicatedCommands.length), run, extremeScenario);
     assert.ok(counting[1].rounds > 0, 'the copy counts no loops');
   });
 
-  it('for random requests on keys of all shapes', () => {
+  it('for random requests on keys of all shapes', { skip: slow }, () => {
     runSeeds(seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 2, 8) * SEEDS_PER_ROUND), run);
   });
 });
@@ -52,7 +52,7 @@ function succeeds(request: readonly string[]): boolean {
   return kv.runWords(request).kind !== 'error';
 }
 
-it('the generator makes requests that succeed, for every command', () => {
+it('the generator makes requests that succeed, for every command', { skip: slow }, () => {
   const random = new Prng(1);
   const failing = replicatedCommands.filter((spec) => {
     for (let i = 0; i < 300; i++) {

@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
-import { amount } from '../../amount.ts';
+import { amount, slow } from '../../amount.ts';
 import { smallLimits, World } from '../../replica/world.ts';
 import { loadBuild, THIS_BUILD } from './build.ts';
 import { LogWriter } from './log-writer.ts';
@@ -22,7 +22,9 @@ function stretched(request: readonly string[], random: Prng): string[] {
   );
 }
 
-it('a node refuses generated commands that are longer than an entry, and goes on', async () => {
+it('a node refuses generated commands that are longer than an entry, and goes on', {
+  skip: slow,
+}, async () => {
   const world = new World(1, 1);
   world.startAll();
   world.elect();

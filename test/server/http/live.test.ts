@@ -4,6 +4,7 @@ import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 import { describe, it, type TestContext } from 'node:test';
 import type { LiveCluster } from '../../../src/page/live-cluster.ts';
 import { LivePage } from '../../../src/server/http/live-page.ts';
+import { slow } from '../../amount.ts';
 import { type Answer, bulk, FakeServer } from '../../cli/fake-server.ts';
 import { DelayProxy } from '../../host/delay-proxy.ts';
 import { pass, until } from '../../host/host.ts';
@@ -72,7 +73,9 @@ describe('an open page', () => {
     assert.match(page.states.at(-1)!.nodes[0]!.trouble!, /refused|lost/);
   });
 
-  it('gives a distant node the time that it needs, and waits for none', async (t) => {
+  it('gives a distant node the time that it needs, and waits for none', {
+    skip: slow,
+  }, async (t) => {
     const answer: Answer = ([name]) =>
       name === 'STATUS' ? bulk(JSON.stringify(status)) : '+OK\r\n';
     const [far, silent] = [await FakeServer.listen(answer), await FakeServer.listen(() => null)];

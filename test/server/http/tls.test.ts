@@ -6,6 +6,7 @@ import { nodeTransport } from '../../../src/host/client-transport.ts';
 import { Credentials } from '../../../src/host/tls/credentials.ts';
 import type { TlsIdentity } from '../../../src/host/tls/settings.ts';
 import { listenHttp } from '../../../src/server/http/http-server.ts';
+import { slow } from '../../amount.ts';
 import { issue, newAuthority } from '../../host/tls/certificates.ts';
 
 const SITE = {
@@ -42,7 +43,9 @@ describe('the HTTP server with TLS', () => {
     assert.notEqual(await ask(server.address.port, { ca }), first);
   });
 
-  it('needs a certificate if clients do, also when a visitor resumes its session', async (t) => {
+  it('needs a certificate if clients do, also when a visitor resumes its session', {
+    skip: slow,
+  }, async (t) => {
     const credentials = new Credentials({ ca, ...issue(authority, '127.0.0.1') });
     const tls = { credentials, needsClientCertificate: true };
     const server = await listenHttp({ host: '127.0.0.1', port: 0 }, tls, SITE);

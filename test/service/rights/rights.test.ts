@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { slow } from '../../amount.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { measure } from './measure.ts';
 import { rightsPage } from './page.ts';
 
-test('every user may do what the page about rights says: `npm run docs` generates it', () => {
+test('every user may do what the page about rights says: `npm run docs` generates it', {
+  skip: slow,
+}, () => {
   const written = readFileSync(join(ROOT, 'docs', 'reference', 'permissions.md'), 'utf8');
   assert.equal(written, rightsPage(measure()));
 });

@@ -4,6 +4,7 @@ import { concatBytes } from '../../../src/base/bytes.ts';
 import type { CloseReason } from '../../../src/platform/network.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { SimProcess } from '../../../src/sim/platform/process.ts';
+import { slow } from '../../amount.ts';
 import { smallLimits } from '../../replica/world.ts';
 import { clientAfter, cutOff, shown, started } from './cluster.ts';
 
@@ -115,7 +116,7 @@ describe('with --follower sentinel, a connection', () => {
     assert.equal(world.client(followers[0]).ask('AUTH', 'pw'), '+OK');
   });
 
-  test("gets a script's own error, whatever its first word", () => {
+  test("gets a script's own error, whatever its first word", { skip: slow }, () => {
     const { world } = started(6);
     for (const node of world.nodes) {
       const script = "return redis.error_reply('TRYAGAIN later')";

@@ -5,6 +5,7 @@ import type { Model, Operation } from '../../../src/sim/checker/history.ts';
 import { keyspace } from '../../../src/sim/checker/keyspace-model.ts';
 import { checkLinearizability } from '../../../src/sim/checker/linearizability.ts';
 import { timeLine } from '../../../src/sim/checker/time-line.ts';
+import { slow } from '../../amount.ts';
 import { isLinearizable } from './brute-force.ts';
 import { type RegisterInput, type RegisterOutput, register } from './register.ts';
 
@@ -100,7 +101,7 @@ describe('the linearizability checker', () => {
     assert.equal(verdict.kind === 'unknown' && verdict.parts[0]!.length, 13);
   });
 
-  test('handles many writes of unknown outcome quickly', () => {
+  test('handles many writes of unknown outcome quickly', { skip: slow }, () => {
     const lost = Array.from({ length: 60 }, (_, i) => at(`w${i}`, i, NEVER, `SET x ${i}`));
     const reads = Array.from({ length: 60 }, (_, i) => {
       return at('r', 100 + 2 * i, 101 + 2 * i, 'GET x', `$${59 - i}`);
@@ -139,7 +140,9 @@ describe('facts that a later read needs', () => {
 });
 
 describe('the window of a violation', () => {
-  test('contains only contradicting operations, and is drawn as a time line', () => {
+  test('contains only contradicting operations, and is drawn as a time line', {
+    skip: slow,
+  }, () => {
     const noise = Array.from({ length: 40 }, (_, i) => [
       at('n1', 10 * i, 10 * i + 3, `SET x n${i}`, '+OK'),
       at('n2', 10 * i + 4, 10 * i + 6, 'GET x', `$n${i}`),
@@ -261,6 +264,6 @@ describe('compared with a brute-force checker', () => {
     assert.ok(good > seeds / 10 && bad > seeds / 10, `${good} good, ${bad} bad`);
   }
 
-  test('agrees on a register', () => compare(4000, register, drawRegister));
-  test('agrees on a keyspace', () => compare(4000, keyspace, drawKeys));
+  test('agrees on a register', { skip: slow }, () => compare(4000, register, drawRegister));
+  test('agrees on a keyspace', { skip: slow }, () => compare(4000, keyspace, drawKeys));
 });

@@ -5,6 +5,7 @@ import type { Operation } from '../../../src/sim/checker/history.ts';
 import { keyspace } from '../../../src/sim/checker/keyspace-model.ts';
 import { inOrderOfLog, isLinearization, type LogEntry } from '../../../src/sim/checker/witness.ts';
 import { ReferenceMachine } from '../../../src/sim/reference/machine.ts';
+import { slow } from '../../amount.ts';
 import { isLinearizable } from './brute-force.ts';
 
 type KeyOperation = Operation<readonly string[], string>;
@@ -158,14 +159,18 @@ function recorded(random: Prng, size: number): { history: KeyOperation[]; log: K
 }
 
 describe('the order of a log, in random histories', () => {
-  it('proves every history of a correct log, even if many operations have the same words', () => {
+  it('proves every history of a correct log, even if many operations have the same words', {
+    skip: slow,
+  }, () => {
     for (let seed = 1; seed <= 1000; seed++) {
       const { history, log } = recorded(new Prng(seed), 60);
       assert.ok(proves(log, history), `seed ${seed}`);
     }
   });
 
-  it('never proves a history that is not linearizable, however wrong the log is', () => {
+  it('never proves a history that is not linearizable, however wrong the log is', {
+    skip: slow,
+  }, () => {
     const count = { proven: 0, 'not proven': 0, 'not so': 0 };
     for (let seed = 1; seed <= 4000; seed++) {
       const random = new Prng(seed);

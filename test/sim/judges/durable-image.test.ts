@@ -7,6 +7,7 @@ import { crcOf, LogModel } from '../../../src/sim/judges/chronicle/log-model.ts'
 import { SimDisk } from '../../../src/sim/platform/disk.ts';
 import { segmentName } from '../../../src/storage/log/segment.ts';
 import { Storage } from '../../../src/storage/storage.ts';
+import { slow } from '../../amount.ts';
 import { directory, entry, Later, open, smallLimits, vote } from '../../storage/world.ts';
 
 /**
@@ -86,7 +87,7 @@ class Story {
 }
 
 describe('the durable image', () => {
-  test('finds the same log as the storage, across segments and crashes', () => {
+  test('finds the same log as the storage, across segments and crashes', { skip: slow }, () => {
     let [entries, segments] = [0, 0];
     for (let seed = 1; seed <= 60; seed++) {
       const story = new Story(seed);

@@ -33,6 +33,7 @@ import {
 import { execute, hasChanged } from '../../../src/sim/reference/commands.ts';
 import { ReferenceMachine } from '../../../src/sim/reference/machine.ts';
 import { agrees } from '../../../src/sim/reference/store.ts';
+import { slow } from '../../amount.ts';
 
 const KEYS = ['a', 'b', '\xff\x00', '__proto__'];
 const VALUES = ['', '0', '7', '-0', '01', ' 1', '9223372036854775807', '-9223372036854775808', 'x'];
@@ -261,7 +262,9 @@ function historyOf(machine: StateMachine | ReferenceMachine) {
 }
 
 describe('the reference machine', () => {
-  test('agrees with the real state machine in sessions, transactions and expiry', () => {
+  test('agrees with the real state machine in sessions, transactions and expiry', {
+    skip: slow,
+  }, () => {
     const random = new Prng(8);
     // Clocks and lists are short here, so that everything reaches its limit.
     const limits = {
@@ -315,7 +318,9 @@ describe('the reference machine', () => {
       assert.ok(seen.has(what), what);
   });
 
-  test('agrees with the real state machine in replies, revisions and hashes', () => {
+  test('agrees with the real state machine in replies, revisions and hashes', {
+    skip: slow,
+  }, () => {
     const random = new Prng(7);
     const [real, reference] = [new StateMachine(), new ReferenceMachine()];
     const replies = new Set<string>();
