@@ -26,13 +26,37 @@ export function readPatch(text) {
     });
 }
 
-/** @throws if the lines that a hunk names aren't there, or are there twice */
+/**
+ * Only code is compared, so a patch still fits after comments or blank lines have changed. The lines that
+ * a hunk replaces lose their comments.
+ * @throws if the code that a hunk names isn't there, or is there twice
+ */
 export function patched(source, hunks) {
   return hunks.reduce((text, { before, after }) => {
-    const at = text.indexOf(before);
-    if (at < 0 || text.indexOf(before, at + 1) >= 0) {
-      throw new Error(`a patch no longer fits; it looks for:\n${before}`);
+    const [found, wanted] = [codeLines(text), codeLines(before)];
+    const starts = [...found.keys()].filter((start) =>
+      wanted.every(({ code }, i) => found[start + i]?.code === code),
+    );
+    if (starts.length !== 1) {
+      throw new Error(
+        `a patch fits in ${starts.length} places instead of one; it looks for:\n${before}`,
+      );
     }
-    return text.slice(0, at) + after + text.slice(at + before.length);
+    const [first, last] = [found[starts[0]].at, found[starts[0] + wanted.length - 1].at];
+    const planted = codeLines(after).map(({ line }) => line);
+    return text
+      .split('\n')
+      .toSpliced(first, last - first + 1, ...planted)
+      .join('\n');
   }, source);
+}
+
+/** Judges each line alone, because a hunk may begin or end inside a comment. */
+const NO_CODE = /^\s*($|\/\/|\/\*(?!.*\*\/\s*\S)|\*( |\/|$))/;
+
+function codeLines(text) {
+  return text
+    .split('\n')
+    .map((line, at) => ({ line, at, code: line.replace(/\s+\/\/ .*$/, '') }))
+    .filter(({ line }) => !NO_CODE.test(line));
 }
