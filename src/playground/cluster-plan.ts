@@ -2,6 +2,7 @@ import { defaultLimits, type Limits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import { defaultRequestTiming } from '../service/options.ts';
+import { NEWEST_BUILD } from '../sim/builds.ts';
 import { drawWorkload } from '../sim/clients/operations.ts';
 import type { Plan } from '../sim/plan.ts';
 import { defaultPipeOptions } from '../sim/platform/network.ts';
@@ -71,11 +72,17 @@ export function planOf(settings: ClusterSettings): Plan {
     diskDelay: { minMs: diskMs, maxMs: diskMs * 1.2, longChance: 0, longMs: 0 },
     turns: 'immediate',
     clockRates: Array.from({ length: nodes }, () => 1),
-    workload: { ...drawWorkload(random, 1, null), applications: 0 },
+    workload: {
+      ...drawWorkload(random, 1),
+      applications: 0,
+      listeners: 0,
+      collectors: 0,
+      waiters: 0,
+    },
     // Reads skip the log, but a majority confirms them.
-    reads: { readers: 0, nodeLevel: 'index', staleChance: 0, hasEqualBuilds: true, seed },
+    reads: { readers: 0, nodeLevel: 'index', staleChance: 0 },
     follower: 'redirect',
-    hasFeatures: true,
+    builds: NEWEST_BUILD,
     changesMembers: false,
     faults: [],
     anythingGoes: false,

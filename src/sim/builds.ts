@@ -1,45 +1,22 @@
-import {
-  FEATURE_LEVEL,
-  type FeatureLevel,
-  FIRST_FEATURE_LEVEL,
-  LEVEL_WITH,
-} from '../base/feature-level.ts';
-import type { NodeId } from '../base/ids.ts';
-import { Prng } from '../base/prng.ts';
-import type { Plan } from './plan.ts';
+import { FEATURE_LEVEL, type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
 
-/** The share of runs that start with different builds and upgrade the nodes one by one. */
-const MIXED_CHANCE = 0.4;
-/** The level of an imagined future build, which announces a higher level but behaves like this build. */
-const NEWEST_LEVEL: FeatureLevel = FEATURE_LEVEL + 1;
-const UPGRADE_CHANCE = 0.5;
-
-/**
- * Chooses the builds (feature levels) that one server runs over time, to simulate rolling upgrades. It
- * has its own random generator, so the rest of the run stays the same.
- */
-export class Builds {
-  featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
-  private readonly random: Prng;
-  private readonly isMixed: boolean;
-
-  constructor({ changesMembers, hasFeatures, reads, seed }: Plan, server: NodeId) {
-    const areEqual = reads?.hasEqualBuilds === true && !changesMembers;
-    this.isMixed = !areEqual && new Prng(seed).fork().chance(MIXED_CHANCE);
-    this.random = new Prng(seed + server);
-    if (this.isMixed) this.draw(changesMembers ? LEVEL_WITH.memberChanges : FIRST_FEATURE_LEVEL);
-    else if (hasFeatures) this.featureLevel = FEATURE_LEVEL;
-  }
-
-  /** Draws the build of a machine that joins. It has at least the feature level `oldest`. */
-  draw(oldest: FeatureLevel): void {
-    const newest = Math.max(oldest, FEATURE_LEVEL);
-    this.featureLevel = oldest + this.random.below(newest - oldest + 1);
-  }
-
-  /** Randomly decides whether the server switches to a newer build. Called before each restart. */
-  mayUpgrade(): void {
-    const isUpgraded = this.isMixed && this.random.chance(UPGRADE_CHANCE);
-    if (isUpgraded && this.featureLevel < NEWEST_LEVEL) this.featureLevel++;
-  }
+/** The feature levels of the builds in a run. If they differ, the run is a rolling upgrade. */
+export interface Builds {
+  /** The build with which the first members start. */
+  readonly from: FeatureLevel;
+  /** The build that the fault `upgrade` installs. */
+  readonly to: FeatureLevel;
 }
+
+/** The levels between the first and this one were never released. Every later one is a release. */
+const SECOND_RELEASE: FeatureLevel = 6;
+const PREVIOUS_RELEASE: FeatureLevel = FEATURE_LEVEL - 1;
+
+export const NEWEST_BUILD: Builds = { from: FEATURE_LEVEL, to: FEATURE_LEVEL };
+export const FROM_PREVIOUS_RELEASE: Builds = { from: PREVIOUS_RELEASE, to: FEATURE_LEVEL };
+export const FROM_OLDER_RELEASES: readonly Builds[] = [
+  FIRST_FEATURE_LEVEL,
+  ...Array.from({ length: PREVIOUS_RELEASE - SECOND_RELEASE }, (_, i) => SECOND_RELEASE + i),
+].map((from) => ({ from, to: FEATURE_LEVEL }));
+/** The imagined next release announces a higher level, but behaves like this build. */
+export const TO_NEXT_RELEASE: Builds = { from: FEATURE_LEVEL, to: FEATURE_LEVEL + 1 };

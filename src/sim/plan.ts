@@ -1,6 +1,7 @@
 import type { Limits } from '../base/limits.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { FollowerMode, RequestTiming } from '../service/options.ts';
+import type { Builds } from './builds.ts';
 import type { WorkloadPlan } from './clients/operations.ts';
 import type { ReadPlan } from './clients/read-plan.ts';
 import type { DiskDelay } from './environment.ts';
@@ -50,10 +51,7 @@ export interface Plan {
   /** What followers do with commands. With `proxy` they forward them, and every second client is an
    *  ordinary Redis client. */
   readonly follower: FollowerMode;
-  /**
-   * Whether clients use features added after the first release. Most builds then have them (builds.ts).
-   */
-  readonly hasFeatures: boolean;
+  readonly builds: Builds;
   /** Whether machines join, leave and are replaced (members/). */
   readonly changesMembers: boolean;
   readonly faults: readonly PlannedFault[];

@@ -7,7 +7,6 @@ import { emptied, type Failure } from '../replica/failure.ts';
 import { Replica } from '../replica/replica.ts';
 import type { NodeProbe } from '../service/options.ts';
 import { Storage } from '../storage/storage.ts';
-import { Builds } from './builds.ts';
 import type { DiskDelay } from './environment.ts';
 import { isEstablished } from './faults/durable-state.ts';
 import {
@@ -83,9 +82,12 @@ export class SimServer implements SimNode, ProcessHost {
   /** The time at which all disk operations that have begun will have ended. */
   diskBusyUntilMs = 0;
   clockRate: number;
+  /** The level of the build that the latest process runs. */
+  featureLevel: FeatureLevel;
   private readonly world: ServerWorld;
   private readonly random: Prng;
-  private readonly builds: Builds;
+  /** The level of the build that the next process will run. */
+  private installedLevel: FeatureLevel;
   private readonly wallClock: WallClock;
   private restart: Scheduled | null = null;
 
@@ -94,7 +96,8 @@ export class SimServer implements SimNode, ProcessHost {
     this.member = member;
     this.random = world.scheduler.random.fork();
     const { scheduler, plan } = world;
-    this.builds = new Builds(plan, member.id);
+    this.installedLevel = plan.builds.from;
+    this.featureLevel = plan.builds.from;
     this.wallClock = new WallClock(
       scheduler,
       plan.seed,
@@ -128,8 +131,8 @@ export class SimServer implements SimNode, ProcessHost {
     return this.member.name;
   }
 
-  get featureLevel(): FeatureLevel {
-    return this.builds.featureLevel;
+  get hasOldBuild(): boolean {
+    return this.installedLevel < this.world.plan.builds.to;
   }
 
   get wallMs(): number {
@@ -167,7 +170,7 @@ export class SimServer implements SimNode, ProcessHost {
     this.restart?.cancel();
     this.restart = null;
     const { scheduler, network } = this.world;
-    if (this.run > 0) this.builds.mayUpgrade();
+    this.featureLevel = this.installedLevel;
     this.run++;
     this.failure = null;
     this.erred = false;
@@ -192,8 +195,14 @@ export class SimServer implements SimNode, ProcessHost {
   /** Prepares a new machine, which the cluster has just added, to join with this configuration. */
   joins(configuration: Uint8Array, clusterLevel: FeatureLevel): void {
     this.joined = configuration;
-    this.builds.draw(clusterLevel);
+    const mayStayOld = this.hasOldBuild && clusterLevel <= this.installedLevel;
+    if (!mayStayOld || this.random.chance(0.5)) this.installNewBuild();
+    this.featureLevel = this.installedLevel;
     this.abandoned = false;
+  }
+
+  installNewBuild(): void {
+    this.installedLevel = this.world.plan.builds.to;
   }
 
   /** Whether the machine was added, but crashed before it had created its data directory. */

@@ -84,7 +84,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     this.roster = new Roster(this.members.map(({ id }) => id));
     this.damageLimit = new DamageLimit(this.servers, this.roster, plan.anythingGoes);
     this.liveness = new Liveness(this);
-    this.faults = new FaultInjector(this, plan.faults);
+    this.faults = new FaultInjector(this, this.coverage, plan.faults);
     const own = [this.coverage, this.liveness, this.faults, new Supervisor(this)];
     this.fleet = new Fleet(this);
     this.observer = observers([this.fleet, ...judges, ...own]);

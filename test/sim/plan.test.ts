@@ -1,20 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { drawPlan } from '../../src/sim/draw-plan.ts';
-import {
-  DISK_SCENARIO_KINDS,
-  ELECTION_SCENARIO_KINDS,
-  FAULT_KINDS,
-  HIDDEN_SCENARIO_KINDS,
-  LOADING_SCENARIO_KINDS,
-  READ_SCENARIO_KINDS,
-  SLOW_FAULT_KINDS,
-  SLOW_SCENARIO_KINDS,
-  SNAPSHOT_SCENARIO_KINDS,
-  SNAPSHOT_SOURCE_SCENARIO_KINDS,
-  SPACE_SCENARIO_KINDS,
-} from '../../src/sim/faults/kinds.ts';
+import { FAULTS } from '../../src/sim/faults/kinds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
+import { randomStream } from '../../src/sim/random-stream.ts';
+import { ROUND_SEEDS } from '../../src/sim/themes.ts';
 
 const planOf = (seed: number, more = {}) => drawPlan({ ...defaultSettings, seed, ...more });
 
@@ -23,33 +14,33 @@ test('the same seed gives the same plan, and another seed another plan', () => {
   assert.notDeepEqual(planOf(3), planOf(4));
 });
 
-test('200 seeds have clusters of every size and every kind of fault, and at least 5 faults each', () => {
-  const sizes = new Set<number>();
-  const kinds = new Set<string>();
-  for (let seed = 1; seed <= 200; seed++) {
-    const plan = planOf(seed);
-    sizes.add(plan.nodes);
-    for (const { kind } of plan.faults) kinds.add(kind);
-    assert.ok(plan.faults.length >= 5, `seed ${seed}`);
-    const used = new Set(plan.faults.map(({ kind }) => kind));
-    assert.ok(used.size < FAULT_KINDS.length, 'each run leaves out some kinds');
-  }
-  assert.deepEqual([...sizes].sort(), [1, 2, 3, 4, 5, 7]);
-  const all = [
-    ...FAULT_KINDS,
-    ...ELECTION_SCENARIO_KINDS,
-    ...DISK_SCENARIO_KINDS,
-    ...SNAPSHOT_SCENARIO_KINDS,
-    ...SNAPSHOT_SOURCE_SCENARIO_KINDS,
-    ...LOADING_SCENARIO_KINDS,
-    ...READ_SCENARIO_KINDS,
-    ...SPACE_SCENARIO_KINDS,
-    ...HIDDEN_SCENARIO_KINDS,
-    ...SLOW_FAULT_KINDS,
-    ...SLOW_SCENARIO_KINDS,
-  ];
-  assert.deepEqual([...kinds].sort(), all.sort());
+test('random streams differ by name and by seed', () => {
+  const names = ['c100', 'c101', 'c110', 'c10'];
+  const drawn = [1, 2, 1 + 2 ** 32].flatMap((seed) =>
+    names.map((name) => randomStream(seed, name).u32()),
+  );
+  assert.equal(new Set(drawn).size, drawn.length);
 });
+
+for (const first of [1, 7_654_321]) {
+  const round = () => Array.from({ length: ROUND_SEEDS }, (_, i) => planOf(first + i));
+
+  test(`the round from seed ${first} has every size, and every fault several times, at the newest level`, () => {
+    const plans = round().filter(({ builds }) => builds.from === FEATURE_LEVEL);
+    assert.deepEqual(new Set(plans.map(({ nodes }) => nodes)), new Set([1, 2, 3, 4, 5, 7]));
+    const faults = plans.flatMap((plan) => plan.faults);
+    const isRare = (kind: string) => faults.filter((fault) => fault.kind === kind).length < 2;
+    assert.deepEqual(Object.keys(FAULTS).filter(isRare), []);
+  });
+
+  test(`the round from seed ${first} mostly runs the newest level, or else the upgrade to it`, () => {
+    const levels = round().map(({ builds }) => builds.from);
+    const older = levels.filter((level) => level < FEATURE_LEVEL);
+    assert.ok(older.length < levels.length / 4);
+    assert.ok(older.filter((level) => level === FEATURE_LEVEL - 1).length > older.length / 2);
+    assert.deepEqual(new Set(older.filter((level) => level <= 7)), new Set([1, 6, 7]));
+  });
+}
 
 test('a fault that is left out changes nothing else in the plan', () => {
   const all = planOf(9);

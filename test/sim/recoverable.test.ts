@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
+import { inflict } from '../../src/sim/faults/damage.ts';
+import { restart } from '../../src/sim/faults/scenario-steps.ts';
+import { allJudges } from '../../src/sim/judges/judges.ts';
 import type { SimOperation } from '../../src/sim/observer.ts';
-import { defaultSettings } from '../../src/sim/plan.ts';
 import { Recoverable } from '../../src/sim/recoverable.ts';
-import { runSeed } from '../../src/sim/run.ts';
-import type { World } from '../../src/sim/world.ts';
+import { World } from '../../src/sim/world.ts';
 import { catches } from './judges/stage.ts';
+import { quietPlan } from './quiet-plan.ts';
 
 prepareForRuns();
 
@@ -82,9 +84,19 @@ describe('L11: without a sound majority', () => {
     judge.judgeErrors();
   });
 
-  test('seed 9100145 passes without a sound majority', () => {
-    const { failure, coverage } = runSeed({ ...defaultSettings, seed: 9_100_145 });
-    assert.equal(failure, null);
-    assert.equal(new Map(coverage).get('corruption everywhere, and no sound majority'), 1);
+  test('a cluster whose logs are all corrupt passes, because it says so', () => {
+    const world = new World({ ...quietPlan(), anythingGoes: true }, allJudges());
+    world.later(3000, () => {
+      for (const server of world.servers) {
+        const path = server.disk.list().find((file) => file.startsWith('wal-0'))!;
+        assert.ok(world.damageLimit.claim(server));
+        server.damage.log = true;
+        const bytes = new Uint8Array(512).fill(7);
+        inflict(world, server, { what: 'corruption', path, offset: 2048, length: 512, bytes });
+        restart(server);
+      }
+    });
+    world.run();
+    assert.equal(world.coverage.counts.get('corruption everywhere, and no sound majority'), 1);
   });
 });

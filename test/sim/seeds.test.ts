@@ -6,23 +6,22 @@ import { promisify } from 'node:util';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { RunThread } from '../../src/cli/sim/pool.ts';
 import { commandOf, Report } from '../../src/cli/sim/report.ts';
-import { drawPlan } from '../../src/sim/draw-plan.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
+import { ROUND_SEEDS } from '../../src/sim/themes.ts';
 import { amount } from '../amount.ts';
 import { ROOT } from '../structure/sources.ts';
 
 prepareForRuns();
 
-const SEEDS_MIN = 6;
-/** The same seeds in each run, so that a failure is caused by a change. `npm test -- --all`
- *  takes more. */
-const SEEDS = amount('DKVS_SIM_SEEDS', SEEDS_MIN, 300);
+/** The same seeds in each run, so that a failure is caused by a change. */
+const SEEDS = amount('DKVS_SIM_SEEDS', 6, ROUND_SEEDS, 6 * ROUND_SEEDS);
+const isRound = SEEDS >= ROUND_SEEDS;
+/** A few seeds are also short, because most bugs show within the first seconds. */
+const SECONDS = amount('DKVS_SIM_SECONDS', isRound ? defaultSettings.seconds : 6);
 const FIRST = amount('DKVS_SIM_FIRST', 1);
 /** More seeds than this run on several threads, which stay until the end. */
 const HERE_MAX = 10;
-/** Fewer seeds needn't cover everything that a simulation must (`sim/coverage.ts`). */
-const COVERING_SEEDS = 300;
 const THREADS = 2;
 
 /** Clusters per test, so that the progress of a long run can be seen. */
@@ -39,7 +38,7 @@ describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, 
       const thread = SEEDS > HERE_MAX ? (threads.pop() ?? new RunThread()) : null;
       const failed: string[] = [];
       for (let seed = first; seed < end; seed++) {
-        const run = { ...defaultSettings, seed };
+        const run = { ...defaultSettings, seed, seconds: SECONDS };
         const result = thread === null ? runSeed(run) : await thread.run(run);
         all.add(result);
         const { settings, failure } = result;
@@ -52,24 +51,16 @@ describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, 
   }
 });
 
-test('the first seeds include changes of members, and collections', () => {
-  const plans = Array.from({ length: SEEDS_MIN }, (_, i) =>
-    drawPlan({ ...defaultSettings, seed: i + 1 }),
-  );
-  assert.ok(plans.some(({ changesMembers, nodes }) => changesMembers && nodes >= 3));
-  assert.ok(plans.some(({ workload }) => workload.collectors > 0));
-});
-
 test('so many simulated clusters cover everything that they should', {
-  skip: SEEDS < COVERING_SEEDS && `fewer than ${COVERING_SEEDS} seeds`,
+  skip: !isRound && `fewer than ${ROUND_SEEDS} seeds`,
 }, () => {
   assert.deepEqual(all.missing, [], 'never happened in any run');
 });
 
 test('a seed gives the same run in another process, and another seed a different one', async () => {
-  const settings = { ...defaultSettings, seed: 11, seconds: 20 };
+  const settings = { ...defaultSettings, seed: 11, seconds: 2 };
   const here = runSeed(settings).hash;
-  const args = [join(ROOT, 'bin/dkvs.mjs'), 'sim', '--seed', '11', '--seconds', '20'];
+  const args = [join(ROOT, 'bin/dkvs.mjs'), 'sim', '--seed', '11', '--seconds', '2'];
   const { stdout } = await promisify(execFile)(process.execPath, args);
   assert.equal(/^hash ([0-9a-f]{16})$/m.exec(stdout)?.[1], here);
   assert.notEqual(runSeed({ ...settings, seed: 12 }).hash, here);

@@ -1,23 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
-import { drawPlan } from '../../src/sim/draw-plan.ts';
 import { allJudges } from '../../src/sim/judges/judges.ts';
 import { Observer, type SimNode, Violation } from '../../src/sim/observer.ts';
-import { defaultSettings, type Plan } from '../../src/sim/plan.ts';
 import { World } from '../../src/sim/world.ts';
+import { quietPlan } from './quiet-plan.ts';
 
 prepareForRuns();
 
-/** Three nodes, and no faults except those of the test. */
-function quiet(seed: number): Plan {
-  const settings = { ...defaultSettings, seed, seconds: 5, nodes: 3, onlyFaults: [] };
-  return { ...drawPlan(settings), anythingGoes: false };
-}
-
 /** Runs a quiet world to its end. `meddle` is called first, and may schedule faults. */
-function run(meddle: (world: World) => void, judges = allJudges(), seed = 5): World {
-  const world = new World(quiet(seed), judges);
+function run(meddle: (world: World) => void, judges = allJudges(), seed = 1): World {
+  const world = new World(quietPlan(3, seed), judges);
   meddle(world);
   world.run();
   return world;
@@ -37,10 +30,9 @@ class Afterwards extends Observer {
 
 describe('a simulated world', () => {
   test('serves nearly every command without faults', () => {
-    // In the run of this seed, every node has the newest build, so the cluster knows all commands.
-    const { workload, coverage } = run(() => {}, allJudges(), 9);
+    const { workload, coverage } = run(() => {});
     const replies = coverage.counts.get('answer: reply') ?? 0;
-    assert.ok(replies > 60 && replies > 0.8 * workload.asked, `${replies} of ${workload.asked}`);
+    assert.ok(replies > 40 && replies > 0.8 * workload.asked, `${replies} of ${workload.asked}`);
     assert.equal(coverage.counts.get('election'), 1);
   });
 
@@ -79,10 +71,11 @@ describe('a simulated world', () => {
   test('breaks L2 if the leader loses all followers', () => {
     const afterwards = new Afterwards();
     const meddle = (world: World) => {
+      // The first cut leaves no entry in flight that could be committed afterwards.
+      world.scheduler.at(world.plan.healAtMs - 20, () => cutAll(world));
       afterwards.act = () => cutAll(world);
     };
-    // With this seed, no entry in flight is committed afterwards.
-    assert.throws(() => run(meddle, [...allJudges(), afterwards], 1), violates('L2'));
+    assert.throws(() => run(meddle, [...allJudges(), afterwards]), violates('L2'));
   });
 
   test('breaks L3 if followers vote against a working leader', () => {
@@ -92,10 +85,9 @@ describe('a simulated world', () => {
         if (raftState !== null) raftState.isLoyal = () => raftState.role === 'leader';
       }
     }
-    // In few runs, the core has a node to spare, and a grant reaches it when it can hear again. The first
-    // of these seeds is one.
+    // In few runs, the core has a node to spare, and a grant reaches it when it can hear again.
     const runAll = () => {
-      for (let seed = 24; seed < 200; seed++) run(() => {}, [new Disloyal()], seed);
+      for (let seed = 1; seed < 200; seed++) run(() => {}, [new Disloyal()], seed);
     };
     assert.throws(runAll, violates('L3'));
   });

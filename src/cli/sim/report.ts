@@ -1,5 +1,5 @@
-import { MUST_HAPPEN } from '../../sim/coverage.ts';
 import { FAULT_KINDS } from '../../sim/faults/kinds.ts';
+import { MUST_HAPPEN } from '../../sim/must-happen.ts';
 import { defaultSettings, type RunSettings } from '../../sim/plan.ts';
 import type { RunResult } from '../../sim/run.ts';
 import { Tally, whole } from './tally.ts';

@@ -12,8 +12,7 @@ import { shareJobs } from './stream-scenario.ts';
 import { changeUsers, loseRight } from './user-scenario.ts';
 import { watchAgain } from './watch-scenario.ts';
 
-// Client scenarios for locks, sessions, transactions and scripts. They occur only in runs that use
-// features added after the first release (`hasFeatures` in plan.ts).
+// Client scenarios for locks, sessions, transactions and scripts.
 
 /** The scenarios of applications, all equally likely. */
 export const FEATURE_SCENARIOS: readonly ((operator: Operator) => ClientScenario)[] = [

@@ -11,8 +11,6 @@ interface OperationRow {
    * operation out, and the others draw a smaller weight.
    */
   readonly isAlwaysOn?: true;
-  /** The operation is sent only in runs that use features added after the first release (plan.ts). */
-  readonly isNew?: true;
   /**
    * Draws the words of a command.
    * @param id the operation's number, which makes written values unique.
@@ -21,9 +19,8 @@ interface OperationRow {
 }
 
 /**
- * The operations that clients send. To test another command, add a row at the end, so that the other
- * random draws of each seed stay the same. Commands that depend on earlier replies are scenarios
- * (client-scenarios.ts).
+ * The operations that clients send. To test another command, add a row. Commands that depend on earlier
+ * replies are scenarios (client-scenarios.ts).
  */
 export const OPERATIONS = {
   set: {
@@ -71,7 +68,6 @@ export const OPERATIONS = {
   getMany: { weight: 1, args: (keys) => ['MGET', ...keys.some(), keys.list()] },
   setWithDeadline: {
     weight: 3,
-    isNew: true,
     args: (keys, random, id) => {
       const condition = random.chance(0.3) ? [random.chance(0.5) ? 'NX' : 'XX'] : [];
       return ['SET', keys.register(), keys.value(id), ...condition, 'PX', drawLifeMs(random)];
@@ -79,25 +75,21 @@ export const OPERATIONS = {
   },
   expire: {
     weight: 2,
-    isNew: true,
     args: (keys, random) => ['PEXPIRE', keys.anyOrCounter(), drawLifeMs(random)],
   },
-  persist: { weight: 1, isNew: true, args: (keys) => ['PERSIST', keys.anyOrCounter()] },
+  persist: { weight: 1, args: (keys) => ['PERSIST', keys.anyOrCounter()] },
   timeToLive: {
     weight: 1,
-    isNew: true,
     // TTL is sent instead of PTTL, because at feature level 1 the log can store only TTL.
     args: (keys) => ['TTL', keys.anyOrCounter()],
   },
   getAndExpire: {
     weight: 1,
-    isNew: true,
     args: (keys, random) => ['GETEX', keys.register(), 'PX', drawLifeMs(random)],
   },
-  getRevision: { weight: 2, isNew: true, args: (keys) => ['GETREV', keys.register()] },
+  getRevision: { weight: 2, args: (keys) => ['GETREV', keys.register()] },
   setIfRevision: {
     weight: 2,
-    isNew: true,
     args: (keys, _random, id) => {
       const key = keys.register();
       return ['SET', key, keys.value(id), 'IFREV', `${keys.lastRevision(key)}`];
@@ -138,37 +130,28 @@ export interface WorkloadPlan {
   readonly waiters: number;
 }
 
-/**
- * Draws the load of a run.
- * @param features a separate random generator if the run uses features added after the first release;
- *   otherwise null.
- */
-export function drawWorkload(
-  random: Prng,
-  operationsPerSecond: number,
-  features: Prng | null,
-): WorkloadPlan {
+/** Draws the load of a run. */
+export function drawWorkload(random: Prng, operationsPerSecond: number): WorkloadPlan {
   return {
     operationsPerSecond,
     burstMax: pick(random, [4, 12, 24]),
     deadlineMs: pick(random, [1000, 2000, 2000, 3000]),
     longValueChance: pick(random, [0.02, 0.2, 0.6]),
     keyLifeMs: pick(random, [4000, 10_000]),
-    weights: drawWeights(random, features),
-    applications: features === null ? 0 : pick(features, [0, 2, 5, 50]),
-    listeners: features === null ? 0 : pick(features, [0, 0, 6]),
-    collectors: features === null ? 0 : pick(features, [0, 1, 4]),
-    flushes: features?.chance(0.3) === true,
-    waiters: features === null ? 0 : pick(random, [0, 0, 0, 4]),
+    applications: pick(random, [0, 0, 0, 2, 5, 50]),
+    listeners: pick(random, [0, 0, 0, 6]),
+    collectors: pick(random, [0, 0, 1, 4]),
+    flushes: random.chance(0.3),
+    waiters: pick(random, [0, 0, 0, 0, 4]),
+    weights: drawWeights(random),
   };
 }
 
-function drawWeights(random: Prng, features: Prng | null): Record<OperationKind, number> {
+function drawWeights(random: Prng): Record<OperationKind, number> {
   const drawn = OPERATION_KINDS.map((kind) => {
-    const { weight, isAlwaysOn, isNew }: OperationRow = OPERATIONS[kind];
+    const { weight, isAlwaysOn }: OperationRow = OPERATIONS[kind];
     if (isAlwaysOn) return [kind, weight];
-    const own = isNew ? features : random;
-    return [kind, own === null || own.chance(0.2) ? 0 : weight * own.float()];
+    return [kind, random.chance(0.2) ? 0 : weight * random.float()];
   });
   return Object.fromEntries(drawn);
 }

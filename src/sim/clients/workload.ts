@@ -1,8 +1,9 @@
-import { Prng } from '../../base/prng.ts';
+import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
+import { randomStream } from '../random-stream.ts';
 import { type ClientScenario, SCENARIOS } from './client-scenarios.ts';
 import { COLLECTION_SCENARIOS } from './collection-scenarios.ts';
 import { FEATURE_SCENARIOS, flush } from './feature-scenarios.ts';
@@ -178,7 +179,7 @@ export class Workload {
         name: `${number}.`,
         network: network.attach(`c${number}`, process),
         clock: new SimClock(scheduler, process),
-        random: new Prng(seed + number),
+        random: randomStream(seed, `c${number}`),
         nodes,
         observer,
         scenarios,
@@ -194,7 +195,7 @@ export class Workload {
     return Array.from({ length: reads.readers }, (_, at) => {
       const number = READERS + at;
       const process = new SimProcess(scheduler, null, turns);
-      const random = new Prng(seed + number);
+      const random = randomStream(seed, `c${number}`);
       return new Reader({
         number,
         network: network.attach(`c${number}`, process),
@@ -218,7 +219,7 @@ export class Workload {
         name,
         network: network.attach(name, process),
         clock: new SimClock(scheduler, process),
-        random: new Prng(seed + LISTENERS + at),
+        random: randomStream(seed, name),
         nodes,
         observer,
         user: LISTENING_USERS[at] ?? null,

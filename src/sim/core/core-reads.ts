@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/ids.ts';
-import { Prng } from '../../base/prng.ts';
 import { Violation } from '../observer.ts';
+import { randomStream } from '../random-stream.ts';
 import type { CoreCluster } from './core-cluster.ts';
 import type { CoreNode } from './core-node.ts';
 import type { Witness } from './witness.ts';
@@ -32,7 +32,7 @@ export class CoreReads implements Pick<Witness, 'started' | 'crashing' | 'steppe
 
   /** @param ledger everything that was committed anywhere */
   constructor(seed: number, cluster: CoreCluster, ledger: readonly unknown[]) {
-    const random = new Prng(seed + 1_000_003);
+    const random = randomStream(seed, 'reads');
     this.weight = random.chance(CHANCE) ? 1 + random.float() * 20 : 0;
     this.cluster = cluster;
     this.ledger = ledger;

@@ -1,7 +1,7 @@
 import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { nodeId } from '../../base/ids.ts';
-import { Prng } from '../../base/prng.ts';
+import type { Prng } from '../../base/prng.ts';
 import {
   type Configuration,
   encodeConfiguration,
@@ -10,6 +10,7 @@ import {
 } from '../../raft/configuration.ts';
 import { joint, whole, withoutMember } from '../../raft/configuration-change.ts';
 import { ConfigurationHistory, type Membership } from '../../raft/membership.ts';
+import { randomStream } from '../random-stream.ts';
 import type { CoreCluster } from './core-cluster.ts';
 import type { CoreNode } from './core-node.ts';
 
@@ -34,7 +35,7 @@ export class MembershipChanges {
   private readonly firstVoters: readonly NodeId[];
 
   constructor(seed: number, members: number) {
-    this.random = new Prng(seed).fork();
+    this.random = randomStream(seed, 'members');
     this.firstVoters = Array.from({ length: members }, (_, i) => nodeId(i + 1));
     const isOn = this.random.chance(CHANCE);
     this.nodes = isOn ? Math.min(VOTERS_MAX, members + 1 + this.random.below(3)) : members;

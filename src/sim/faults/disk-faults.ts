@@ -60,6 +60,7 @@ export const DISK_FAULTS = {
   },
   'disk-full': (world, random) => {
     const server = pick(random, world.servers);
+    world.coverage.count('disk nearly full');
     server.disk.capacityBytes = server.disk.usedBytes + random.below(20_000);
     world.later(duration(random, FULL_MAX_MS), () => {
       server.disk.capacityBytes = Number.POSITIVE_INFINITY;

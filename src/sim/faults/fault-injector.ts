@@ -1,5 +1,6 @@
 import { Prng } from '../../base/prng.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
+import type { Coverage } from '../coverage.ts';
 import { Observer, type SimNode } from '../observer.ts';
 import type { PlannedFault } from '../plan.ts';
 import type { FaultWorld } from './fault.ts';
@@ -10,12 +11,13 @@ export class FaultInjector extends Observer {
   private readonly world: FaultWorld;
   private isOver = false;
 
-  constructor(world: FaultWorld, faults: readonly PlannedFault[]) {
+  constructor(world: FaultWorld, coverage: Coverage, faults: readonly PlannedFault[]) {
     super();
     this.world = world;
     for (const fault of faults) {
       world.scheduler.at(fault.atMs, () => {
-        if (!this.isOver) FAULTS[fault.kind]!(world, new Prng(fault.seed));
+        if (this.isOver) return;
+        FAULTS[fault.kind]!(countingStrikes(world, coverage, fault.kind), new Prng(fault.seed));
       });
     }
   }
@@ -36,4 +38,17 @@ export class FaultInjector extends Observer {
       if (server.run === run && server.isUp && !this.isOver) armed.act(server);
     });
   }
+}
+
+/** The world as one fault sees it: whatever it counts, also later, shows that it has struck. */
+function countingStrikes(world: FaultWorld, all: Coverage, kind: string): FaultWorld {
+  const coverage: FaultWorld['coverage'] = {
+    count: (what, times) => {
+      all.count(what, times);
+      all.struck(kind);
+    },
+  };
+  return new Proxy(world, {
+    get: (_, key) => (key === 'coverage' ? coverage : Reflect.get(world, key)),
+  });
 }

@@ -16,7 +16,8 @@ export interface FaultWorld {
   readonly servers: readonly SimServer[];
   readonly damageLimit: DamageLimit;
   readonly roster: Roster;
-  readonly coverage: Coverage;
+  /** A fault must count something when it strikes, and nothing if it finds no target. */
+  readonly coverage: Pick<Coverage, 'count'>;
   readonly observer: Observer;
   /** The hosts of all clients so far. */
   readonly clientHosts: readonly string[];

@@ -37,8 +37,8 @@ function flipMemory(world: FaultWorld, random: Prng): void {
   const { coverage, leader, observer, servers } = world;
   const isSound = ({ machine, raftState }: SimServer) => machine !== null && !raftState?.isSuspect;
   const followers = servers.filter((server) => server !== leader && isSound(server));
-  if (leader?.replica?.view.clusterLevel !== LEVEL_WITH.stateChecks || followers.length === 0)
-    return;
+  const level = leader?.replica?.view.clusterLevel ?? 0;
+  if (level < LEVEL_WITH.stateChecks || followers.length === 0) return;
   const victim = pick(random, followers);
   if (!world.damageLimit.claim(victim)) return;
   Object.assign(victim.damage, { log: true, memory: true });

@@ -5,7 +5,7 @@ import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
 import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
-import { PROCESS_FAULTS } from './process-faults.ts';
+import { PROCESS_FAULTS, UPGRADE_FAULTS } from './process-faults.ts';
 import { READ_SCENARIOS } from './read-scenarios.ts';
 import { SLOW_FAULTS, SLOW_SCENARIOS } from './slow-scenarios.ts';
 import {
@@ -21,6 +21,7 @@ import { SPACE_SCENARIOS } from './space-scenarios.ts';
 const SINGLE_FAULTS = {
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
+  ...SLOW_FAULTS,
   ...DISK_FAULTS,
   ...DAMAGE_FAULTS,
 };
@@ -38,20 +39,15 @@ const SCENARIOS = {
 };
 
 export type ScenarioKind = keyof typeof SCENARIOS;
-export type FaultKind = keyof typeof SINGLE_FAULTS | keyof typeof SLOW_FAULTS | ScenarioKind;
+export type FaultKind = keyof typeof SINGLE_FAULTS | keyof typeof UPGRADE_FAULTS | ScenarioKind;
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
   ...SINGLE_FAULTS,
-  ...SLOW_FAULTS,
+  ...UPGRADE_FAULTS,
   ...SCENARIOS,
 };
 
 export const FAULT_KINDS = kindsOf(SINGLE_FAULTS);
-/**
- * Faults that slow down all disks and links. Some runs have them besides their other faults
- * (schedule.ts).
- */
-export const SLOW_FAULT_KINDS = kindsOf(SLOW_FAULTS);
 export const ELECTION_SCENARIO_KINDS = kindsOf(ELECTION_SCENARIOS);
 export const DISK_SCENARIO_KINDS = kindsOf(DISK_SCENARIOS);
 export const SNAPSHOT_SCENARIO_KINDS = kindsOf(SNAPSHOT_SCENARIOS);
@@ -59,7 +55,6 @@ export const SNAPSHOT_SOURCE_SCENARIO_KINDS = kindsOf(SNAPSHOT_SOURCE_SCENARIOS)
 export const LOADING_SCENARIO_KINDS = kindsOf(LOADING_SCENARIOS);
 export const READ_SCENARIO_KINDS = kindsOf(READ_SCENARIOS);
 export const SPACE_SCENARIO_KINDS = kindsOf(SPACE_SCENARIOS);
-export const HIDDEN_SCENARIO_KINDS = kindsOf(HIDDEN_SCENARIOS);
 export const SLOW_SCENARIO_KINDS = kindsOf(SLOW_SCENARIOS);
 
 function kindsOf<Kind extends FaultKind>(table: Readonly<Record<Kind, Fault>>): readonly Kind[] {

@@ -105,3 +105,16 @@ export const PROCESS_FAULTS = {
     server.clock?.jump(duration(random, JUMP_MAX_MS));
   },
 } satisfies Record<string, Fault>;
+
+export const UPGRADE_FAULTS = {
+  // One more machine gets the new build, and its node is restarted.
+  upgrade: (world, random) => {
+    const old = world.servers.filter((server) => server.hasOldBuild && !server.abandoned);
+    if (old.length === 0) return;
+    const server = pick(random, old);
+    world.coverage.count('node upgraded');
+    server.installNewBuild();
+    if (server.isPaused) kill(world, server);
+    else server.stop();
+  },
+} satisfies Record<string, Fault>;

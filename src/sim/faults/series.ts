@@ -1,11 +1,8 @@
-import type { Prng } from '../../base/prng.ts';
 import { defaultTiming } from '../../raft/timing.ts';
-import { pick } from '../pick.ts';
-import type { Plan, PlannedFault } from '../plan.ts';
+import type { Plan } from '../plan.ts';
 import {
   DISK_SCENARIO_KINDS,
   ELECTION_SCENARIO_KINDS,
-  HIDDEN_SCENARIO_KINDS,
   LOADING_SCENARIO_KINDS,
   READ_SCENARIO_KINDS,
   type ScenarioKind,
@@ -19,110 +16,91 @@ import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 /** A series of fault scenarios of one kind, which some runs have instead of single faults. It also
  *  adjusts the run's environment so that the scenarios reach the situations they aim at. */
 export interface ScenarioSeries {
-  /** The probability that a run is such a series. */
-  readonly chance: number;
+  /** How many seeds of each round have this series (themes.ts). */
+  readonly runs: number;
+  /** Whether further runs may combine it with upgrades and changes of the members. */
+  readonly allowsOperators?: true;
   /** The time from one scenario to the next. */
   readonly everyMs: number;
-  /** The scenarios to draw from. Those that least often reach their intended situation are listed
+  /** The scenarios, which take turns. Those that least often reach their intended situation are listed
    *  twice. */
   readonly kinds: readonly ScenarioKind[];
   readonly environment: (plan: Plan) => Partial<Plan>;
 }
 
 const KIB = 1024;
-const ELECTION_SERIES: ScenarioSeries = {
-  chance: 0.05,
-  everyMs: 5000,
-  kinds: ELECTION_SCENARIO_KINDS,
-  environment: fast,
-};
-const DISK_SERIES: ScenarioSeries = {
-  chance: 0.15,
-  everyMs: 5000,
-  kinds: [...DISK_SCENARIO_KINDS, 'torn-batch', 'suspect-needed', 'corrupt-source'],
-  environment: withLargeBatches,
-};
-const SNAPSHOT_SERIES: ScenarioSeries = {
-  chance: 0.08,
-  // The interval is long enough for a follower to need two snapshots.
-  everyMs: 8000,
-  kinds: [...SNAPSHOT_SCENARIO_KINDS, 'install-cut-short', 'transfer-cut-short'],
-  environment: withShortLogs,
-};
 
-const SNAPSHOT_SOURCE_SERIES: ScenarioSeries = {
-  chance: 0.05,
-  everyMs: 5000,
-  kinds: SNAPSHOT_SOURCE_SCENARIO_KINDS,
-  environment: withShortLogs,
+export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
+  elections: {
+    runs: 2,
+    allowsOperators: true,
+    everyMs: 5000,
+    kinds: ELECTION_SCENARIO_KINDS,
+    environment: fast,
+  },
+  disks: {
+    runs: 4,
+    allowsOperators: true,
+    everyMs: 5000,
+    kinds: [...DISK_SCENARIO_KINDS, 'torn-batch', 'suspect-needed', 'corrupt-source'],
+    environment: withLargeBatches,
+  },
+  snapshots: {
+    runs: 4,
+    allowsOperators: true,
+    // The interval is long enough for a follower to need two snapshots.
+    everyMs: 8000,
+    kinds: [...SNAPSHOT_SCENARIO_KINDS, 'install-cut-short', 'transfer-cut-short'],
+    environment: withShortLogs,
+  },
+  snapshotSources: {
+    runs: 1,
+    allowsOperators: true,
+    everyMs: 5000,
+    kinds: SNAPSHOT_SOURCE_SCENARIO_KINDS,
+    environment: withShortLogs,
+  },
+  loading: {
+    runs: 1,
+    allowsOperators: true,
+    everyMs: 8000,
+    kinds: LOADING_SCENARIO_KINDS,
+    environment: withShortLogs,
+  },
+  space: {
+    runs: 1,
+    allowsOperators: true,
+    everyMs: 6000,
+    kinds: SPACE_SCENARIO_KINDS,
+    environment: withShortLogs,
+  },
+  reads: {
+    runs: 2,
+    allowsOperators: true,
+    everyMs: 5000,
+    kinds: READ_SCENARIO_KINDS,
+    environment: withManyReads,
+  },
+  flippedMemory: {
+    runs: 1,
+    everyMs: 10_000,
+    kinds: ['flip-memory'],
+    environment: withFrequentChecks,
+  },
+  corruptOldFiles: {
+    runs: 1,
+    everyMs: 10_000,
+    kinds: ['rot-at-rest'],
+    environment: withFrequentChecks,
+  },
+  slowFailovers: {
+    runs: 1,
+    // The extra time lets the lost leader return before the next scenario.
+    everyMs: SLOW_SCENARIO_MAX_MS + 2000,
+    kinds: SLOW_SCENARIO_KINDS,
+    environment: withUsualWrites,
+  },
 };
-
-const LOADING_SERIES: ScenarioSeries = {
-  chance: 0.05,
-  everyMs: 8000,
-  kinds: LOADING_SCENARIO_KINDS,
-  environment: withShortLogs,
-};
-
-/** Scenarios with full disks. Whether a run has them is drawn from a separate random generator. */
-export const SPACE_SERIES: ScenarioSeries = {
-  chance: 0.05,
-  everyMs: 6000,
-  kinds: SPACE_SCENARIO_KINDS,
-  environment: withShortLogs,
-};
-
-/** Scenarios with hidden damage, only for runs whose builds compare their data between nodes. */
-export const HIDDEN_SERIES: ScenarioSeries = {
-  chance: 0.05,
-  everyMs: 10_000,
-  kinds: HIDDEN_SCENARIO_KINDS,
-  environment: withFrequentChecks,
-};
-
-/** Scenarios for reads without a log entry, only for runs that have such reads. */
-export const READ_SERIES: ScenarioSeries = {
-  chance: 0.15,
-  everyMs: 5000,
-  kinds: READ_SCENARIO_KINDS,
-  environment: withManyReads,
-};
-
-/**
- * Scenarios with slow disks and links. Whether a run has them is drawn from a separate random generator.
- */
-export const SLOW_SERIES: ScenarioSeries = {
-  chance: 0.06,
-  // The extra time lets the lost leader return before the next scenario.
-  everyMs: SLOW_SCENARIO_MAX_MS + 2000,
-  kinds: SLOW_SCENARIO_KINDS,
-  environment: withUsualWrites,
-};
-
-// The series that are drawn from the run's main random generator, in this order. New series belong in
-// `ADDED_SERIES`, which has its own generator, so adding one changes only the runs that draw it.
-export const EARLY_SERIES: readonly ScenarioSeries[] = [ELECTION_SERIES, DISK_SERIES];
-export const LATE_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SERIES];
-export const ADDED_SERIES: readonly ScenarioSeries[] = [SNAPSHOT_SOURCE_SERIES, LOADING_SERIES];
-
-/** Draws one of these series for a run; null if the run gets none of them. */
-export function drawSeries(random: Prng, from: readonly ScenarioSeries[]): ScenarioSeries | null {
-  return from.find(({ chance }) => random.chance(chance)) ?? null;
-}
-
-export function drawScenarios(
-  random: Prng,
-  { kinds, everyMs }: ScenarioSeries,
-  untilMs: number,
-): readonly PlannedFault[] {
-  const faults: PlannedFault[] = [];
-  for (let atMs = 2000; atMs < untilMs; atMs += everyMs) {
-    const kind = pick(random, kinds);
-    const earlierMs = 500 * random.float();
-    faults.push({ number: faults.length, atMs: atMs - earlierMs, kind, seed: random.u32() });
-  }
-  return faults;
-}
 
 /**
  * Makes the cluster fast, so that a scenario ends while clients still wait for replies. Messages have one
@@ -150,7 +128,6 @@ function withUsualWrites(plan: Plan): Partial<Plan> {
   return {
     ...fast(plan),
     raftTiming: defaultTiming,
-    changesMembers: false,
     limits: {
       ...plan.limits,
       appendEntriesBytesMax: 16 * KIB,
@@ -163,7 +140,10 @@ function withUsualWrites(plan: Plan): Partial<Plan> {
 }
 
 function withManyReads(plan: Plan): Partial<Plan> {
-  return { ...fast(plan), reads: plan.reads && { ...plan.reads, readers: 16 } };
+  return {
+    ...fast(plan),
+    reads: { nodeLevel: 'index', staleChance: 0.3, ...plan.reads, readers: 16 },
+  };
 }
 
 /** Adjusts a plan so that batches have many sectors, and memory holds only a small part of the log. */
@@ -186,7 +166,6 @@ function withFrequentChecks(plan: Plan): Partial<Plan> {
     ...fast(plan),
     // Reads without log entries are off, because a follower with wrong data would answer them.
     reads: null,
-    changesMembers: false,
     limits: {
       ...limits,
       segmentBytes: limits.batchBytesMax + 30 * KIB,

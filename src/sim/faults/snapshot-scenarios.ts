@@ -134,6 +134,7 @@ function transferCutShort(world: FaultWorld, random: Prng): void {
       world.later(PIECE_MS * random.float(), () => {
         const { leader } = world;
         if (leader === null || leader === follower) return;
+        world.coverage.count('connection broken under a snapshot');
         network.breakOff(leader.member.host, follower.member.host, () => true);
       });
     };

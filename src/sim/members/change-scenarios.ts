@@ -115,10 +115,13 @@ function* move(fleet: Fleet, operator: Operator): ClientScenario {
   if (reply.kind === 'array') fleet.count('member moved');
 }
 
-/** A machine is restarted with a newer build. */
+/** A machine is restarted, with the new build if the run has one. */
 function* upgrade(fleet: Fleet, { random }: Operator): ClientScenario {
   const server = pick(random, fleet.members);
-  if (!server.isPaused) server.stop();
+  if (!server.isPaused) {
+    server.installNewBuild();
+    server.stop();
+  }
   yield { pauseMs: 1 };
 }
 

@@ -1,4 +1,4 @@
-import { Prng } from '../../base/prng.ts';
+import type { Prng } from '../../base/prng.ts';
 import type { Address } from '../../platform/network.ts';
 import { Operator } from '../clients/operator.ts';
 import type { Observer } from '../observer.ts';
@@ -7,6 +7,7 @@ import { SimClock } from '../platform/clock.ts';
 import type { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
+import { randomStream } from '../random-stream.ts';
 import { fleetScenarios } from './change-scenarios.ts';
 import type { Fleet } from './fleet.ts';
 
@@ -30,7 +31,7 @@ export class FleetOperators {
   private readonly all: readonly Operator[];
 
   constructor(world: OperatedWorld, fleet: Fleet) {
-    const random = new Prng(world.plan.seed);
+    const random = randomStream(world.plan.seed, 'operators');
     const count = random.chance(ALONE_CHANCE) ? 1 : 2;
     this.all = Array.from({ length: count }, (_, at) => {
       return makeOperator(world, fleet, `${HOST}-${at + 1}`, random.fork());

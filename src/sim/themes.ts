@@ -1,0 +1,70 @@
+import { assert } from '../base/assert.ts';
+import {
+  type Builds,
+  FROM_OLDER_RELEASES,
+  FROM_PREVIOUS_RELEASE,
+  TO_NEXT_RELEASE,
+} from './builds.ts';
+import { FAULT_KINDS, type FaultKind } from './faults/kinds.ts';
+import { type ScenarioSeries, SERIES } from './faults/series.ts';
+
+// Seeds take turns through a list of themes. So any `ROUND_SEEDS` consecutive seeds have every fault and
+// scenario at the newest level, every size of cluster, and the upgrade from every release.
+
+/** What is fixed about a run. The rest is drawn from its seed (draw-plan.ts). */
+export interface Theme {
+  /** The default is the newest build on all nodes. */
+  readonly builds?: Builds;
+  /** The sizes of cluster to draw from. */
+  readonly sizes?: readonly number[];
+  /** null: the run has single faults. */
+  readonly series?: ScenarioSeries | null;
+  /** Single faults that have the first part of the run to themselves. */
+  readonly opening?: readonly FaultKind[];
+  readonly changesMembers?: boolean;
+  readonly forgetsSessions?: boolean;
+  readonly anythingGoes?: boolean;
+}
+
+export const ROUND_SEEDS = 50;
+/** Neighbouring seeds get themes that are this far apart. It has no factor in common with `ROUND_SEEDS`. */
+const STRIDE = 13;
+
+/** Scenarios and damage need a cluster that can do without a node. */
+const TOLERANT_SIZES = [3, 3, 3, 3, 5];
+/**
+ * Enough for each kind of damage to open a run of its own, because the first damage may use up the run's
+ * damage limit.
+ */
+const OPENINGS = 10;
+
+const times = (count: number, theme: (at: number) => Theme): Theme[] =>
+  Array.from({ length: count }, (_, at) => theme(at));
+
+const THEMES: readonly Theme[] = [
+  ...times(OPENINGS, (at) => ({
+    sizes: TOLERANT_SIZES,
+    series: null,
+    opening: FAULT_KINDS.filter((_, i) => i % OPENINGS === at),
+    changesMembers: false,
+  })),
+  { sizes: [1], series: null },
+  { sizes: [2], series: null, changesMembers: true },
+  { sizes: [3], series: null, changesMembers: true, forgetsSessions: true },
+  { sizes: [4], series: null, changesMembers: true },
+  { sizes: [5], series: null, changesMembers: true, forgetsSessions: true },
+  { sizes: [7], series: null },
+  { sizes: TOLERANT_SIZES, series: null, changesMembers: false, anythingGoes: true },
+  ...times(7, (at) => ({ builds: FROM_PREVIOUS_RELEASE, changesMembers: at % 2 === 0 })),
+  ...[...FROM_OLDER_RELEASES, TO_NEXT_RELEASE].map((builds) => ({ builds })),
+  // A scenario requires progress only while the members stay the same.
+  ...Object.values(SERIES).flatMap((series) =>
+    times(series.runs, () => ({ sizes: TOLERANT_SIZES, series, changesMembers: false })),
+  ),
+];
+
+/** The seeds of a round that are left over have nothing fixed. */
+export function themeOf(seed: number): Theme {
+  assert(THEMES.length <= ROUND_SEEDS, () => `${THEMES.length} themes need a longer round`);
+  return THEMES[((seed % ROUND_SEEDS) * STRIDE) % ROUND_SEEDS] ?? {};
+}
