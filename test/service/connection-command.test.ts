@@ -48,6 +48,23 @@ describe('COMMAND', () => {
     assert.match(ask('COMMAND INFO config'), /^\[\[\$config :-2 ~\[\] .*~\[\[\$config\|get :-3 /);
   });
 
+  test('DOCS dates each command by its first release', () => {
+    const firsts = {
+      get: 1,
+      pttl: 1,
+      config: 1,
+      expire: 6,
+      multi: 6,
+      'config|set': 6,
+      hset: 7,
+      'client|unblock': 7,
+      slowlog: 8,
+    };
+    for (const [name, minor] of Object.entries(firsts)) {
+      assert.equal(/since=\$(\S+)/.exec(ask(`COMMAND DOCS ${name}`))?.[1], `0.${minor}.0`, name);
+    }
+  });
+
   test('DOCS returns summaries, and the arguments as a tree', () => {
     assert.equal(
       ask('COMMAND DOCS echo nosuch'),

@@ -95,7 +95,7 @@ async function read(
     throw new CliError(
       ExitCode.Other,
       `the data after entry ${last.index} would not load: ${verifier.defect}`,
-      'find the entry that has caused it with "dkvs wal show", and leave it out: dkvs recover --skip',
+      'find the entry that has caused it with "dkvs wal dump", and leave it out: dkvs recover --skip',
     );
   }
   encoder.end();

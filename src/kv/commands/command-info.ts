@@ -28,8 +28,6 @@ export interface CommandInfo {
   readonly group: CommandGroup;
   /** The time complexity, worded as in Redis's documentation. */
   readonly complexity: string;
-  /** The first version of DKVS that has the command. */
-  readonly since: string;
   /** Differences from Redis, for docs/reference/commands.md. Empty if there are none. */
   readonly remark: string;
   /** Example invocations: the words after `dkvs` in a shell. */

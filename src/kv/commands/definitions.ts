@@ -340,7 +340,7 @@ const withoutHashes = (command: Extract<Command, { readonly kind: 'acl|setuser' 
   rules: command.rules.map((rule) => bytesOf(withoutPassword(byteString(rule)))),
 });
 
-/** One field of a command, for `wal show`. */
+/** One field of a command, for `wal dump`. */
 export interface CommandField {
   readonly name: string;
   readonly value: FieldTypes[keyof FieldTypes];

@@ -7,7 +7,7 @@ import { type Int64, readInt64, writeInt64 } from '../../base/int64.ts';
  * Everything released is permanent: a different encoding needs a new operation code.
  */
 export interface Encoding<T> {
-  /** The fields in order, as `wal show` lists them; null if the encoding is written by hand. */
+  /** The fields in order, as `wal dump` lists them; null if the encoding is written by hand. */
   readonly fields: Fields | null;
   /** How many bytes `write` writes. */
   bytes(command: T): number;

@@ -24,7 +24,6 @@ export function defineConnectionCommands<const N extends string>(
     keys: NO_KEYS,
     access: 'none',
     complexity: 'O(1)',
-    since: '0.1.0',
     remark: '',
     examples: [],
     notes: [],

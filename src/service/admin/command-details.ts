@@ -1,6 +1,7 @@
 import { array, bulk, integer, map, NULL, type Reply, set, simple } from '../../base/reply.ts';
 import { aclCategories } from '../../kv/access/categories.ts';
 import { type CommandSpec, commands } from '../../protocol/commands/command-table.ts';
+import { firstVersion } from '../../protocol/commands/first-versions.ts';
 import { type Argument, argumentsOf } from '../../protocol/commands/syntax.ts';
 
 /** A command as Redis describes it: for clients (COMMAND INFO) and for the hints of redis-cli
@@ -117,7 +118,7 @@ export function docsOf(entry: CommandEntry): readonly [Reply, Reply] {
   const described = spec ?? subcommands[0]!.spec!;
   const fields: [string, Reply][] = [
     ['summary', bulk(spec?.summary ?? `A container for ${name.toUpperCase()} subcommands.`)],
-    ['since', bulk(described.since)],
+    ['since', bulk(firstVersion([entry, ...subcommands].flatMap((one) => one.spec ?? [])))],
     ['group', bulk(described.group)],
     ['complexity', bulk(described.complexity)],
   ];
