@@ -3,6 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { Client } from '../client/client.ts';
+import { parseTarget } from '../client/cluster-url.ts';
 import { listOf, textOf } from '../client/database/arguments.ts';
 import type { DatabaseHost } from '../client/database/caller.ts';
 import { clientOptions, Database } from '../client/database/database.ts';
@@ -128,7 +129,6 @@ const LOCAL_NODES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 const TIMEOUT = '10s';
 /** The longest delay that Node's timers accept. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
-const URL_FORM = /^(dkvs|redis)(s?):\/\/(?:([^:@/]*)(?::([^@/]*))?@)?([^/?#]+)\/?$/i;
 
 /**
  * Connects to a cluster. It returns at once; the first call opens the connections.
@@ -137,8 +137,7 @@ const URL_FORM = /^(dkvs|redis)(s?):\/\/(?:([^:@/]*)(?::([^@/]*))?@)?([^/?#]+)\/
  *     await db.set('greeting', 'hello');
  *
  * @param where one or more nodes: `host:port,host:port`, a list, or `dkvs://user:password@host:port`,
- * with
- *   `dkvss` for TLS. Default: the variable DKVS_CONNECT, or a cluster on this machine. Only then do
+ *   with `dkvss` for TLS. Default: the variable DKVS_CONNECT, or a cluster on this machine. Only then do
  *   DKVS_USER, DKVS_PASSWORD and DKVS_TLS_CA apply, so that they never go to another cluster.
  * @throws UsageError
  */
@@ -150,7 +149,9 @@ export function connect(
   const { env } = process;
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   const target =
-    typeof given === 'string' ? targetOf(given) : { nodes: listOf(given, 'the nodes') };
+    typeof given === 'string'
+      ? parseTarget(given)
+      : { nodes: listOf(given, 'the nodes'), security: {} };
   const { reads = 'index', timeout = TIMEOUT, ...security } = checked;
   const fromEnvironment = where === undefined ? securityIn(env) : {};
   const { password, tls = false, user } = { ...fromEnvironment, ...target.security, ...security };
@@ -172,28 +173,6 @@ export function connect(
 }
 
 type Security = Pick<DatabaseOptions, 'tls' | 'user' | 'password'>;
-
-interface Target {
-  readonly nodes: readonly string[];
-  readonly security?: Security;
-}
-
-/** Parses a list of nodes or a `dkvs://` URL. @throws UsageError */
-function targetOf(text: string): Target {
-  const nodesIn = (list: string) => list.split(/[\s,]+/).filter((node) => node !== '');
-  if (!text.includes('://')) return { nodes: nodesIn(text) };
-  const [, , secure, user, password, hosts] = URL_FORM.exec(text.trim()) ?? [];
-  // The error doesn't quote the URL, because it may contain a password.
-  if (hosts === undefined) throw new UsageError('the URL must be dkvs://[user:password@]host:port');
-  return {
-    nodes: nodesIn(hosts),
-    security: {
-      ...(secure === '' ? {} : { tls: true }),
-      ...(user ? { user: decodeURIComponent(user) } : {}),
-      ...(password ? { password: decodeURIComponent(password) } : {}),
-    },
-  };
-}
 
 function securityIn(env: NodeJS.ProcessEnv): Security {
   const { DKVS_PASSWORD: password, DKVS_TLS_CA: ca, DKVS_USER: user } = env;

@@ -1,9 +1,10 @@
 import { Client, type ClientOptions } from '../client/client.ts';
+import { parseTarget } from '../client/cluster-url.ts';
 import type { Login } from '../client/transport.ts';
 import { transportFor } from '../host/client-transport.ts';
 import { usageError } from '../host/exit.ts';
 import { type OptionSpec, option } from '../host/settings/options.ts';
-import { listItems, type Settings } from '../host/settings/settings.ts';
+import type { Settings } from '../host/settings/settings.ts';
 import { clientTls, tlsOptions } from '../host/settings/tls-options.ts';
 import type { ClientTls } from '../host/tls/settings.ts';
 import { READ_LEVELS, type ReadLevel } from '../protocol/read-level.ts';
@@ -15,7 +16,7 @@ import { outputOptions } from './output/reply-format.ts';
 export const nodeOptions: readonly OptionSpec[] = [
   option(
     'connect HOST:PORT,…',
-    'one or more nodes of the cluster',
+    'one or more nodes of the cluster, or a redis:// or rediss:// URL',
     '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003',
   ),
   option('timeout TIME', 'time limit of a command, including elections: 500, 500ms, 2s', '2s'),
@@ -38,7 +39,7 @@ export const connectOptions: readonly OptionSpec[] = [...nodeOptions, ...outputO
 
 /** The addresses in --connect. @throws CliError if there are none. */
 export function nodesOf(settings: Settings): readonly string[] {
-  const nodes = listItems(settings.text('connect'));
+  const { nodes } = parseTarget(settings.text('connect'));
   if (nodes.length > 0) return nodes;
   throw usageError('--connect names no node', 'for example: --connect 127.0.0.1:7001');
 }
@@ -50,10 +51,18 @@ export interface Security {
   readonly login: Login | null;
 }
 
+/** Combines the flags for TLS and the login with what a URL in --connect says. @throws CliError */
 export async function securityOf(settings: Settings, io: Io): Promise<Security> {
+  const { security: inUrl } = parseTarget(settings.text('connect'));
   const tls = await clientTls(settings);
-  return { tls, login: await loginOf(settings, io) };
+  if (inUrl.tls && tls === false && settings.isTyped('tls')) {
+    throw usageError('the URL in --connect asks for TLS, but --tls turns it off');
+  }
+  return { tls: inUrl.tls ? requiredTls(tls) : tls, login: await loginOf(settings, io, inUrl) };
 }
+
+/** The same certificates, without a fallback to plain text. */
+export const requiredTls = (tls: ClientTls | false): ClientTls => ({ ...tls, mode: 'required' });
 
 /**
  * Creates a client with these security settings.

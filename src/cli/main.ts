@@ -1,11 +1,12 @@
 import type { Argument } from '../client/client.ts';
 import { version } from '../host/build-version.ts';
-import { ExitCode, usageError } from '../host/exit.ts';
+import { CliError, ExitCode, usageError } from '../host/exit.ts';
 import { quote } from '../host/quoting.ts';
 import { hasOtherSettings } from '../host/settings/environment.ts';
 import type { OptionSpec } from '../host/settings/options.ts';
 import { exactArguments } from '../host/settings/process-text.ts';
 import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
+import { connectHint } from './arguments/address-flags.ts';
 import { argumentText, parseArguments, takesNextArgument } from './arguments/arguments.ts';
 import { asCliError } from './client-errors.ts';
 import { type CliCommand, type CommandArguments, dataSyntax, takesPaths } from './command.ts';
@@ -51,8 +52,25 @@ export async function main(
     isJson = call.isJson;
     return await call.command.run(call.args, io);
   } catch (thrown) {
-    return report(asCliError(thrown), io, isJson);
+    return report(await withConnectHint(asCliError(thrown), argv, table), io, isJson);
   }
+}
+
+/** Points to --connect if a command that takes it has failed with a flag such as `-p 7001`. */
+async function withConnectHint(
+  error: unknown,
+  argv: readonly Argument[],
+  table: CommandTable,
+): Promise<unknown> {
+  const words = argv.map(argumentText);
+  const hint = connectHint(words);
+  // After an unknown outcome, the error's own hint matters more.
+  if (hint === '' || !(error instanceof CliError) || error.exitCode === ExitCode.Unknown)
+    return error;
+  const all = await table.all();
+  const [command] = words.flatMap((word) => all.filter(({ name }) => name === word.toLowerCase()));
+  const connects = command?.options.some(({ name }) => name === 'connect') ?? true;
+  return connects ? new CliError(error.exitCode, error.message, hint) : error;
 }
 
 interface Call {
@@ -69,7 +87,8 @@ async function callOf(
   table: CommandTable,
 ): Promise<Call | string> {
   const [first, second] = argv;
-  if (first === '--help' || first === '-h') return overview(await table.all());
+  const isShortHelp = first === '-h' && connectHint(argv.map(argumentText)) === '';
+  if (first === '--help' || isShortHelp) return overview(await table.all());
   if (first === '--version' || first === '-V' || first === 'version') return `dkvs ${version()}\n`;
   if (first === 'help') {
     if (second === 'data') return dataOverview(await table.all());

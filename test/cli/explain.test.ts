@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
-import { formatAnswer } from '../../src/cli/output/reply-format.ts';
 import type { ExplainedReply } from '../../src/protocol/explain.ts';
 import { FakeIo } from './fake-io.ts';
 import { bulk, FakeServer } from './fake-server.ts';
@@ -110,10 +109,12 @@ describe('dkvs explain', () => {
     assert.match(io.stderr.text, /older build, which can't explain commands\. Nothing was applied/);
   });
 
-  it('is plain JSON at the prompt', () => {
-    const reply = { kind: 'bulk', bytes: Buffer.from('{"command":"SET"}') } as const;
-    const text = formatAnswer(['EXPLAIN', 'SET', 'k', 'v'], reply, 'human');
-    assert.equal(Buffer.from(text).toString(), '{"command":"SET"}\n');
+  it('has the same bars at the prompt, and JSON for programs', async () => {
+    const io = new FakeIo();
+    io.stdin = Buffer.from('explain set k v\n.human\nexplain set k v\n');
+    assert.equal(await main(['--connect', server.address], io), 0, io.stderr.text);
+    const [raw, title] = io.stdout.text.split('\n');
+    assert.deepEqual([JSON.parse(raw!), title], [explanation, 'SET took 1.000 ms on n1: OK']);
   });
 
   it('needs a command', async () => {

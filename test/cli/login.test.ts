@@ -50,6 +50,43 @@ async function dkvs(env: Record<string, string>, ...argv: string[]): Promise<[nu
 }
 const logins = () => server.received.filter(([name]) => name === 'AUTH').map(String);
 
+describe('dkvs with a URL', () => {
+  const set = (url: string, env: Record<string, string> = {}, ...flags: string[]) =>
+    dkvs(env, 'set', 'a', '1', '--connect', url.replace('NODE', server.address), ...flags);
+
+  it('takes its login before that of variables, and after that of flags', async () => {
+    const file = `--password-file=${fileWith(password)}`;
+    for (const [user, url, env, ...flags] of [
+      ['app', 'redis://app:%20pw%20@NODE/0', { DKVS_USER: 'x', DKVS_PASSWORD: 'x' }],
+      ['default', 'dkvs://:%20pw%20@NODE', {}],
+      ['app', 'redis://app@NODE', { DKVS_PASSWORD: password }],
+      ['default', 'redis://app:x@NODE', { DKVS_PASSWORD: password }, '--user=default'],
+      ['app', 'redis://app:x@NODE', {}, file],
+    ] as const) {
+      assert.deepEqual(await set(url, env, ...flags), [0, ''], url);
+      assert.equal(logins().at(-1), `AUTH,${user}, pw `);
+    }
+  });
+
+  it("refuses what it can't honour, without showing the password", async () => {
+    for (const [expected, url, ...flags] of [
+      [/names database 2/, 'redis://:secret@NODE/2'],
+      [/names database 3/, 'redis://:secret@NODE?db=3'],
+      [/the URL must be/, 'redis://:secret@NODE?ssl=true'],
+      [/the URL must be/, 'redis://:secret/x@NODE'],
+      [/the URL must be/, 'http://:secret@NODE'],
+      [/write % as %25/, 'redis://:secret%@NODE'],
+      [/asks for TLS/, 'rediss://:secret@NODE', '--tls=off'],
+    ] as const) {
+      const [code, text] = await set(url, {}, ...flags);
+      assert.equal(code, 2, url);
+      assert.match(text, expected);
+      assert.doesNotMatch(text, /secret/);
+    }
+    assert.deepEqual(server.received, []);
+  });
+});
+
 describe('dkvs with --user', () => {
   it('takes the password from a file, without its line end and byte order mark', async () => {
     for (const content of [' pw ', ' pw \n', ' pw \r\n', '\xef\xbb\xbf pw \n']) {

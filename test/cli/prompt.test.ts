@@ -275,8 +275,29 @@ describe('the prompt', () => {
     ]);
   });
 
+  it('shows the members for STATUS', async () => {
+    await person.types(`STATUS${ENTER}`, 'n1 leader t7>');
+    await until(
+      () => person.seen.some((row) => /^n1 +\S+ +leader +7 +5 +5/.test(row)),
+      () => person.seen.join('\n'),
+    );
+  });
+
+  it('logs in with the URL of .connect, and keeps it out of the history', async () => {
+    node.more = ([name]) => (name === 'AUTH' ? '+OK\r\n' : '');
+    person.io.keyboard.write(`.connect redis://app:secret@${server.address}${ENTER}GET a${ENTER}`);
+    await until(
+      () => person.seen.includes('(nil)'),
+      () => person.seen.join('\n'),
+    );
+    assert.ok(server.received.map(String).includes('AUTH,app,secret'));
+    assert.equal(readFileSync(historyFile, 'utf8'), 'GET a\n');
+  });
+
   it('has .help, .nodes, .status and .connect', async () => {
     await person.types(`.help${ENTER}`, 'n1 leader t7>');
+    assert.ok(person.seen.length <= 24, 'the overview fits on a screen');
+    await person.types(`help prompt${ENTER}`, 'n1 leader t7>');
     const help = person.seen.join('\n');
     for (const word of ['GET', '.timer [on | off]', '.quit', 'Ctrl-C']) {
       assert.ok(help.includes(word), word);

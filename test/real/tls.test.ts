@@ -105,8 +105,10 @@ describe('a cluster with TLS', () => {
       );
       return await failed;
     };
-    // These two try until their time is over, which must be enough for an answer from a busy machine.
-    const [plain, distrustful] = await Promise.all([dkvs(), dkvs('--tls')]);
+    // These try until their time is over, which must be enough for an answer from a busy machine.
+    const url = `--connect=rediss://127.0.0.1:${port}`;
+    const [plain, distrustful, byUrl] = await Promise.all([dkvs(), dkvs('--tls'), dkvs(url)]);
+    assert.match(byUrl, /unknown authority/);
     assert.match(plain, /only accepts connections with TLS.*\n.*--tls-ca/s);
     assert.match(distrustful, /unknown authority.*\n.*--tls-ca/s);
     assert.match(await dkvs('--tls-ca=/no/such/file'), /\/no\/such\/file doesn't exist/);

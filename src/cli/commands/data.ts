@@ -4,10 +4,10 @@ import type { Argument, StaleReply } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
-import type { CommandGroup } from '../../kv/commands/command-info.ts';
 import type { ExitRule } from '../../kv/commands/exit-rules.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
 import { type CommandSpec, commands } from '../../protocol/commands/command-table.ts';
+import { TOPICS, topicNames } from '../../protocol/commands/help.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { CliCommand, CommandArguments } from '../command.ts';
 import { connectOptions, readLevelOf, readsOption, withClient } from '../connect.ts';
@@ -58,26 +58,6 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
   { name: 'xinfo', summary: 'Describes a stream: STREAM, GROUPS, CONSUMERS.' },
 ];
 
-/** The heading in `dkvs help` for each group of commands, in the order of the help. */
-const TOPICS: Readonly<Record<CommandGroup, string>> = {
-  string: 'strings',
-  bitmap: 'bitmaps',
-  hyperloglog: 'HyperLogLogs',
-  hash: 'hashes',
-  set: 'sets',
-  'sorted-set': 'sorted sets',
-  geo: 'places',
-  list: 'lists',
-  stream: 'streams',
-  generic: 'keys',
-  transactions: 'transactions',
-  scripting: 'scripts',
-  pubsub: 'pub/sub',
-  connection: 'nodes',
-  server: 'nodes',
-  cluster: 'nodes',
-};
-
 const subcommandsOf = (name: string) => commands.filter((spec) => spec.name.startsWith(`${name}|`));
 
 const containerCommands: readonly CliCommand[] = CONTAINERS.map(({ name, summary }) => ({
@@ -122,8 +102,8 @@ const singleCommands: readonly CliCommand[] = commands.filter(isSingle).map((spe
   };
 });
 
-export const dataCommands: readonly CliCommand[] = [...new Set(Object.values(TOPICS))].flatMap(
-  (topic) => [...singleCommands, ...containerCommands].filter((command) => command.topic === topic),
+export const dataCommands: readonly CliCommand[] = topicNames.flatMap((topic) =>
+  [...singleCommands, ...containerCommands].filter((command) => command.topic === topic),
 );
 
 function usageOf({ name, syntax }: CommandSpec): string {

@@ -1,4 +1,5 @@
 import type { Client } from '../../client/client.ts';
+import { parseTarget } from '../../client/cluster-url.ts';
 import { UnavailableError } from '../../client/errors.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flag } from '../../host/settings/options.ts';
@@ -109,8 +110,10 @@ async function currentOrKnown(client: Client, io: Io): Promise<readonly ListedMe
 
 /** Tells the operator how to start the member that was just added. */
 function howToStart(self: MemberAddress, settings: Settings): string {
-  const hasTls = tlsFilesOf(settings) !== null;
-  const hasUsers = settings.has('user') || settings.has('password-file');
+  const { tls, user, password } = parseTarget(settings.text('connect')).security;
+  const hasTls = tls === true || tlsFilesOf(settings) !== null;
+  const hasUsers =
+    (user ?? password) !== undefined || settings.has('user') || settings.has('password-file');
   const others = unknownFlags(self, { hasTls, hasUsers });
   const join = nodesOf(settings);
   return joinCommand({ self, join, replaces: null, dataDirectory: 'DIR', others });

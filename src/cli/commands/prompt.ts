@@ -16,7 +16,7 @@ export const command: CliCommand = {
   usage: '[--json | --csv | --raw]',
   description: [
     'Plain `dkvs` does the same. On a terminal, the prompt shows the leader. Tab completes commands and',
-    'keys, .help lists all commands, and Ctrl-D exits. The history file keeps all commands except lines',
+    'keys, "help" lists commands, and Ctrl-D exits. The history file keeps all commands except lines',
     'that start with a space or may contain a password. To disable it, set --history-file to an empty',
     'string.',
     'From a pipe, each line is a command, with quotes as in redis-cli: "\\x00\\n", \'literal\'. Each reply',

@@ -1,3 +1,4 @@
+import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { DEFAULT_USER, givenLogin, SecretLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
 import { usageError } from '../../host/exit.ts';
@@ -21,10 +22,20 @@ const VARIABLE = 'DKVS_PASSWORD';
 
 /**
  * The user and the password; null if there is no login. On a terminal, it prompts for a missing password.
+ * @param inUrl the login in a URL. It overrides variables and files; flags override it.
  * @throws CliError
  */
-export async function loginOf(settings: Settings, io: Io): Promise<Login | null> {
-  const user = settings.has('user') ? settings.text('user') : '';
+export async function loginOf(
+  settings: Settings,
+  io: Io,
+  inUrl: ClusterTarget['security'] = {},
+): Promise<Login | null> {
+  const named = settings.has('user') ? settings.text('user') : '';
+  const user = settings.isTyped('user') ? named : (inUrl.user ?? named);
+  const isOtherUser = inUrl.user !== undefined && inUrl.user !== user;
+  if (inUrl.password !== undefined && !isOtherUser && !settings.isTyped('password-file')) {
+    return new SecretLogin(user === '' ? DEFAULT_USER : user, inUrl.password);
+  }
   const password = passwordOf(settings, 'password-file', io.env, VARIABLE);
   if (password !== null) return givenLogin(user === '' ? DEFAULT_USER : user, password);
   if (user === '') return null;

@@ -52,7 +52,7 @@ export function formatReply(value: RespValue, format: OutputFormat): Uint8Array 
 
 /** Commands whose reply is a page of text, which `human` prints unquoted, as redis-cli does. */
 const PAGES: ReadonlySet<string> = new Set([
-  ...['explain', 'info', 'lolwut'],
+  ...['info', 'lolwut', 'status'],
   ...['client info', 'client list', 'cluster info', 'cluster nodes'],
 ]);
 

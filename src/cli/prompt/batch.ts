@@ -5,8 +5,8 @@ import { splitInline } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../client-errors.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
-import { formatReply } from '../output/reply-format.ts';
 import { report } from '../output/report-error.ts';
+import { answerTo } from './answer.ts';
 import { isDotCommand, isLeaving, runDotCommand } from './dot-commands.ts';
 import type { Session } from './session.ts';
 
@@ -58,7 +58,7 @@ async function runLine(
       return ExitCode.Ok;
     }
     const startedMs = performance.now();
-    const printed = formatReply(await session.run(words, signal), session.format);
+    const printed = await answerTo(session, words, io, signal);
     // Each command prints a line, so that a program can match replies to commands.
     io.stdout.write(printed.length === 0 ? NEWLINE : printed);
     if (session.isTimed) {

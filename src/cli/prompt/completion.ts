@@ -1,6 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import type { CommandInfo } from '../../kv/commands/command-info.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
+import { topicNames } from '../../protocol/commands/help.ts';
 import { syntaxParts } from '../syntax-parts.ts';
 import { lastWordOf, typedWord } from './quoting.ts';
 
@@ -29,8 +30,8 @@ export async function complete(text: string, source: CompletionSource): Promise<
     const names = isDot ? source.dotCommands : commandNames;
     return { candidates: matching(names, typed), typed };
   }
-  if (before[0]!.toLowerCase() === '.help') {
-    const names = [...commandNames, ...source.dotCommands];
+  if (/^\.?help$/i.test(before[0]!)) {
+    const names = [...new Set([...topicNames, 'prompt', ...commandNames, ...source.dotCommands])];
     return { candidates: matching(names, typed), typed };
   }
   const subcommands = before.length === 1 ? secondWords(before[0]!) : [];

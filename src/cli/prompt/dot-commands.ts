@@ -1,17 +1,16 @@
+import { parseTarget } from '../../client/cluster-url.ts';
 import { type CliError, usageError } from '../../host/exit.ts';
 import { harmless } from '../../host/quoting.ts';
-import { listItems } from '../../host/settings/settings.ts';
 import { didYouMean } from '../../host/settings/suggest.ts';
 import { linesText } from '../../host/texts.ts';
-import type { CommandInfo } from '../../kv/commands/command-info.ts';
-import { commands } from '../../protocol/commands/command-table.ts';
+import { helpText, topicNames } from '../../protocol/commands/help.ts';
 import { READ_LEVELS } from '../../protocol/read-level.ts';
 import { commandHint } from '../command-hint.ts';
 import { askAll, leaderAmong, type MemberReport } from '../monitor/node-status.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import type { Io } from '../output/io.ts';
 import { type OutputFormat, outputFormats, table } from '../output/reply-format.ts';
-import { commandNames, specOf } from './completion.ts';
+import { commandNames } from './completion.ts';
 import type { Session } from './session.ts';
 
 /** Runs one dot command. It throws a CliError if it fails. */
@@ -25,7 +24,7 @@ const toFormat = (format: OutputFormat): Run => {
 
 /** The commands for the prompt itself. They start with a dot, unlike those for the cluster. */
 const COMMANDS: readonly (readonly [usage: string, summary: string, run: Run])[] = [
-  ['.help [command]', 'list all commands, or show the syntax of one', help],
+  ['.help [topic | command]', 'list commands, or show the syntax of one', help],
   ['.status', 'show the leader and the settings of this prompt', showStatus],
   ['.nodes', 'show role, term, indexes and lag of every member', showNodes],
   ['.timer [on | off]', 'show how long each command takes', setTimer],
@@ -35,7 +34,7 @@ const COMMANDS: readonly (readonly [usage: string, summary: string, run: Run])[]
   ['.raw', 'print the bytes of replies as they are', toFormat('raw')],
   ['.json', 'print replies as JSON', toFormat('json')],
   ['.csv', 'print replies as CSV', toFormat('csv')],
-  ['.connect HOST:PORT[,…]', 'connect to other nodes', connectTo],
+  ['.connect HOST:PORT[,…]', 'connect to other nodes, or to a URL', connectTo],
   ['.clear', 'clear the terminal', clear],
   ['.quit', 'exit, like Ctrl-D', () => {}],
 ];
@@ -61,7 +60,7 @@ export async function runDotCommand(
   const name = typed.startsWith('.') ? typed.toLowerCase() : '.help';
   const command = dotCommands.get(name);
   if (command === undefined) {
-    const hint = didYouMean(name, dotCommandNames) || '.help lists all commands';
+    const hint = didYouMean(name, dotCommandNames) || '"help prompt" lists the commands with a dot';
     throw usageError(`unknown command ${typed}`, hint);
   }
   const [, , run] = command;
@@ -76,36 +75,23 @@ const HELP_END = [
 ];
 
 function help(_session: Session, args: readonly string[], io: Io): void {
-  if (args.length > 0) {
-    printHelpOf(args, io);
-    return;
-  }
-  const first = commands.filter(({ name }) => !name.includes('|'));
-  const rows = first.map(({ name, summary }) => [`  ${name.toUpperCase()}`, summary]);
-  const dots = COMMANDS.map(([usage, summary]) => [`  ${usage}`, summary]);
-  const lines = ['Commands of the cluster', ...table(rows), '', 'Commands of this prompt'];
-  print(io, [...lines, ...table(dots), ...HELP_END]);
+  print(io, helpLines(args));
 }
 
-function printHelpOf(args: readonly string[], io: Io): void {
-  const dot = dotCommands.get(args[0]!.toLowerCase());
-  if (dot !== undefined) {
-    print(io, [dot[0], `  ${dot[1]}`]);
-    return;
+function helpLines(args: readonly string[]): readonly string[] {
+  const first = args[0]?.toLowerCase() ?? '';
+  if (first === 'prompt') {
+    return [...table(COMMANDS.map(([usage, summary]) => [usage, summary])), ...HELP_END];
   }
-  const start = `${args[0]!.toLowerCase()}|`;
-  const spec = specOf(args);
-  const below = commands.filter(({ name }) => name.startsWith(start));
-  const found: readonly CommandInfo[] = args.length > 1 || below.length === 0 ? [] : below;
-  const shown = [...(spec === null ? [] : [spec]), ...found.filter((other) => other !== spec)];
-  if (shown.length === 0) {
-    const hint = commandHint(args[0]!, [...commandNames, ...dotCommandNames]);
-    throw usageError(`unknown command ${args.join(' ')}`, hint || '.help lists all commands');
+  const dot = dotCommands.get(first);
+  if (dot !== undefined) return [dot[0], `  ${dot[1]}`];
+  const text = helpText(args);
+  if (text === null) {
+    const hint = commandHint(first, [...topicNames, ...commandNames, ...dotCommandNames]);
+    throw usageError(`unknown command ${args.join(' ')}`, hint || '"help" lists the topics');
   }
-  print(
-    io,
-    shown.flatMap(({ syntax, summary }) => [syntax, `  ${summary}`]),
-  );
+  if (args.length > 0) return [text];
+  return [text, '"help prompt" shows the keys and settings of this prompt. Ctrl-D exits.'];
 }
 
 async function reportsOf(session: Session): Promise<readonly MemberReport[]> {
@@ -113,7 +99,11 @@ async function reportsOf(session: Session): Promise<readonly MemberReport[]> {
 }
 
 async function showNodes(session: Session, _args: readonly string[], io: Io): Promise<void> {
-  print(io, statusTable(io, await reportsOf(session)));
+  print(io, await nodeLines(session, io));
+}
+
+export async function nodeLines(session: Session, io: Io): Promise<readonly string[]> {
+  return statusTable(io, await reportsOf(session));
 }
 
 async function showStatus(session: Session, _args: readonly string[], io: Io): Promise<void> {
@@ -163,10 +153,10 @@ function setReads(session: Session, [word]: readonly string[], io: Io): void {
 }
 
 function connectTo(session: Session, args: readonly string[], io: Io): void {
-  const nodes = listItems(args.join(','));
-  if (nodes.length === 0)
+  const target = parseTarget(args.join(','));
+  if (target.nodes.length === 0)
     throw usageError('.connect needs a node', 'usage: .connect HOST:PORT[,…]');
-  session.connectTo(nodes);
+  session.connectTo(target);
   say(io, `connected to ${session.nodes.join(',')}`);
 }
 

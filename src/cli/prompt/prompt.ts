@@ -3,8 +3,8 @@ import { byteString } from '../../base/bytes.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { asCliError } from '../client-errors.ts';
 import { type Io, isColoured, paint } from '../output/io.ts';
-import { formatAnswer } from '../output/reply-format.ts';
 import { withSourceLines } from '../output/source-lines.ts';
+import { answerTo } from './answer.ts';
 import { complete, hintFor } from './completion.ts';
 import {
   dotCommandNames,
@@ -199,7 +199,7 @@ export class Prompt {
     const { session, io } = this;
     const startedMs = performance.now();
     try {
-      io.stdout.write(formatAnswer(words, await session.run(words, signal), session.format));
+      io.stdout.write(await answerTo(session, words, io, signal));
     } catch (error) {
       this.tell(error);
     }

@@ -3,9 +3,9 @@ import { wordsOf } from './quoting.ts';
 
 /**
  * Whether a command may contain a password and must stay out of the history: AUTH, HELLO … AUTH,
- * MIGRATE … AUTH, ACL SETUSER, even inside another command, and CONFIG SET of a parameter that sounds
- * like a secret. When in doubt, the answer is yes: typing a command again costs less than a password in
- * a file.
+ * MIGRATE … AUTH, ACL SETUSER, even inside another command, a URL with a login, and CONFIG SET of a
+ * parameter that sounds like a secret. When in doubt, the answer is yes: typing a command again costs
+ * less than a password in a file.
  */
 export function mayHoldSecret(text: string): boolean {
   // A command with wrong quotes was never sent, but it can still contain the password.
@@ -13,6 +13,7 @@ export function mayHoldSecret(text: string): boolean {
     .filter((word) => word !== '')
     .map((word) => word.toLowerCase());
   if (words.some((word, i) => word === 'setuser' && words[i - 1] === 'acl')) return true;
+  if (words.some((word) => /:\/\/[^/]*:.*@/.test(word))) return true;
   const [name, ...rest] = words;
   switch (name) {
     case 'auth':

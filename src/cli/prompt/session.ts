@@ -1,15 +1,16 @@
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import type { Argument, Client, CommandOptions } from '../../client/client.ts';
+import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { isUnknownCommand } from '../../protocol/errors.ts';
 import { parseReadLevel, type ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { argumentText } from '../arguments/arguments.ts';
 import { asCliError } from '../client-errors.ts';
 import { commandHint } from '../command-hint.ts';
-import { type Security, secureClient } from '../connect.ts';
+import { requiredTls, type Security, secureClient } from '../connect.ts';
 import type { OutputFormat } from '../output/reply-format.ts';
 import { commandNames } from './completion.ts';
 import { TypedTransaction } from './typed-transaction.ts';
@@ -40,9 +41,20 @@ export class Session {
     this.client = this.connected(nodes, security);
   }
 
-  /** Connects to another cluster. @throws UsageError, and keeps the present connection. */
-  connectTo(nodes: readonly string[]): void {
-    this.replaceClient(this.connected(nodes, this.security));
+  /** Connects to another cluster, with the present login unless a URL has one.
+   *  @throws UsageError or CliError, and keeps the present connection. */
+  connectTo({ nodes, security: { tls, user, password } }: ClusterTarget): void {
+    if (user !== undefined && password === undefined) {
+      throw usageError('the URL has a user but no password', 'add it, or log in with AUTH');
+    }
+    const present = this.security;
+    const security: Security = {
+      tls: tls ? requiredTls(present.tls) : present.tls,
+      login:
+        password === undefined ? present.login : new SecretLogin(user ?? DEFAULT_USER, password),
+    };
+    this.replaceClient(this.connected(nodes, security));
+    this.security = security;
     this.nodes = nodes;
     this.transaction = new TypedTransaction();
   }
