@@ -5,7 +5,7 @@
 import { Worker } from 'node:worker_threads';
 
 const WORKER = new URL('./mutant-worker.mjs', import.meta.url);
-/** A seed takes about a second, or a minute on a busy machine. */
+/** A seed takes seconds, or minutes on a busy machine. */
 const HANGS_AFTER_MS = 600_000;
 /** A bug that uses up all memory ends only its thread. */
 const MEMORY_MAX_MB = 1024;
@@ -17,17 +17,16 @@ const MEMORY_MAX_MB = 1024;
  */
 
 /**
- * Runs seeds until a judge reports the bug, at most `seedsMax`, and until `untilMs` of
- * `performance.now()`.
- * @param {{mutant: string, sound: string, from: number, seedsMax: number, judges: string, isCore:
+ * Runs the seeds from 1 to `seedsMax`, until a judge reports the bug.
+ * @param {{mutant: string, sound: string, seedsMax: number, judges: string, isCore:
  *   boolean, scenario?: string | null}} what the builds with and without the bug, and the seeds. With a
- *   `scenario`, only seeds that have it are run.
- * @param {{untilMs: number, onSeed: (seeds: number) => void, signal: AbortSignal, memoryMaxMb?:
+ *   `scenario`, the seeds that have it run first.
+ * @param {{onSeed: (seeds: number) => void, signal: AbortSignal, memoryMaxMb?:
  *   number}} how
  * @returns {Promise<Catch>} rejects if the hunt itself fails: its thread dies (of a syntax error or
  *   without memory) or hangs.
  */
-export function huntSeeds(what, { untilMs, onSeed, signal, memoryMaxMb = MEMORY_MAX_MB }) {
+export function huntSeeds(what, { onSeed, signal, memoryMaxMb = MEMORY_MAX_MB }) {
   return new Promise((resolve, reject) => {
     const resourceLimits = { maxYoungGenerationSizeMb: 64, maxOldGenerationSizeMb: memoryMaxMb };
     const worker = new Worker(WORKER, { workerData: what, resourceLimits });
@@ -54,10 +53,10 @@ export function huntSeeds(what, { untilMs, onSeed, signal, memoryMaxMb = MEMORY_
     signal.addEventListener('abort', abort);
     worker.on('message', ({ seeds, judge, crash }) => {
       onSeed(seeds);
-      if (judge === undefined && performance.now() < untilMs) wait();
+      if (judge === undefined) wait();
       else if (judge === null && crash !== null)
         fail(`the copy crashes, and no judge reports a violation: ${crash}`);
-      else end(resolve, { seeds, judge: judge ?? null });
+      else end(resolve, { seeds, judge });
     });
     worker.on('error', (error) =>
       fail(`its thread died: ${error.code ?? error.name}, ${error.message}`),

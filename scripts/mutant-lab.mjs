@@ -16,24 +16,28 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { transform } from 'esbuild';
+import { pathToFileURL } from 'node:url';
 import { buildParts, MODULES, PRODUCT } from './build.mjs';
 import { checkout } from './freshness.mjs';
+import { modules } from './modules.mjs';
 import { verdictOfSuite } from './mutant-hunt.mjs';
 import { patched, readPatch } from './patch.mjs';
 
 const TREE = ['src', 'bench', 'test', 'bin', 'docs', 'scripts'];
 const FILES = /^(package.*|tsconfig.*)\.json$|\.md$/;
 const NO_ASSERTIONS = 'no-assertions';
-const PROGRAM_MAX_MS = 180_000;
-/** Far more than any suite takes without a bug. A test that takes longer has failed. */
-const SUITE_MAX_MS = 90_000;
+const SOUND_SUITE_MAX_MS = 900_000;
+/** A suite hangs, and so has failed, after this many times its time without the bug, plus slack. */
+const HANG_FACTOR = 5;
+const SLACK_MS = 90_000;
 const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 };
 
 export class Lab {
   root = mkdtempSync(join(tmpdir(), 'dkvs-mutants-'));
   /** Aborted when the lab closes, so that hunts stop. */
   abort = new AbortController();
+  /** How many seeds of `clusters` and of `cores` CI runs. Set by `prepare`. */
+  ciSeeds = null;
   #children = new Set();
   #soundSuites = new Map();
   #onSignal = (signal) => {
@@ -57,6 +61,8 @@ export class Lab {
     }
     symlinkSync(join(checkout, 'node_modules'), join(sound, 'node_modules'));
     await buildParts(sound, [...MODULES, ...PRODUCT]);
+    const seeds = pathToFileURL(join(sound, 'build', 'tests', 'sim', 'ci-seeds.js'));
+    this.ciSeeds = (await import(seeds.href)).CI_SEEDS;
   }
 
   get sound() {
@@ -86,11 +92,9 @@ export class Lab {
 
   /** @returns {Promise<import('./mutant-hunt.mjs').Catch>} */
   async runSuite(copy, suite) {
-    if (!this.#soundSuites.has(suite)) this.#soundSuites.set(suite, this.#suite(this.sound, suite));
-    if ((await this.#soundSuites.get(suite)).judge !== null) {
-      throw new Error(`test/${suite} also fails without the bug`);
-    }
-    return await this.#suite(copy, suite);
+    if (!this.#soundSuites.has(suite)) this.#soundSuites.set(suite, this.#timeSoundSuite(suite));
+    const soundMs = await this.#soundSuites.get(suite);
+    return await this.#suite(copy, suite, Math.round(HANG_FACTOR * soundMs + SLACK_MS));
   }
 
   /** Ends all child processes and removes all files. */
@@ -103,10 +107,17 @@ export class Lab {
     process.off('exit', this.#onExit);
   }
 
-  async #suite(copy, suite) {
-    const args = ['--test', '--test-reporter=tap', `--test-timeout=${SUITE_MAX_MS}`, suite];
+  async #timeSoundSuite(suite) {
+    const startedMs = performance.now();
+    const { judge } = await this.#suite(this.sound, suite, SOUND_SUITE_MAX_MS);
+    if (judge !== null) throw new Error(`test/${suite} also fails without the bug`);
+    return performance.now() - startedMs;
+  }
+
+  async #suite(copy, suite, mostMs) {
+    const args = ['--test', '--test-reporter=tap', `--test-timeout=${mostMs}`, suite];
     const cwd = join(copy, 'build', 'tests');
-    const { output } = await this.#spawn(process.execPath, args, cwd);
+    const { output } = await this.#spawn(args, cwd, mostMs + SLACK_MS);
     return verdictOfSuite(suite, output);
   }
 
@@ -114,19 +125,16 @@ export class Lab {
     for (const { path, hunks } of readPatch(
       readFileSync(join(copy, 'test', 'mutants', file), 'utf8'),
     )) {
-      const source = patched(readFileSync(join(copy, path), 'utf8'), hunks);
-      const { code } = await transform(source, { loader: 'ts', target: 'es2023' });
-      const compiled = join(copy, 'build', path.replace(/\.ts$/, '.js'));
-      // It is a link to the sound file.
-      rmSync(compiled);
-      writeFileSync(compiled, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
+      replace(join(copy, path), patched(readFileSync(join(copy, path), 'utf8'), hunks));
+      for (const output of await modules(copy, [path])) replace(output.path, output.text);
     }
   }
 
-  /** Runs a program in its own process group, so that its children end with it. */
-  #spawn(program, args, cwd) {
+  /** Runs tests at CI's size in their own process group, so that their children end with them. */
+  #spawn(args, cwd, mostMs) {
     return new Promise((resolve, reject) => {
-      const child = spawn(program, args, {
+      const child = spawn(process.execPath, args, {
+        env: { ...process.env, DKVS_TEST_SIZE: 'all', DKVS_SKIP_SLOW: '' },
         cwd,
         detached: true,
         stdio: ['ignore', 'pipe', 'pipe'],
@@ -140,8 +148,8 @@ export class Lab {
       child.stderr.on('data', add);
       const timer = setTimeout(() => {
         killGroup(child);
-        reject(new Error(`${basename(program)} ${args[0]} takes longer than ${PROGRAM_MAX_MS} ms`));
-      }, PROGRAM_MAX_MS);
+        reject(new Error(`${args.at(-1)} takes longer than ${mostMs} ms`));
+      }, mostMs);
       const ended = () => {
         clearTimeout(timer);
         this.#children.delete(child);
@@ -156,6 +164,12 @@ export class Lab {
       });
     });
   }
+}
+
+/** The file is a link to the sound one, which must not change. */
+function replace(path, text) {
+  rmSync(path);
+  writeFileSync(path, text);
 }
 
 /** A copy of hard links takes a fraction of the time. */

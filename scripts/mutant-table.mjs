@@ -10,25 +10,14 @@ const SECTION = /(<!-- mutants -->\n)([\s\S]*)(<!-- \/mutants -->)/;
 /** A lock is held for milliseconds. An older one is left over from a process that was killed. */
 const LOCK_STALE_MS = 10_000;
 
-/** "S6, LIN" and "3 / 8": the judges, and the median and largest number of seeds.
- *  @param catches a list of `Catch`; null: not run. */
-export function verdictOf(catches) {
-  if (catches === null) return ['', ''];
-  const missed = catches.find(({ judge }) => judge === null);
-  if (missed !== undefined) {
-    return ['**not caught**', missed.seeds === 0 ? '' : `in ${missed.seeds}`];
-  }
-  const judges = [...new Set(catches.map(({ judge }) => judge))].join(', ');
-  const seeds = catches.map((found) => found.seeds).sort((a, b) => a - b);
-  const median = seeds[Math.floor(seeds.length / 2)];
-  return [judges, seeds[0] === 0 ? '' : `${median} / ${seeds.at(-1)}`];
-}
-
-/** @param row null: not measured. */
-function lineOf({ name, id, text }, row) {
+/**
+ * @param row null: not measured.
+ * @param before the cells of earlier hunts, which stay where this row has none
+ */
+function lineOf({ name, id, text }, row, before = []) {
   if (row === null) return `| ${name} | ${id} | ${text} | not measured | | |`;
-  const cells = [row.withAssertions, row.without, row.clients].map((catches) =>
-    verdictOf(catches).join(' ').trim(),
+  const cells = [row.withAssertions, row.without, row.clients].map((found, at) =>
+    found === null ? (before[at]?.trim() ?? '') : (found.judge ?? '**not caught**'),
   );
   if (row.trouble !== '') cells[0] = row.trouble.split('\n')[0].replaceAll('|', '/');
   return `| ${name} | ${id} | ${text} | ${cells.join(' | ')} |`;
@@ -48,9 +37,10 @@ export function withRow(document, mutants, row) {
     if (name !== undefined) before.set(name, line);
   }
   const lines = mutants.map((mutant) => {
-    if (mutant.name === row?.name) return lineOf(mutant, row);
     const line = before.get(mutant.name);
     const isSame = line?.startsWith(`| ${mutant.name} | ${mutant.id} | ${mutant.text} |`);
+    const cells = isSame ? line.split('|').slice(-4) : [];
+    if (mutant.name === row?.name) return lineOf(mutant, row, cells);
     return isSame ? line : lineOf(mutant, null);
   });
   const text = [TITLE, RULE, ...lines].join('\n');

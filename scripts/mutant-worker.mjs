@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parentPort, workerData } from 'node:worker_threads';
 
-const { mutant, sound, from, seedsMax, judges, isCore, scenario } = workerData;
+const { mutant, sound, seedsMax, judges, isCore, scenario } = workerData;
 
 /**
- * @returns what runs a seed of this build, and whether the seed has the scenario that the patch names.
+ * @returns what runs a seed of this build, and what sorts seeds, the most promising first.
  */
 async function load(build) {
   const module = (path) => import(pathToFileURL(join(build, 'src', path)).href);
@@ -16,18 +16,27 @@ async function load(build) {
   installNodeNative();
   if (isCore) {
     const { runCores } = await module('sim/core/run.js');
-    return { run: (seed) => runCores({ seed }).failure, hasScenario: () => true };
+    return { run: (seed) => runCores({ seed }).failure, sort: (seeds) => seeds };
   }
   const { runSeed } = await module('sim/run.js');
   const { defaultSettings } = await module('sim/plan.js');
   const { drawPlan } = await module('sim/draw-plan.js');
   const run = (seed) => runSeed({ ...defaultSettings, seed, judges }).failure;
-  const hasScenario = (seed) => {
+  const rate = (seed) => {
     const plan = drawPlan({ ...defaultSettings, seed });
     const drawn = { ...plan, ...plan.workload };
-    return Boolean(drawn[scenario]) || plan.faults.some(({ kind }) => kind === scenario);
+    const strikes = drawn[scenario]
+      ? 1
+      : plan.faults.filter(({ kind }) => kind === scenario).length;
+    // Many applications make a run several times slower.
+    return { seed, strikes, isSlow: drawn.applications > 10 };
   };
-  return { run, hasScenario: scenario == null ? () => true : hasScenario };
+  const sort = (seeds) =>
+    seeds
+      .map(rate)
+      .sort((a, b) => b.strikes - a.strikes || a.isSlow - b.isSlow)
+      .map(({ seed }) => seed);
+  return { run, sort };
 }
 
 const withBug = await load(mutant);
@@ -36,8 +45,7 @@ let judge = null;
 /** The first crash, which isn't enough to count as caught. */
 let crash = null;
 let seeds = 0;
-for (let seed = from; judge === null && seeds < seedsMax; seed++) {
-  if (!withBug.hasScenario(seed)) continue;
+for (const seed of withBug.sort(Array.from({ length: seedsMax }, (_, i) => i + 1))) {
   parentPort.postMessage({ seeds });
   seeds++;
   const failure = withBug.run(seed);
@@ -45,7 +53,8 @@ for (let seed = from; judge === null && seeds < seedsMax; seed++) {
   withoutBug ??= await load(sound);
   if (withoutBug.run(seed)?.invariant === failure.invariant) continue;
   judge = judgeOf(failure);
-  if (judge === null) crash ??= `${failure.invariant}: ${failure.text}`;
+  if (judge !== null) break;
+  crash ??= `${failure.invariant}: ${failure.text}`;
 }
 parentPort.postMessage({ seeds, judge, crash });
 

@@ -1,8 +1,7 @@
-// `npm run mutants [NAMES] [--repetitions N] [--seeds-max N] [--minutes-each M] [--document]`:
-// tests the tests. Plants each bug of test/mutants/ in a copy of the source, and counts the
-// simulated seeds that it takes to catch it, with the assertions in the code and without them; or
-// runs the test that the patch names. Fails if a bug isn't caught.
+// `npm run mutants` tests the tests. It plants each bug of test/mutants/ in a copy of the source, and
+// runs CI's simulated seeds, or the test that the patch names. It fails if a bug isn't caught.
 
+import { createHash, randomInt } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
@@ -11,25 +10,26 @@ import { parseArgs } from 'node:util';
 import { checkout } from './freshness.mjs';
 import { huntSeeds } from './mutant-hunt.mjs';
 import { Lab } from './mutant-lab.mjs';
-import { verdictOf, writeRow } from './mutant-table.mjs';
+import { writeRow } from './mutant-table.mjs';
 
 const PATCHES = join(checkout, 'test', 'mutants');
 const RESULTS = join(PATCHES, 'results.md');
 /** Not a bug: it turns off the assertions, and is combined with the others. */
 const NO_ASSERTIONS = 'no-assertions';
-/** Each repetition has its own seeds, far from those of the tests. */
-const SEEDS_APART = 1_000_000;
+/** The further hunts of `--thorough` test the judges instead of CI, so they may take more seeds. */
+const THOROUGH_SEEDS = 2000;
 const HELP = `npm run mutants [-- NAMES] [OPTIONS]
 
-Plants each bug of test/mutants/ in a copy of the source, and looks for a judge or a test that catches
-it. NAMES limits this to bugs whose names contain one of them. Fails if a bug isn't caught.
+Plants each bug of test/mutants/ in a copy of the source, and fails unless the seeds and tests that CI
+runs catch it. NAMES limits this to bugs whose names contain one of them.
 
-  --repetitions N     hunts per bug, each with other seeds (3)
-  --seeds-max N       most seeds per hunt (2000)
-  --minutes-each M    most time per bug (10)
+  --sample N          only N bugs, drawn at random
+  --draw D            repeat the sample that printed this number
+  --thorough          also hunt without assertions, and by the clients' results alone
   --document          also write the results into test/mutants/results.md
 
-  npm run mutants -- suspect --repetitions 1
+  npm run mutants -- suspect
+  npm run mutants -- --sample 30
   npm run mutants -- --document`;
 const PROGRESS_MS = 1000;
 const PROGRESS_PLAIN_MS = 15_000;
@@ -56,15 +56,22 @@ export function readMutants(directory = PATCHES) {
   });
 }
 
+/** Draws `count` bugs. A bug's lot depends only on `draw` and its name, so new bugs change little. */
+export function sampleOf(mutants, count, draw) {
+  const lotOf = ({ name }) =>
+    createHash('sha256').update(`${draw} ${name}`).digest().readUInt32BE();
+  return mutants.toSorted((a, b) => lotOf(a) - lotOf(b)).slice(0, count);
+}
+
 /** @returns {Promise<number>} the exit code. */
 export async function runMutants(args) {
   const { values, positionals } = parseArgs({
     args,
     allowPositionals: true,
     options: {
-      repetitions: { type: 'string', default: '3' },
-      'seeds-max': { type: 'string', default: '2000' },
-      'minutes-each': { type: 'string', default: '10' },
+      sample: { type: 'string' },
+      draw: { type: 'string', default: `${randomInt(1_000_000)}` },
+      thorough: { type: 'boolean', default: false },
       document: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
@@ -75,13 +82,16 @@ export async function runMutants(args) {
   }
   const wanted = (name) => positionals.length === 0 || positionals.some((p) => name.includes(p));
   const all = readMutants().filter(({ name }) => name !== NO_ASSERTIONS);
-  const mutants = all.filter(({ name }) => wanted(name));
+  const named = all.filter(({ name }) => wanted(name));
+  const { sample, draw } = values;
+  const mutants = sample === undefined ? named : sampleOf(named, Math.max(0, +sample), draw);
+  if (mutants.length === 0) {
+    console.error('no planted bug is selected; see npm run mutants -- --help');
+    return 2;
+  }
+  if (sample !== undefined) console.log(`--sample ${sample} --draw ${draw}`);
   const lab = new Lab();
-  const run = new Run(lab, mutants.length, {
-    repetitions: +values.repetitions,
-    seedsMax: +values['seeds-max'],
-    mostMs: +values['minutes-each'] * 60_000,
-  });
+  const run = new Run(lab, mutants.length, values.thorough);
   const finished = async (row) => {
     if (values.document) await writeRow(RESULTS, all, row);
     run.say(`${run.done} of ${mutants.length}: ${textOf(row)}`);
@@ -115,16 +125,16 @@ class Run {
   rows = [];
   #lab;
   #count;
-  #options;
+  #isThorough;
   /** The progress of each bug that is being hunted. */
   #now = new Map();
   #startedMs = performance.now();
   #timer;
 
-  constructor(lab, count, options) {
+  constructor(lab, count, isThorough) {
     this.#lab = lab;
     this.#count = count;
-    this.#options = options;
+    this.#isThorough = isThorough;
     const everyMs = process.stderr.isTTY ? PROGRESS_MS : PROGRESS_PLAIN_MS;
     this.#timer = setInterval(() => this.#progress(), everyMs);
   }
@@ -133,18 +143,15 @@ class Run {
     return this.rows.length;
   }
 
-  /**
-   * Hunts a bug. `withAssertions`, `without` and `clients` have one `Catch` per repetition; null:
-   * not run.
-   */
+  /** Hunts a bug. `withAssertions`, `without` and `clients` are each a `Catch`; null: not run. */
   async judge(mutant) {
     const row = { ...mutant, trouble: '', withAssertions: null, without: null, clients: null };
     this.#now.set(mutant.name, 'planted');
-    const untilMs = performance.now() + this.#options.mostMs;
     try {
       const copy = await this.#lab.plant(mutant);
-      if (mutant.suite === null) await this.#hunt(row, copy, untilMs);
-      else await this.#test(row, copy);
+      const { clusters, cores } = this.#lab.ciSeeds;
+      row.withAssertions = await this.#hunt(mutant, copy, mutant.isCore ? cores : clusters);
+      if (this.#isThorough) await this.#huntDisarmed(row, copy);
       this.#lab.remove(copy);
     } catch (error) {
       row.trouble = error.message;
@@ -164,37 +171,26 @@ class Run {
     if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
   }
 
-  async #hunt(row, copy, untilMs) {
-    row.withAssertions = await this.#runSeeds(row, copy, 'all', untilMs);
+  async #huntDisarmed(row, copy) {
     await this.#lab.disarm(copy);
-    // If no assertion has failed, the runs are the same without them.
-    const byAssertion = row.withAssertions.some((found) => found.judge?.includes('assertion'));
-    row.without = byAssertion
-      ? await this.#runSeeds(row, copy, 'all', untilMs)
-      : row.withAssertions;
-    if (row.alone) row.clients = await this.#runSeeds(row, copy, 'LIN', untilMs);
+    // If no assertion has failed, the seeds run the same without them.
+    const mayDiffer = row.suite !== null || row.withAssertions.judge?.includes('assertion');
+    row.without = mayDiffer ? await this.#hunt(row, copy, THOROUGH_SEEDS) : row.withAssertions;
+    if (row.alone) row.clients = await this.#runSeeds(row, copy, THOROUGH_SEEDS, 'LIN');
   }
 
-  async #test(row, copy) {
-    row.withAssertions = [await this.#lab.runSuite(copy, row.suite)];
-    await this.#lab.disarm(copy);
-    row.without = [await this.#lab.runSuite(copy, row.suite)];
+  #hunt(mutant, copy, seedsMax) {
+    if (mutant.suite !== null) return this.#lab.runSuite(copy, mutant.suite);
+    return this.#runSeeds(mutant, copy, seedsMax, 'all');
   }
 
-  async #runSeeds({ name, isCore, scenario }, copy, judges, untilMs) {
-    const { repetitions, seedsMax } = this.#options;
+  async #runSeeds({ name, isCore, scenario }, copy, seedsMax, judges) {
     const { signal } = this.#lab.abort;
     const builds = { mutant: join(copy, 'build'), sound: join(this.#lab.sound, 'build') };
-    const catches = [];
-    for (let i = 1; i <= repetitions; i++) {
-      const onSeed = (seeds) => this.#now.set(name, `${i}/${repetitions}, ${seeds} seeds`);
-      const what = { ...builds, from: i * SEEDS_APART + 1, seedsMax, judges, isCore, scenario };
-      const { seeds, judge } = await huntSeeds(what, { untilMs, onSeed, signal });
-      catches.push({ seeds, judge: isCore && judge !== null ? `core ${judge}` : judge });
-      // One failed hunt is enough to call the bug not caught.
-      if (judge === null) break;
-    }
-    return catches;
+    const onSeed = (seeds) => this.#now.set(name, `${seeds} seeds`);
+    const what = { ...builds, seedsMax, judges, isCore, scenario };
+    const { seeds, judge } = await huntSeeds(what, { onSeed, signal });
+    return { seeds, judge: isCore && judge !== null ? `core ${judge}` : judge };
   }
 
   #progress() {
@@ -206,15 +202,17 @@ class Run {
 }
 
 function isCaught({ trouble, withAssertions, without, clients }) {
-  const found = [withAssertions, without, clients].filter((catches) => catches !== null);
-  return trouble === '' && found.every((catches) => catches.every(({ judge }) => judge !== null));
+  return (
+    trouble === '' && [withAssertions, without, clients].every((found) => found?.judge !== null)
+  );
 }
 
 function textOf({ name, trouble, withAssertions, without, clients }) {
   if (trouble !== '') return `${name}: ${trouble}`;
-  const part = (what, catches) => {
-    const [judges, seeds] = verdictOf(catches);
-    return judges === '' ? '' : `; ${what}${judges}${seeds === '' ? '' : `, ${seeds} seeds`}`;
+  const part = (what, found) => {
+    if (found === null) return '';
+    const seeds = found.seeds === 0 ? '' : `, ${found.seeds} seeds`;
+    return `; ${what}${found.judge ?? 'not caught'}${seeds}`;
   };
   const parts = [part('', withAssertions), part('without assertions ', without)];
   return `${name}${[...parts, part('clients alone ', clients)].join('')}`;

@@ -4,9 +4,10 @@ import { CoreReport, coreMode } from '../../src/cli/sim/cores.ts';
 import { CORE_MUST_HAPPEN } from '../../src/sim/core/core-coverage.ts';
 import { runCores } from '../../src/sim/core/run.ts';
 import { amount, slow } from '../amount.ts';
+import { CI_SEEDS } from '../sim/ci-seeds.ts';
 
 // `npm test -- --all` takes more seeds. To run other ones, set RAFT_FIRST_SEED, or use `dkvs sim --core`.
-const seeds = amount('RAFT_SEEDS', 40, 200);
+const seeds = amount('RAFT_SEEDS', 40, CI_SEEDS.cores);
 const firstSeed = amount('RAFT_FIRST_SEED', 1);
 
 /** Much must come together for these: some times among so many seeds are enough. */

@@ -17,7 +17,9 @@ interface Catch {
 
 const script = (name: string) => pathToFileURL(join(ROOT, 'scripts', name)).href;
 const { huntSeeds, verdictOfSuite } = await import(script('mutant-hunt.mjs'));
-const { verdictOf, withRow } = await import(script('mutant-table.mjs'));
+const { sampleOf } = await import(script('mutants.mjs'));
+const { patched } = await import(script('patch.mjs'));
+const { withRow } = await import(script('mutant-table.mjs'));
 
 let folder = '';
 before(() => {
@@ -52,29 +54,26 @@ interface HuntOptions {
   readonly sound?: string;
   readonly isCore?: boolean;
   readonly scenario?: string;
-  readonly mostMs?: number;
 }
 
 function hunt(mutant: string, options: HuntOptions = {}) {
-  const { sound = '() => null', isCore = false, scenario = null, mostMs = 60_000 } = options;
+  const { sound = '() => null', isCore = false, scenario = null } = options;
   builds++;
   const what = {
     mutant: build(`mutant-${builds}`, mutant),
     sound: build(`sound-${builds}`, sound),
-    from: 10,
     seedsMax: 20,
     judges: 'all',
     isCore,
     scenario,
   };
-  const untilMs = performance.now() + mostMs;
   const { signal } = new AbortController();
-  return huntSeeds(what, { untilMs, onSeed: () => {}, signal, memoryMaxMb: 32 }) as Promise<Catch>;
+  return huntSeeds(what, { onSeed: () => {}, signal, memoryMaxMb: 32 }) as Promise<Catch>;
 }
 
 describe('a hunt', () => {
   it('ends with the first violation', { skip: slow }, async () => {
-    const caught = await hunt(`(seed) => seed < 12 ? null : ${failure('correctness', 'S7')}`);
+    const caught = await hunt(`(seed) => seed < 3 ? null : ${failure('correctness', 'S7')}`);
     assert.deepEqual(caught, { seeds: 3, judge: 'S7' });
     assert.deepEqual(await hunt(`() => ${failure('liveness', 'L2')}`, { isCore: true }), {
       seeds: 1,
@@ -82,8 +81,8 @@ describe('a hunt', () => {
     });
   });
 
-  it('runs and counts only seeds with the scenario that the patch names', async () => {
-    const caught = await hunt(`(seed) => seed < 18 ? null : ${failure('correctness', 'S7')}`, {
+  it('begins with the seeds that have the scenario that the patch names', async () => {
+    const caught = await hunt(`(seed) => seed < 9 ? null : ${failure('correctness', 'S7')}`, {
       scenario: 'figure-8',
     });
     assert.deepEqual(caught, { seeds: 3, judge: 'S7' });
@@ -102,7 +101,7 @@ describe('a hunt', () => {
 
   it('doesn’t count a crash as caught, and continues until a judge reports a violation', async () => {
     const crash = failure('crash', 'TypeError', 'TypeError: x is not a function');
-    const speaks = await hunt(`(seed) => seed < 15 ? ${crash} : ${failure('correctness', 'S1')}`);
+    const speaks = await hunt(`(seed) => seed < 6 ? ${crash} : ${failure('correctness', 'S1')}`);
     assert.deepEqual(speaks, { seeds: 6, judge: 'S1' });
     await assert.rejects(
       hunt(`() => ${crash}`),
@@ -117,11 +116,13 @@ describe('a hunt', () => {
     await assert.rejects(hunt(devours), /its thread died: ERR_WORKER_OUT_OF_MEMORY/);
   });
 
-  it('ends in time', async () => {
-    const slow = '() => { const end = Date.now() + 20; while (Date.now() < end); return null; }';
-    const { judge, seeds } = await hunt(slow, { mostMs: 50 });
-    assert.equal(judge, null);
-    assert.ok(seeds < 20, `${seeds} seeds`);
+  it('tries all of its seeds, and no others', async () => {
+    const only = (seed: number) =>
+      hunt(`(seed) => seed === ${seed} ? ${failure('correctness', 'S7')} : null`, {
+        scenario: 'figure-8',
+      });
+    assert.deepEqual(await only(20), { seeds: 20, judge: 'S7' });
+    assert.deepEqual(await only(21), { seeds: 20, judge: null });
   });
 
   it('counts a failed test as caught, and fails if no test has run', () => {
@@ -134,6 +135,29 @@ describe('a hunt', () => {
   });
 });
 
+it('a sample of planted bugs depends only on its draw', () => {
+  const all = Array.from({ length: 40 }, (_, i) => ({ name: `m${i}` }));
+  assert.equal(new Set(sampleOf(all, 10, 1)).size, 10);
+  assert.deepEqual(sampleOf(all.toReversed(), 10, 1), sampleOf(all, 10, 1));
+  assert.notDeepEqual(sampleOf(all, 10, 2), sampleOf(all, 10, 1));
+});
+
+describe('a patch', () => {
+  const hunks = [
+    { before: ' * old\n */\na();\n// old\n*b() {', after: ' * old\n */\na();\n*c() {' },
+  ];
+
+  it('fits whatever the comments and blank lines are', () => {
+    const source = '/** new */\na(); // new\n\n/**\n * new\n */\n*b() {\n}';
+    assert.equal(patched(source, hunks), '/** new */\na();\n*c() {\n}');
+  });
+
+  it('fits neither other code, nor code that is there twice', () => {
+    assert.throws(() => patched('a();\n/* x */ d();\n*b() {', hunks), /in 0 places/);
+    assert.throws(() => patched('a();\n*b() {\n'.repeat(2), hunks), /in 2 places/);
+  });
+});
+
 describe('the table of planted bugs', () => {
   const mutants = Array.from({ length: 40 }, (_, i) => ({
     name: `m${i}`,
@@ -142,15 +166,15 @@ describe('the table of planted bugs', () => {
   }));
   const empty = 'above\n<!-- mutants -->\n<!-- /mutants -->\nbelow\n';
   const rowOf = (i: number) => {
-    const withAssertions = [{ seeds: i + 1, judge: 'S1' }];
+    const withAssertions = { seeds: 1, judge: `S${i}` };
     return { ...mutants[i]!, trouble: '', withAssertions, without: withAssertions, clients: null };
   };
 
   it('has a row for every bug, and keeps the results of the others', () => {
     const first = withRow(empty, mutants, rowOf(3));
     const second = withRow(first, mutants, rowOf(7));
-    assert.match(second, /^\| m3 \| own \| t3 \| S1 4 \/ 4 \| S1 4 \/ 4 \| {2}\|$/m);
-    assert.match(second, /^\| m7 \| own \| t7 \| S1 8 \/ 8 \| S1 8 \/ 8 \| {2}\|$/m);
+    assert.match(second, /^\| m3 \| own \| t3 \| S3 \| S3 \| {2}\|$/m);
+    assert.match(second, /^\| m7 \| own \| t7 \| S7 \| S7 \| {2}\|$/m);
     assert.match(second, /^\| m8 \| own \| t8 \| not measured \| \| \|$/m);
     assert.ok(second.startsWith('above\n') && second.endsWith('below\n'));
     // With another description, it is another bug.
@@ -158,13 +182,10 @@ describe('the table of planted bugs', () => {
     assert.match(withRow(second, changed, rowOf(7)), /^\| m3 \| own \| new \| not measured/m);
   });
 
-  it('shows the median and the largest number of seeds, or that a bug wasn’t caught', () => {
-    const caught = [9, 2, 4].map((seeds) => ({ seeds, judge: seeds === 9 ? 'S2' : 'S1' }));
-    assert.deepEqual(verdictOf(caught), ['S2, S1', '4 / 9']);
-    assert.deepEqual(verdictOf([...caught, { seeds: 70, judge: null }]), [
-      '**not caught**',
-      'in 70',
-    ]);
+  it('shows that a bug wasn’t caught, and keeps the hunts that didn’t run', () => {
+    const missed = { ...rowOf(3), withAssertions: { seeds: 50, judge: null }, without: null };
+    const table = withRow(withRow(empty, mutants, rowOf(3)), mutants, missed);
+    assert.match(table, /^\| m3 \| own \| t3 \| \*\*not caught\*\* \| S3 \| {2}\|$/m);
   });
 
   it('keeps the rows of several runs that write at the same time', { skip: slow }, async () => {
@@ -174,7 +195,7 @@ describe('the table of planted bugs', () => {
       const { writeRow } = await import(${JSON.stringify(script('mutant-table.mjs'))});
       const mutants = ${JSON.stringify(mutants)};
       for (let i = ${from}; i < ${from} + 10; i++) {
-        const catches = [{ seeds: i + 1, judge: 'S1' }];
+        const catches = { seeds: 1, judge: 'S' + i };
         const row = { trouble: '', withAssertions: catches, without: catches, clients: null };
         await writeRow(${JSON.stringify(path)}, mutants, { ...mutants[i], ...row });
       }`;
@@ -182,8 +203,7 @@ describe('the table of planted bugs', () => {
     const args = (from: number) => ['--input-type=module', '-e', writer(from)];
     await Promise.all([0, 10, 20, 30].map((from) => run(process.execPath, args(from))));
     const text = readFileSync(path, 'utf8');
-    for (let i = 0; i < 40; i++)
-      assert.match(text, new RegExp(`^\\| m${i} \\|.*S1 ${i + 1} /`, 'm'));
+    for (let i = 0; i < 40; i++) assert.match(text, new RegExp(`^\\| m${i} \\|.*S${i} `, 'm'));
   });
 });
 
@@ -193,7 +213,7 @@ describe('npm run mutants, interrupted', () => {
       const temporary = mkdtempSync(join(folder, 'tmp-'));
       const run = `
         const { runMutants } = await import(${JSON.stringify(script('mutants.mjs'))});
-        await runMutants(['two-votes', '--repetitions', '1000']);`;
+        await runMutants([]);`;
       const env = { ...process.env, TMPDIR: temporary };
       const child = spawn(process.execPath, ['--input-type=module', '-e', run], { env });
       const ended = new Promise((resolve) => child.on('exit', (code) => resolve(code)));

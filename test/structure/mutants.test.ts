@@ -41,7 +41,8 @@ describe('the planted bugs', () => {
     const document = readFileSync(join(ROOT, 'test', 'mutants', 'results.md'), 'utf8');
     for (const { name, text, id, suite } of mutants) {
       if (name === 'no-assertions') continue;
-      assert.ok(text.length > 20 && id !== '', name);
+      assert.ok(text.length > 20, name);
+      assert.match(id, /^own$|\w\/\w|, /, `${name}: name a repository or a publication, or "own"`);
       assert.ok(document.includes(`| ${name} | ${id} | ${text} |`), name);
       if (suite === null) continue;
       assert.ok(existsSync(join(ROOT, 'test', suite.replace(/\.js$/, '.ts'))), suite);
