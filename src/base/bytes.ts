@@ -37,11 +37,39 @@ export function compareBytes(
   bTo: number,
 ): number {
   const shared = Math.min(aTo - aFrom, bTo - bFrom);
-  for (let i = 0; i < shared; i++) {
-    const difference = a[aFrom + i]! - b[bFrom + i]!;
-    if (difference !== 0) return difference;
+  const equal = equalBytes(a, aFrom, b, bFrom, shared);
+  return equal < shared ? a[aFrom + equal]! - b[bFrom + equal]! : aTo - aFrom - (bTo - bFrom);
+}
+
+/** After this many equal bytes, comparing words gains more time than creating views takes. */
+const COMPARED_BY_BYTES_MAX = 128;
+
+/** How many of the `length` bytes from a[aFrom] and b[bFrom] on come before the first difference. */
+export function equalBytes(
+  a: Uint8Array,
+  aFrom: number,
+  b: Uint8Array,
+  bFrom: number,
+  length: number,
+): number {
+  let i = 0;
+  while (i < length && a[aFrom + i] === b[bFrom + i]) {
+    if (++i === COMPARED_BY_BYTES_MAX)
+      i += equalWordBytes(viewOf(a), aFrom + i, viewOf(b), bFrom + i, length - i);
   }
-  return aTo - aFrom - (bTo - bFrom);
+  return i;
+}
+
+function equalWordBytes(
+  a: DataView,
+  aFrom: number,
+  b: DataView,
+  bFrom: number,
+  length: number,
+): number {
+  let i = 0;
+  while (i + 4 <= length && a.getInt32(aFrom + i, true) === b.getInt32(bFrom + i, true)) i += 4;
+  return i;
 }
 
 /** Up to this length, a loop copies faster than a view and a call of native code. */

@@ -1,5 +1,9 @@
+import { viewOf } from '../base/bytes.ts';
+
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;
+/** From this length on, reading words gains more time than creating a view takes. */
+const VIEW_BYTES_MIN = 256;
 
 /**
  * MurmurHash3, x86, 32 bits (Austin Appleby, public domain), of bytes[from, to). It is no defence against
@@ -7,6 +11,7 @@ const C2 = 0x1b873593;
  * @returns a signed 32-bit integer, which V8 stores without allocating.
  */
 export function murmur3(bytes: Uint8Array, from: number, to: number, seed: number): number {
+  if (to - from >= VIEW_BYTES_MIN) return murmur3View(viewOf(bytes), from, to, seed);
   let h = seed | 0;
   const tail = from + ((to - from) & ~3);
   for (let at = from; at < tail; at += 4) {

@@ -33,7 +33,7 @@ import { encodeParts, noParts, partsDigest, type StateParts } from './snapshot/s
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import { StateSnapshot } from './snapshot/state-snapshot.ts';
 import { Undo } from './undo.ts';
-import { BYTES_PER_UNIT, type Work } from './work.ts';
+import type { Work } from './work.ts';
 
 /** The most that a snapshot stores for a key besides the bytes of the key and of its value. */
 const ITEM_HEAD_BYTES = 24;
@@ -115,6 +115,7 @@ export class ReplicatedState {
     this.limits = limits;
     this.currentKeyspace = new Keyspace(hashKey);
     this.work = this.currentKeyspace.age.work;
+    this.work.costs = this.rules.costs;
     this.parts.history.bytesMax = limits.historyBytesMax;
     this.parts.sessions.limits = limits.sessions;
   }
@@ -186,13 +187,16 @@ export class ReplicatedState {
 
   /** Adds the cost of reading or writing this many bytes to the current command's cost. */
   spendOnBytes(bytes: number): void {
-    this.spend(bytes / BYTES_PER_UNIT);
+    this.spend(bytes / this.rules.costs.bytesPerUnit);
   }
 
-  /** Estimates the cost of copying a key's string, or of hashing it again. Collections cost nothing
+  /** Counts the cost of copying a key's string, or of hashing it again. Collections cost nothing
    *  here. */
   spendOnCell(key: Uint8Array): void {
-    this.spendOnBytes(this.currentKeyspace.value(key)?.length ?? 0);
+    const item = this.currentKeyspace.get(key);
+    if (item?.type !== ValueType.String) return;
+    this.work.measureBytes(item.valueLength);
+    this.spendOnBytes(item.valueLength);
   }
 
   /** Runs `action`. @returns the work that it did, which is the same on all nodes */
@@ -273,6 +277,7 @@ export class ReplicatedState {
     if (level <= this.level) return;
     this.level = level;
     this.rules = rulesAt(level);
+    this.work.costs = this.rules.costs;
     this.adoptSettings();
     const { history, users } = this.parts;
     users.raiseFeatureLevel(level);
@@ -312,7 +317,7 @@ export class ReplicatedState {
   ): void {
     const { currentKeyspace: keyspace, parts, undo, updated } = this;
     this.work.mustFinish();
-    this.work.measure(CHANGE_UNITS + (keyTo - keyFrom + valueTo - valueFrom) / BYTES_PER_UNIT);
+    const { dataBytes } = keyspace;
     if (code !== EXPIRED) {
       this.stage = 'writing';
       keyspace.age.commit();
@@ -347,6 +352,8 @@ export class ReplicatedState {
         if (this.rules.removalRevisions) parts.removals.removed(key, at);
         if (code === EXPIRED) this.expired++;
     }
+    const bytes = keyTo - keyFrom + valueTo - valueFrom;
+    this.work.measureStored(bytes, keyspace.dataBytes - dataBytes, CHANGE_UNITS);
     const { awaitedKeys } = this;
     if (awaitedKeys.count > 0) {
       if (code === FLUSHALL) awaitedKeys.allChanged();

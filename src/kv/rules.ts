@@ -1,5 +1,6 @@
 import { type Edition, NEWEST_EDITION } from '../lua/edition.ts';
 import { RESP_MEASURE, type ReplyMeasure } from './commands/reply-size.ts';
+import { COSTS } from './costs.ts';
 
 /*
  * What entries do, as far as that has ever differed between feature levels. An entry must keep its result
@@ -41,6 +42,11 @@ const rules = {
   maxmemoryMargin: true,
   /** Commands cost their measured work, and the work of an entry is limited (work.ts). */
   measuredWork: true,
+  costs: COSTS,
+  /** The most bytes that BITOP combines, besides the limit on work. */
+  combinedBytesMax: Number.POSITIVE_INFINITY,
+  /** XREADGROUP stores its streams after it has read all of them, so that limits apply to all. */
+  groupReadsStoreLast: true,
 
   // Replies.
 

@@ -1,3 +1,5 @@
+import { COSTS, type Costs } from './costs.ts';
+
 /*
  * Counts what commands cost, in units of one to a few microseconds. A state machine has no clock, and all
  * nodes must come to the same result, so work is counted instead of timed. The count has four uses:
@@ -16,7 +18,11 @@
  * are binary fractions, so their sum doesn't depend on the order.
  */
 
+/** The bytes for one unit if each takes several operations, or new memory. So the limit on an entry's
+ *  work also bounds the memory that it can take. Other bytes are cheaper (`Costs.bytesPerUnit`). */
 export const BYTES_PER_UNIT = 256;
+/** Searching for an element and changing it takes as long as passing this many. */
+const PASSED_PER_CHANGE = 16;
 
 /** `whileBusy` is called after this much work, which takes about a millisecond. */
 const HEARTBEAT_UNITS = 512;
@@ -32,6 +38,7 @@ export class Work {
   whileBusy: () => void = () => {};
   /** The cost of everything since this node started. Not part of the state. */
   total = 0;
+  costs: Costs = COSTS;
   /** The most work that one entry may do; Infinity below feature level 8. */
   private entryMax = NEVER;
   /** What the current entry has cost before the current command. */
@@ -81,6 +88,23 @@ export class Work {
     this.estimated += units;
   }
 
+  /** Adds an estimate that only earlier feature levels have, because it exceeds the real work. */
+  surcharge(units: number): void {
+    if (this.costs.hasSurcharges) this.estimate(units);
+  }
+
+  /** Whether this many elements are changed in one pass over `passed` elements, rather than one by
+   *  one. */
+  isBulk(changed: number, passed = changed): boolean {
+    return changed >= this.costs.bulkElementsMin && passed <= PASSED_PER_CHANGE * changed;
+  }
+
+  /** Sends the heartbeats that are due after this much work, without counting it. */
+  pulse(units: number): void {
+    this.heartbeatAt -= units;
+    if (this.measured >= this.heartbeatAt) this.heartbeat();
+  }
+
   /** Counts work that is being done. @throws TooMuchWork if the entry exceeds its limit */
   measure(units: number): void {
     const measured = this.measured + units;
@@ -94,9 +118,25 @@ export class Work {
     if (measured >= this.heartbeatAt) this.heartbeat();
   }
 
-  /** Counts the work of processing this many bytes. @throws TooMuchWork if the entry exceeds its limit */
-  measureBytes(bytes: number): void {
-    this.measure(bytes / BYTES_PER_UNIT);
+  /**
+   * Counts the work of copying, comparing or hashing this many bytes.
+   * @param units the work besides
+   * @throws TooMuchWork if the entry exceeds its limit
+   */
+  measureBytes(bytes: number, units = 0): void {
+    this.measure(units + bytes / this.costs.bytesPerUnit);
+  }
+
+  /** Like `measureBytes`, for bytes that are stored. @param growth by how much the data grows */
+  measureStored(bytes: number, growth: number, units: number): void {
+    const added = Math.max(0, Math.min(bytes, growth));
+    this.measureBytes(bytes - added, units + added / BYTES_PER_UNIT);
+  }
+
+  /** Like `measure`, for work that earlier feature levels don't count. It sends heartbeats there too. */
+  measureArithmetic(units: number): void {
+    if (this.costs.measuresArithmetic) this.measure(units);
+    else this.pulse(units);
   }
 
   /** Adds the work done since the last call to the entry's cost. It is called before and after each

@@ -55,7 +55,7 @@ describe('a command that finds out late that it must fail', () => {
   }
 
   it('leaves each type as it was when the work is too much', { skip: slow }, () => {
-    const kv = newKv({ entryWorkMax: 400 });
+    const kv = newKv({ entryWorkMax: 100 });
     for (const n of numbers(2000)) {
       kv.run(`ZADD z ${n} member-${n}`);
       kv.run('RPUSH l same');
@@ -63,7 +63,7 @@ describe('a command that finds out late that it must fail', () => {
     }
     fillStream(kv, numbers(500), 'v');
     const fields = numbers(2000).flatMap((n) => [`field-${n}`, 'v']);
-    kv.runWords(['HSET', 'h', ...fields.slice(0, 400)]);
+    for (const n of numbers(200)) kv.run(`HSET h field-${n} v`);
     const lines = [
       ...['ZREMRANGEBYRANK z 1 -2', 'LREM l 0 same', 'SPOP s2 1999', `HSET h ${fields.join(' ')}`],
       ...[
@@ -97,7 +97,7 @@ describe('the work of an entry', () => {
   });
 
   it('ends a transaction of expensive commands at the same one on every node', () => {
-    const limits = { entryWorkMax: 2600 };
+    const limits = { entryWorkMax: 850 };
     const kv = newKv(limits);
     for (const n of numbers(3000)) kv.run(`LPUSH l element-${n}`);
     const copy = copyOf(kv, limits);

@@ -1,5 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { byteString, bytesOf } from '../../src/base/bytes.ts';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { Prng } from '../../src/base/prng.ts';
+import { bitAt } from '../../src/kv/commands/strings/bits.ts';
+import { slow } from '../amount.ts';
+import { machineOfLevel } from './snapshots.ts';
 import { TestMachine } from './test-machine.ts';
 
 // test/real/redis/replies.test.ts compares generated commands with Redis. This is what Redis 7 lacks, or
@@ -39,4 +45,44 @@ test('BITOP has the operators of Redis 8.2', () => {
     assert.deepEqual(kv.plain('BITFIELD_RO to GET u8 0'), [result], operator);
   }
   assert.match(String(kv.plain('BITOP DIFF to x')), /at least two source keys/);
+});
+
+test('BITOP, BITCOUNT and BITPOS agree with single bits for values of any lengths', {
+  skip: slow,
+}, () => {
+  const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+  const random = new Prng(1);
+  const rules: Record<string, (first: boolean, others: number) => boolean> = {
+    AND: (first, others) => first && others === 2,
+    OR: (first, others) => first || others > 0,
+    XOR: (first, others) => first !== (others === 1),
+    DIFF: (first, others) => first && others === 0,
+    DIFF1: (first, others) => !first && others > 0,
+    ANDOR: (first, others) => first && others > 0,
+    ONE: (first, others) => others === (first ? 0 : 1),
+  };
+  for (const lengths of [
+    [1, 2, 3],
+    [8195, 4097, 4095],
+    [5, 4096, 4101],
+    [0, 9, 0],
+    [4099, 4099, 4098],
+  ]) {
+    const values = lengths.map((length) => random.bytes(length));
+    for (const [i, value] of values.entries()) kv.runWords(['SET', `${i}`, byteString(value)]);
+    for (const [operator, rule] of Object.entries(rules)) {
+      const bits = Array.from({ length: 8 * Math.max(...lengths) }, (_, at) =>
+        Number(rule(bitAt(values[0]!, at) === 1, bitAt(values[1]!, at) + bitAt(values[2]!, at))),
+      );
+      assert.equal(kv.plain(`BITOP ${operator} to 0 1 2`), bits.length / 8);
+      const result = bytesOf(kv.plain('GET to') as string);
+      assert.ok(
+        bits.every((bit, at) => bitAt(result, at) === bit),
+        `${operator} ${lengths}`,
+      );
+      const from = random.below(bits.length);
+      assert.equal(kv.plain(`BITCOUNT to ${from} -1 BIT`), bits.slice(from).filter(Boolean).length);
+      assert.equal(kv.plain(`BITPOS to 1 ${from} -1 BIT`), bits.indexOf(1, from));
+    }
+  }
 });

@@ -1,17 +1,14 @@
 import { shortLived } from '../../base/arena.ts';
-import { compareBytes, concatBytes, copyBytes, shortLivedCopy } from '../../base/bytes.ts';
-import { BYTES_PER_UNIT } from '../work.ts';
+import { copyBytes, shortLivedCopy } from '../../base/bytes.ts';
 import {
   type Allocate,
   BLOCK_BYTES,
   type Block,
-  blocksOf,
   borrowedBlock,
   changeable,
-  firstBlock,
-  type Inner,
   isBorrowed,
   isSparse,
+  leavesOf,
   makeRoom,
   mergeSparse,
   middleOf,
@@ -19,29 +16,24 @@ import {
   type Node,
   newInner,
   ownBytes,
+  partOfBlock,
   replaceChildren,
   skip,
   splitBlock,
   splitInner,
-  startOf,
 } from './block.ts';
 import type { BlockAge } from './block-age.ts';
-import {
-  Entry,
-  entryBytes,
-  entryEnd,
-  isShort,
-  NO_DEADLINE,
-  SHORT_HEAD_BYTES,
-  writeEntry,
-} from './entry.ts';
-import { EntryRange, VISIT_UNITS } from './entry-range.ts';
+import { Entry, entryBytes, NO_DEADLINE, writeEntry } from './entry.ts';
+import { VISIT_UNITS } from './entry-range.ts';
 import type { Journal } from './journal.ts';
 import { PACKED_BYTES_MAX } from './stored.ts';
 import { checkTree } from './tree-check.ts';
+import { TreeCursor } from './tree-cursor.ts';
+import { type BlockEdit, filter, rewrite, sliced } from './tree-rewrite.ts';
 
-// What the operations on one entry cost, besides its bytes (kv/work.ts).
-const SEARCH_UNITS = 3 / 16;
+/** From this many entries on, a range is removed by building the nodes above it anew. */
+const REWRITTEN_MIN = 256;
+/** What it costs to change an entry, besides its bytes (kv/work.ts). */
 const CHANGE_UNITS = 5 / 16;
 
 /**
@@ -59,29 +51,15 @@ const packedBytes: Allocate = (length) =>
  * `find` and `toRank` go to a place, where `entry` is and where changes happen. After a change the place
  * is undefined: search again.
  */
-export class BlockTree {
-  /** The entry at the current place; undefined after the last one. */
-  readonly entry: Entry;
-  private readonly age: BlockAge;
-  private readonly sortBytes: number;
+export class BlockTree extends TreeCursor {
   /** The root with which the tree was opened. The keyspace may still have it. */
   private readonly stored: Node;
-  private top: Node;
+  private readonly storedBytes: number;
   /** The journal that records the current change for undo; null if the change leaves `stored`
    *  untouched. */
   private journal: Journal | null = null;
   /** The length of all entries. */
   bytes: number;
-  // The inner nodes from the root to the current block.
-  private readonly parents: Inner[] = [];
-  /** Which child of each parent is on the way to the block. */
-  private readonly slots: number[] = [];
-  private depth = 0;
-  private block: Block = NO_ENTRIES;
-  private at = 0;
-  private index = 0;
-  /** After `find`, where the entry before the current place starts; otherwise 0. */
-  private passed = 0;
   /** Provides the bytes of blocks that are copied or grow. */
   private allocate: Allocate;
 
@@ -90,131 +68,11 @@ export class BlockTree {
    * @param bytes the length of all entries
    */
   constructor(age: BlockAge, sortBytes: number, root: Node = NO_ENTRIES, bytes = 0) {
-    this.age = age;
+    super(age, sortBytes, root);
     this.stored = root;
-    this.top = root;
+    this.storedBytes = bytes;
     this.bytes = bytes;
-    this.sortBytes = sortBytes;
-    this.entry = new Entry(sortBytes, age.work);
     this.allocate = isBorrowed(root) ? packedBytes : ownBytes;
-  }
-
-  get root(): Node {
-    return this.top;
-  }
-
-  get count(): number {
-    return this.top.count;
-  }
-
-  /** The rank of the current place. */
-  get rank(): number {
-    let rank = this.index;
-    for (let d = 0; d < this.depth; d++) {
-      const { counts } = this.parents[d]!;
-      for (let slot = 0; slot < this.slots[d]!; slot++) rank += counts[slot]!;
-    }
-    return rank;
-  }
-
-  /** Goes to key[from, to), or to where it belongs. @returns whether it is there. */
-  find(key: Uint8Array, from = 0, to = key.length): boolean {
-    this.measure(SEARCH_UNITS, to - from);
-    const { entry } = this;
-    this.depth = 0;
-    let node = this.top;
-    while (!node.isBlock) node = this.descend(node, childFor(node, key, from, to, entry));
-    const { bytes, length } = node;
-    // A search for the same key or a later one continues where the last search ended.
-    const continues =
-      this.passed > 0 &&
-      node === this.block &&
-      compareAt(bytes, this.passed, key, from, to, entry) < 0;
-    let passed = continues ? this.passed : 0;
-    let index = continues ? this.index - 1 : 0;
-    let at = passed;
-    // The first bytes decide most comparisons, and comparing them as one number needs no loop.
-    const prefix = to - from < PREFIX_BYTES ? 0 : prefixAt(key, from);
-    let order = 0;
-    for (; at < length; index++) {
-      const isLower =
-        isShort(bytes, at) &&
-        bytes[at]! >= PREFIX_BYTES &&
-        prefixAt(bytes, at + SHORT_HEAD_BYTES) < prefix;
-      order = isLower ? -1 : compareAt(bytes, at, key, from, to, entry);
-      if (order >= 0) break;
-      passed = at;
-      at = entryEnd(bytes, at);
-    }
-    this.block = node;
-    this.passed = passed;
-    this.index = index;
-    this.at = at;
-    if (at === length) return false;
-    entry.read(bytes, at);
-    return order === 0;
-  }
-
-  /** Searches for the key of an entry of another tree. @returns whether it exists in this tree */
-  findKeyOf({ bytes, keyFrom, valueFrom }: Entry): boolean {
-    return this.find(bytes, keyFrom, valueFrom);
-  }
-
-  /** Searches an unsorted tree of one block linearly. @returns whether an entry has this name */
-  findName(name: Uint8Array): boolean {
-    this.toRank(0);
-    const { bytes, length } = this.block;
-    for (; this.at < length; this.at = this.entry.to, this.index++) {
-      this.entry.read(bytes, this.at);
-      if (this.entry.isNamed(name)) return true;
-    }
-    return false;
-  }
-
-  /** Goes to the entry at this rank, or to the place after the last entry. */
-  toRank(rank: number): void {
-    this.measure(SEARCH_UNITS);
-    this.seek(rank);
-  }
-
-  /** Goes to a rank without counting the work, for operations that do so once for each block. */
-  private seek(rank: number): void {
-    let rest = rank;
-    this.depth = 0;
-    let node = this.top;
-    while (!node.isBlock) {
-      const { counts } = node;
-      let slot = 0;
-      while (slot < counts.length - 1 && rest >= counts[slot]!) rest -= counts[slot++]!;
-      node = this.descend(node, slot);
-    }
-    this.block = node;
-    this.index = rest;
-    this.passed = 0;
-    this.at = rest === node.count ? node.length : skip(node, 0, rest);
-    if (this.at < node.length) this.entry.read(node.bytes, this.at);
-  }
-
-  private descend(inner: Inner, slot: number): Node {
-    this.parents[this.depth] = inner;
-    this.slots[this.depth++] = slot;
-    return inner.children[slot]!;
-  }
-
-  /** The entries with these ranks. */
-  entries(from = 0, to = this.count): EntryRange {
-    return new EntryRange(this.top, this.sortBytes, this.age.work, from, to, false);
-  }
-
-  /** The entries with these ranks, in reverse order. */
-  reversed(from = 0, to = this.count): EntryRange {
-    return new EntryRange(this.top, this.sortBytes, this.age.work, from, to, true);
-  }
-
-  /** All entries, packed one after another. Valid until the next change. */
-  get packed(): Uint8Array {
-    const { top } = this;
-    return top.isBlock ? top.bytes.subarray(0, top.length) : concatBytes([...blocksOf(top)]);
   }
 
   /** Appends packed entries (`blocksOf`) as a block of their own. @returns false if malformed */
@@ -226,9 +84,8 @@ export class BlockTree {
     if (this.count === 0) this.top = block;
     else {
       this.toRank(this.count);
-      const last = this.change(0, added.count);
-      last.count -= added.count;
-      this.replaceNode(this.depth, [last, block]);
+      this.changeParents(added.count);
+      this.replaceNode(this.depth, [this.block, block]);
     }
     return true;
   }
@@ -244,7 +101,13 @@ export class BlockTree {
   /** Inserts an entry before the current place. */
   insert(key: Uint8Array, value: Uint8Array, deadlineMs = NO_DEADLINE): void {
     const length = entryBytes(key.length, value.length, deadlineMs);
-    this.measure(CHANGE_UNITS, length);
+    this.measureWrite(length, 0);
+    if (this.block.length > BLOCK_BYTES) {
+      const bytes = ownBytes(length);
+      writeEntry(bytes, 0, key, value, deadlineMs);
+      this.insertBeside(bytes);
+      return;
+    }
     const block = this.change(length, 1);
     const { at } = this;
     const isFirst = at === 0 && this.isAtEdge(true);
@@ -258,11 +121,44 @@ export class BlockTree {
     this.replaceNode(this.depth, splitBlock(block, cut));
   }
 
+  /** Inserts a packed entry before or after the current block, whose one long entry isn't copied. */
+  private insertBeside(bytes: Uint8Array): void {
+    const { at, block, depth } = this;
+    this.changeParents(1);
+    const { length } = bytes;
+    const added: Block = { isBlock: true, age: this.age.now, count: 1, bytes, length };
+    const both = at === 0 ? [added, block] : [block, added];
+    this.bytes += length;
+    if (depth === 0) {
+      this.replaceNode(0, both);
+      return;
+    }
+    const [parent, slot] = [this.parents[depth - 1]!, this.slots[depth - 1]!];
+    this.journal?.allChildren(parent);
+    replaceChildren(parent, slot, 1, both);
+    mergeSparse(parent, slot + both.indexOf(added));
+    this.replaceNode(depth - 1, splitInner(parent));
+  }
+
+  /** Takes over the blocks of a new tree that isn't empty, and places them after the entry at this
+   *  rank. */
+  insertAllAfter(rank: number, added: BlockTree): void {
+    const { now } = this.age;
+    this.rewrite(rank, rank + 1, (block, _from, to) => [
+      // The block of a small collection may be borrowed, so only a long entry's is shared.
+      ...(block.length > BLOCK_BYTES
+        ? [block]
+        : [partOfBlock(block, 0, skip(block, 0, to), to, now)]),
+      ...leavesOf(added.root),
+      ...sliced(block, to, block.count, now),
+    ]);
+  }
+
   /** Gives the current entry another value and deadline. */
   replace(value: Uint8Array, deadlineMs = NO_DEADLINE): void {
     const { from, to, bytes, keyFrom, valueFrom } = this.entry;
     const length = entryBytes(valueFrom - keyFrom, value.length, deadlineMs);
-    this.measure(CHANGE_UNITS, length);
+    this.measureWrite(length, to - from);
     const block = this.change(Math.max(0, length - (to - from)), 0);
     if (value.length === to - valueFrom && deadlineMs === this.entry.deadlineMs) {
       this.resize(valueFrom, to, value.length);
@@ -278,19 +174,49 @@ export class BlockTree {
 
   /** Removes the entries with these ranks, block by block. */
   remove(from: number, to = from + 1): void {
-    this.measure(CHANGE_UNITS);
+    const { now, work } = this.age;
+    work.measure(CHANGE_UNITS);
+    if (to - from >= REWRITTEN_MIN && this.bytes > BLOCK_BYTES) {
+      this.rewrite(from, to, (block, first, end) => {
+        work.measure((end - first) * VISIT_UNITS);
+        return [...sliced(block, 0, first, now), ...sliced(block, end, block.count, now)];
+      });
+      return;
+    }
     for (let left = to - from; left > 0; ) {
       this.seek(from);
       const count = Math.min(left, this.block.count - this.index);
-      this.measure(count * VISIT_UNITS);
+      work.measure(count * VISIT_UNITS);
       this.removeFromBlock(count);
       left -= count;
     }
   }
 
+  /** Removes those entries with these ranks that `isRemoved` selects. It is called for each, in
+   *  order, and must not change the tree. */
+  removeWhere(from: number, to: number, isRemoved: (entry: Entry) => boolean): void {
+    const { now, work } = this.age;
+    const edit = filter(new Entry(this.sortBytes, work), now, (entry) => {
+      work.measureBytes(Math.min(entry.to - entry.from, BLOCK_BYTES), VISIT_UNITS);
+      return isRemoved(entry);
+    });
+    this.rewrite(from, to, edit);
+  }
+
+  private rewrite(from: number, to: number, edit: BlockEdit): void {
+    this.top = rewrite(this.top, from, to, this.age.now, (block, first, end) => {
+      const blocks = edit(block, first, end);
+      this.bytes -= block.length;
+      for (const { length } of blocks) this.bytes += length;
+      return blocks;
+    });
+    this.allocate = ownBytes;
+    this.shorten();
+  }
+
   /** Removes the current entry. */
   removeHere(): void {
-    this.measure(CHANGE_UNITS);
+    this.age.work.measure(CHANGE_UNITS);
     this.removeFromBlock(1);
   }
 
@@ -298,7 +224,7 @@ export class BlockTree {
   private removeFromBlock(count: number): void {
     if (count === this.block.count) {
       this.bytes -= this.block.length;
-      this.change(0, -count);
+      this.changeParents(-count);
       this.replaceNode(this.depth, []);
       return;
     }
@@ -311,34 +237,47 @@ export class BlockTree {
     this.shorten();
   }
 
-  private measure(units: number, bytes = 0): void {
-    this.age.work.measure(units + bytes / BYTES_PER_UNIT);
+  /** Counts the work of writing an entry. @param replaced the length of the entry that it replaces */
+  private measureWrite(length: number, replaced: number): void {
+    const growth = this.bytes + length - replaced - this.storedBytes;
+    this.age.work.measureStored(length, growth, CHANGE_UNITS);
   }
 
-  /** Begins every change: makes the current block and the nodes above it changeable, and changes their
-   *  counts. */
+  /** Begins a change within the current block: makes it changeable, and changes its count. */
   private change(moreBytes: number, moreEntries: number): Block {
-    const { parents, slots, depth } = this;
-    const journal = this.age.beforeChange(this.stored);
-    this.journal = journal;
-    this.passed = 0;
-    const age = this.age.now;
-    for (let d = 0; d <= depth; d++) {
-      const before = d < depth ? parents[d]! : this.block;
-      const node = changeable(before, age, moreBytes, this.allocate);
-      if (node === before && moreEntries === 0) continue;
-      journal?.count(node);
-      node.count += moreEntries;
-      if (node.isBlock) this.block = node;
-      else parents[d] = node;
-      if (d === 0) this.top = node;
-      else {
-        journal?.child(parents[d - 1]!, slots[d - 1]!);
-        parents[d - 1]!.children[slots[d - 1]!] = node;
-        parents[d - 1]!.counts[slots[d - 1]!] = node.count;
-      }
-    }
+    this.changeParents(moreEntries);
+    this.block = this.changeNode(this.depth, this.block, moreBytes, moreEntries);
     return this.block;
+  }
+
+  /** Begins every change in place: makes the nodes above the current block changeable, and changes their
+   *  counts. */
+  private changeParents(moreEntries: number): void {
+    const { parents, depth } = this;
+    this.journal = this.age.beforeChange(this.stored);
+    this.isPlaced = false;
+    for (let d = 0; d < depth; d++) parents[d] = this.changeNode(d, parents[d]!, 0, moreEntries);
+  }
+
+  private changeNode<N extends Node>(
+    depth: number,
+    before: N,
+    moreBytes: number,
+    moreEntries: number,
+  ): N {
+    const node = changeable(before, this.age.now, moreBytes, this.allocate) as N;
+    if (node === before && moreEntries === 0) return node;
+    this.journal?.count(node);
+    node.count += moreEntries;
+    if (depth === 0) this.top = node;
+    else {
+      const parent = this.parents[depth - 1]!;
+      const slot = this.slots[depth - 1]!;
+      this.journal?.child(parent, slot);
+      parent.children[slot] = node;
+      parent.counts[slot] = node.count;
+    }
+    return node;
   }
 
   /** Replaces bytes[from, to) of the current block by `length` others, which the caller writes. */
@@ -347,15 +286,6 @@ export class BlockTree {
     this.bytes += length - (to - from);
     if (this.bytes > PACKED_BYTES_MAX) this.allocate = ownBytes;
     makeRoom(this.block, from, to, length, this.allocate);
-  }
-
-  /** Whether the current block is the first one of the tree (`isFirst`), or else the last one. */
-  private isAtEdge(isFirst: boolean): boolean {
-    for (let d = 0; d < this.depth; d++) {
-      const edge = isFirst ? 0 : this.parents[d]!.children.length - 1;
-      if (this.slots[d] !== edge) return false;
-    }
-    return true;
   }
 
   /** Replaces the node at this depth of the current path. Its ancestors must already be changeable. */
@@ -382,51 +312,4 @@ export class BlockTree {
   check(isSorted: boolean): number {
     return checkTree(this.top, isSorted);
   }
-}
-
-const PREFIX_BYTES = 4;
-
-/** The four bytes from `at` on, as a big-endian number. */
-const prefixAt = (bytes: Uint8Array, at: number): number =>
-  ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
-
-/**
- * Compares the key of the entry at bytes[at] with key[from, to): negative if the entry sorts first, 0 if
- * they are equal.
- * @param entry a scratch cursor, which may be moved
- */
-function compareAt(
-  bytes: Uint8Array,
-  at: number,
-  key: Uint8Array,
-  from: number,
-  to: number,
-  entry: Entry,
-): number {
-  const keyFrom = at + SHORT_HEAD_BYTES;
-  if (isShort(bytes, at)) return compareBytes(bytes, keyFrom, keyFrom + bytes[at]!, key, from, to);
-  entry.read(bytes, at);
-  return entry.compare(key, from, to);
-}
-
-/** The last child whose keys can be at or before this one; 0 if there is none. */
-function childFor(
-  { children, starts }: Inner,
-  key: Uint8Array,
-  from: number,
-  to: number,
-  entry: Entry,
-): number {
-  const start = startOf(key, from, to);
-  let low = 0;
-  let high = children.length - 1;
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
-    let isAfter = starts[middle]! > start;
-    if (starts[middle] === start)
-      isAfter = compareAt(firstBlock(children[middle]!).bytes, 0, key, from, to, entry) > 0;
-    if (isAfter) high = middle - 1;
-    else low = middle;
-  }
-  return low;
 }

@@ -71,6 +71,9 @@ export function* blocksOf(node: Node): Generator<Uint8Array, void> {
   else if (node.length > 0) yield node.bytes.subarray(0, node.length);
 }
 
+export const leavesOf = (node: Node): Block[] =>
+  node.isBlock ? [node] : node.children.flatMap(leavesOf);
+
 export function newInner(age: number, children: Node[]): Inner {
   const counts = children.map(({ count }) => count);
   const count = counts.reduce((sum, below) => sum + below);
@@ -80,10 +83,16 @@ export function newInner(age: number, children: Node[]): Inner {
 /** The root of a new tree that has these nodes, which are equally high, in this order. */
 export function treeOver(age: number, nodes: readonly Node[]): Node {
   if (nodes.length < 2) return nodes[0] ?? NO_ENTRIES;
-  const parents: Node[] = [];
-  for (let from = 0; from < nodes.length; from += CHILDREN_MAX)
-    parents.push(newInner(age, nodes.slice(from, from + CHILDREN_MAX)));
-  return treeOver(age, parents);
+  return treeOver(age, parentsOver(age, nodes));
+}
+
+/** As few new nodes as can have these children. */
+export function parentsOver(age: number, nodes: readonly Node[]): Inner[] {
+  const parents: Inner[] = [];
+  const each = Math.ceil(nodes.length / Math.ceil(nodes.length / CHILDREN_MAX));
+  for (let from = 0; from < nodes.length; from += each)
+    parents.push(newInner(age, nodes.slice(from, from + each)));
+  return parents;
 }
 
 /** Puts nodes in place of `removed` children. */
@@ -187,18 +196,25 @@ function roomFor(length: number): number {
 export function splitBlock(block: Block, at: number): readonly Block[] {
   let count = 0;
   for (let next = 0; next < at; count++) next = entryEnd(block.bytes, next);
-  const left = part(block, 0, at, count);
-  const right = part(block, at, block.length, block.count - count);
+  const left = partOfBlock(block, 0, at, count);
+  const right = partOfBlock(block, at, block.length, block.count - count);
   return [left, right].flatMap((half) => {
     const isShort = half.length <= BLOCK_BYTES || half.count === 1;
     return isShort ? [half] : splitBlock(half, middleOf(half));
   });
 }
 
-function part({ age, bytes }: Block, from: number, to: number, count: number): Block {
+/** Copies the `count` entries in bytes[from, to) into a new block. */
+export function partOfBlock(
+  block: Block,
+  from: number,
+  to: number,
+  count: number,
+  age = block.age,
+): Block {
   const length = to - from;
   const own = new Uint8Array(roomFor(length));
-  own.set(bytes.subarray(from, to));
+  own.set(block.bytes.subarray(from, to));
   return { isBlock: true, age, count, bytes: own, length };
 }
 
@@ -223,14 +239,20 @@ export const isSparse = ({ length }: Block): boolean => length < SPARSE_BYTES;
 /** Merges the sparse block at this place with a neighbour, if both fit into one. */
 export function mergeSparse(inner: Inner, at: number): void {
   const { age, children } = inner;
-  if (children.length < 2) return;
-  const first = at === 0 ? 0 : at - 1;
-  const [left, right] = [children[first] as Block, children[first + 1] as Block];
+  for (let first = Math.max(0, at - 1); first <= at && first + 1 < children.length; first++) {
+    const both = merged(children[first] as Block, children[first + 1] as Block, age);
+    if (both === null) continue;
+    replaceChildren(inner, first, 2, [both]);
+    return;
+  }
+}
+
+/** A new block with the entries of two; null if neither is sparse, or if they don't fit into one. */
+export function merged(left: Block, right: Block, age: number): Block | null {
   const length = left.length + right.length;
-  if (length > MERGED_BYTES_MAX) return;
+  if (length > MERGED_BYTES_MAX || !(isSparse(left) || isSparse(right))) return null;
   const bytes = new Uint8Array(roomFor(length));
   bytes.set(left.bytes.subarray(0, left.length));
   bytes.set(right.bytes.subarray(0, right.length), left.length);
-  const count = left.count + right.count;
-  replaceChildren(inner, first, 2, [{ isBlock: true, age, count, bytes, length }]);
+  return { isBlock: true, age, count: left.count + right.count, bytes, length };
 }

@@ -9,10 +9,12 @@ import type { Stored } from './stored.ts';
 /** What all collections have: elements with ranks, packed while they are few, and otherwise in a tree of
  *  blocks. */
 export abstract class Elements {
+  readonly age: BlockAge;
   protected tree: BlockTree;
 
   /** @param sortBytes the length of the sort prefix of each key, such as a hash or a score */
   constructor(age: BlockAge, sortBytes: number, stored: Stored) {
+    this.age = age;
     this.tree =
       stored instanceof Uint8Array
         ? new BlockTree(age, sortBytes, borrowedBlock(stored)!, stored.length)

@@ -3,6 +3,7 @@ import {
   compareBytes,
   copyBytes,
   EMPTY_BYTES,
+  equalBytes,
   shortLivedCopy,
 } from '../../base/bytes.ts';
 import { mix, murmur3 } from '../murmur3.ts';
@@ -123,9 +124,10 @@ export class Entry {
   isNamed(name: Uint8Array): boolean {
     const at = this.nameFrom;
     if (this.valueFrom - at !== name.length) return false;
-    this.work?.measureBytes(name.length);
-    for (let i = 0; i < name.length; i++) if (this.bytes[at + i] !== name[i]) return false;
-    return true;
+    const { bytes, work } = this;
+    const equal = equalBytes(bytes, at, name, 0, name.length);
+    work?.measureBytes(work.costs.hasSurcharges ? name.length : equal);
+    return equal === name.length;
   }
 
   /** Negative if the key sorts before key[from, to), byte by byte, 0 if they are equal. */

@@ -16,7 +16,6 @@ import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
  * Changes are made in place where possible. After a change, the fields must be stored again (`stored`).
  */
 export class Fields extends Elements {
-  private readonly age: BlockAge;
   /** For a large collection, an index of the names that have a deadline, sorted by the deadline.
    *  Null until it is needed. */
   private index: BlockTree | null = null;
@@ -26,7 +25,6 @@ export class Fields extends Elements {
 
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES) {
     super(age, stored instanceof Uint8Array ? 0 : HASH_BYTES, stored);
-    this.age = age;
     this.isLarge = !(stored instanceof Uint8Array);
     if (stored instanceof Uint8Array) return;
     if (stored.index !== null) this.index = new BlockTree(age, DEADLINE_BYTES, stored.index);
@@ -76,6 +74,16 @@ export class Fields extends Elements {
     this.tree.removeHere();
     this.convert();
     return true;
+  }
+
+  /** Removes the elements that `isRemoved` selects, in one pass. */
+  deleteWhere(isRemoved: (entry: Entry) => boolean): void {
+    this.tree.removeWhere(0, this.count, (entry) => {
+      if (!isRemoved(entry)) return false;
+      this.leaving(entry);
+      return true;
+    });
+    this.convert();
   }
 
   /** Adds a new element to a small collection, before the one at this rank. */

@@ -1,5 +1,6 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import type { BlockAge } from './block-age.ts';
+import type { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { entryHash } from './entry.ts';
 import { ListDigest } from './list-digest.ts';
@@ -52,10 +53,10 @@ export class List extends Elements {
   /** Removes the elements with these ranks, of which there must be at least one. */
   removeAll(ranks: RankList): void {
     const { digest, tree } = this;
-    const [first, last] = [ranks.at(0), ranks.at(ranks.length - 1)];
-    const [from, to] = [Math.min(first, last), Math.max(first, last) + 1];
+    const [from, to] = [ranks.lowest(0), ranks.lowest(ranks.length - 1) + 1];
     const removeEach = () => {
-      for (const rank of ranks.descending()) tree.remove(rank);
+      if (this.age.work.isBulk(ranks.length, to - from)) removeInOnePass(tree, from, to, ranks);
+      else for (let i = ranks.length - 1; i >= 0; i--) tree.remove(ranks.lowest(i));
     };
     if (digest === null) removeEach();
     else digest.thinOut(tree, from, to, removeEach);
@@ -88,4 +89,14 @@ export class List extends Elements {
       if (tree.bytes <= SHRUNK_BYTES_MAX) this.digest = null;
     } else if (tree.bytes > PACKED_BYTES_MAX) this.digest = this.newDigest();
   }
+}
+
+function removeInOnePass(tree: BlockTree, from: number, to: number, ranks: RankList): void {
+  let rank = from;
+  let removed = 0;
+  tree.removeWhere(from, to, () => {
+    if (rank++ !== ranks.lowest(removed)) return false;
+    removed++;
+    return true;
+  });
 }

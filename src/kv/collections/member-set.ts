@@ -79,6 +79,11 @@ export class Members {
     return this.fields.delete(member);
   }
 
+  /** Removes the members that `isRemoved` selects, in one pass. */
+  deleteWhere(isRemoved: (entry: Entry) => boolean): void {
+    this.fields.deleteWhere(isRemoved);
+  }
+
   /** The member at this rank, which must exist. Valid until the next call of any method. */
   at(rank: number): Entry {
     return this.fields.at(rank);

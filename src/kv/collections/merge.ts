@@ -1,4 +1,4 @@
-import { BYTES_PER_UNIT, type Work } from '../work.ts';
+import type { Work } from '../work.ts';
 import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';
 
@@ -31,7 +31,7 @@ export function merge(
     const hasEntry = range.advance();
     winners[length + index] = hasEntry ? index : ENDED;
     const { keyFrom, valueFrom } = range.entry;
-    if (hasEntry) work.measure(levels * (COMPARE_UNITS + (valueFrom - keyFrom) / BYTES_PER_UNIT));
+    if (hasEntry) work.measureBytes(levels * (valueFrom - keyFrom), levels * COMPARE_UNITS);
   };
   const play = (place: number): void => {
     const a = winners[2 * place]!;

@@ -12,14 +12,10 @@ export class RankList {
     this.ranks[this.length++] = rank;
   }
 
-  at(index: number): number {
-    return this.ranks[index]!;
-  }
-
-  /** The ranks, which must have been added in ascending or descending order, the highest first. */
-  *descending(): Generator<number, void> {
-    const last = this.length - 1;
-    const isAscending = last > 0 && this.at(0) < this.at(last);
-    for (let i = 0; i <= last; i++) yield this.at(isAscending ? last - i : i);
+  /** The rank that has this many lower ones. They must have been added in ascending or descending
+   *  order. */
+  lowest(index: number): number {
+    const { length, ranks } = this;
+    return ranks[ranks[0]! < ranks[length - 1]! ? index : length - 1 - index]!;
   }
 }

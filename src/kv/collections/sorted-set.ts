@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { compareBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { doubleBytes, readDouble } from '../../base/double.ts';
 import { borrowedBlock } from './block.ts';
 import type { BlockAge } from './block-age.ts';
@@ -22,7 +22,6 @@ export const indexedScoreIn = ({ bytes, valueFrom }: Entry): number => readDoubl
  * from members to scores. Changes are made in place where possible, as in `Fields`.
  */
 export class SortedSet extends Elements {
-  private readonly age: BlockAge;
   /** The index from members to scores, sorted by the members' hashes; null while the set is small. */
   private members: BlockTree | null = null;
   /** The hash of the content (`LargeCollection.digest`); 0 while the set is small. */
@@ -30,7 +29,6 @@ export class SortedSet extends Elements {
 
   constructor(age: BlockAge, stored: Stored = EMPTY_BYTES) {
     super(age, SCORE_BYTES, stored);
-    this.age = age;
     if (!(stored instanceof Uint8Array)) {
       this.members = new BlockTree(age, HASH_BYTES, stored.index ?? undefined);
       this.digest = stored.digest;
@@ -122,7 +120,10 @@ export class SortedSet extends Elements {
 
   /** Removes the members with these ranks. */
   remove(from: number, to = from + 1): void {
-    if (this.members !== null) {
+    if (this.members !== null && this.age.work.isBulk(to - from, this.count)) {
+      for (const entry of this.tree.entries(from, to)) this.leaving(entry);
+      this.unindexInOnePass(this.members, from, to);
+    } else if (this.members !== null) {
       for (const entry of this.tree.entries(from, to)) {
         this.leaving(entry);
         this.members.find(byHash(entry.nameBytes));
@@ -167,6 +168,15 @@ export class SortedSet extends Elements {
     assert(members.count === tree.count, () => `an index of ${members.count} members`);
   }
 
+  /** Removes the members with these ranks from the index. */
+  private unindexInOnePass(members: BlockTree, from: number, to: number): void {
+    const [sinceFirst, sinceLast] = [comparerTo(this.at(from)), comparerTo(this.at(to - 1))];
+    members.removeWhere(0, members.count, (entry) => {
+      const score = indexedScoreIn(entry);
+      return sinceFirst(score, entry) >= 0 && sinceLast(score, entry) <= 0;
+    });
+  }
+
   private comes(entry: Entry): void {
     this.digest = (this.digest + entry.hash) | 0;
     this.members!.put(byHash(entry.nameBytes), doubleBytes(scoreIn(entry)));
@@ -186,4 +196,13 @@ export class SortedSet extends Elements {
       for (const { hash } of tree.entries()) this.digest = (this.digest + hash) | 0;
     else this.tree = new BlockTree(age, SCORE_BYTES, borrowedBlock(tree.packed)!, tree.bytes);
   }
+}
+
+/** Returns a function that compares a member with this element: negative if the member sorts first. */
+function comparerTo(element: Entry): (score: number, member: Entry) => number {
+  const [bound, name] = [scoreIn(element), element.nameBytes];
+  return (score, { bytes, nameFrom, valueFrom }) => {
+    if (score !== bound) return score < bound ? -1 : 1;
+    return compareBytes(bytes, nameFrom, valueFrom, name, 0, name.length);
+  };
 }

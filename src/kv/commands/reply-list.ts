@@ -13,7 +13,6 @@ import { bulk, double, NULL, type Reply } from '../../base/reply.ts';
 import type { Entry } from '../collections/entry.ts';
 import { EntryRange } from '../collections/entry-range.ts';
 import type { CommandContext } from '../command-context.ts';
-import { BYTES_PER_UNIT } from '../work.ts';
 import { ReplyTooLong } from './errors.ts';
 import type { ReplyMeasure } from './reply-size.ts';
 
@@ -156,7 +155,7 @@ export class ReplyList {
     this.length++;
     this.bytes += itemBytes;
     this.check(this.bytes);
-    this.state.work.measure(ITEM_UNITS + itemBytes / BYTES_PER_UNIT);
+    this.state.work.measureBytes(itemBytes, ITEM_UNITS);
     return this.writer;
   }
 

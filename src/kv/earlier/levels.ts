@@ -5,6 +5,14 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 /** For each feature level, the rules that were different below it. Released rows never change. */
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
   9: {
+    costs: {
+      bytesPerUnit: 256,
+      bulkElementsMin: Number.POSITIVE_INFINITY,
+      hasSurcharges: true,
+      measuresArithmetic: false,
+    },
+    combinedBytesMax: 32 * 1024 * 1024,
+    groupReadsStoreLast: false,
     replyMeasure: ITEM_MEASURE,
     oneReplyBudget: false,
   },

@@ -198,3 +198,20 @@ test('entries that are added in order, at either end, fill their blocks', () => 
     assert.ok(blocks.length <= 60, `${blocks.length} blocks for 110 KB`);
   }
 });
+
+test('a long entry is not copied when its neighbours change, and they share blocks', () => {
+  const age = new BlockAge();
+  const tree = new BlockTree(age, 0);
+  tree.put(bytesOf('500'), new Uint8Array(100_000));
+  const [long] = blocksOf(tree.root);
+  // Each new key is the nearest to the long one, on either side.
+  for (let distance = 400; distance > 0; distance--) {
+    if (distance % 7 === 0) age.protect();
+    for (const key of [500 - distance, 500 + distance]) tree.put(bytesOf(`${key}`), NO_VALUE);
+  }
+  assert.equal(tree.check(true), tree.bytes);
+  assert.ok([...blocksOf(tree.root)].length < 10);
+  tree.remove(401, 801);
+  tree.remove(0, 400);
+  assert.ok(tree.packed.buffer === long!.buffer);
+});

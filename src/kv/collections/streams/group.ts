@@ -1,6 +1,16 @@
 import { byteString, bytesOf, EMPTY_BYTES } from '../../../base/bytes.ts';
 import type { Entry } from '../entry.ts';
 import { join, keyOf, PartReader } from './parts.ts';
+import {
+  BY_IDLE_TIME,
+  deliveredMsIn,
+  heldId,
+  holderIn,
+  idleId,
+  type Pending,
+  pendingIn,
+} from './pending.ts';
+import { PendingBatch } from './pending-batch.ts';
 import { Kind, nextKey } from './record-keys.ts';
 import type { Range, Records } from './records.ts';
 import { ID_MAX, type StreamId } from './stream-id.ts';
@@ -14,19 +24,6 @@ export interface Consumer {
   /** When the consumer last received entries; null: never. */
   activeMs: number | null;
 }
-
-/** An entry that was delivered to a consumer and is not acknowledged yet. */
-export interface Pending {
-  readonly id: StreamId;
-  /** The number of the consumer. */
-  readonly consumer: number;
-  readonly deliveredMs: number;
-  readonly deliveries: number;
-}
-
-/** A consumer number that no consumer has. The records stored under it form an index of all pending
- *  entries by idle time. */
-const BY_IDLE_TIME = 0;
 
 /** Reading this many records in order takes about as long as counting a range of them. */
 const ENTRIES_PER_SEARCH = 16;
@@ -121,7 +118,9 @@ export class Group {
   deleteConsumer({ number, name }: Consumer): number {
     const { records } = this;
     const count = this.pendingCount(number);
-    for (const { id } of this.pendingFrom(0n, number)) this.acknowledge(id);
+    const all = this.passOver(count, 0n, ID_MAX);
+    if (all !== null) this.batch.removeWhere(all, (entry) => holderIn(entry) === number);
+    else for (const { id } of this.pendingFrom(0n, number)) this.acknowledge(id);
     records.delete(keyOf(Kind.Name, this.number, number));
     records.delete(keyOf(Kind.Consumer, this.number, bytesOf(name)));
     return count;
@@ -184,6 +183,28 @@ export class Group {
     }
   }
 
+  /** Like `pendingIn`, for the entries of one consumer between two IDs. */
+  *heldBy(
+    consumer: number,
+    first: StreamId,
+    last: StreamId,
+    accepts: (deliveredMs: number) => boolean,
+  ): Generator<Pending, void> {
+    const { records } = this;
+    let searches = 0;
+    for (const pending of this.pendingFrom(first, consumer)) {
+      if (pending.id > last) return;
+      if (accepts(pending.deliveredMs)) yield pending;
+      // Most callers want only the first few, for which a pass wouldn't pay.
+      if (++searches !== records.age.work.costs.bulkElementsMin) continue;
+      const rest = this.passOver(this.pendingCount(consumer), pending.id + 1n, last);
+      if (rest === null) continue;
+      for (const entry of records.entries(rest.from, rest.to))
+        if (holderIn(entry) === consumer && accepts(deliveredMsIn(entry))) yield pendingIn(entry);
+      return;
+    }
+  }
+
   /** Returns a function that counts the pending entries of a consumer. If most consumers have few, one
    *  pass over all entries is faster than two searches for each consumer. */
   pendingCounter(): (consumer: number) => number {
@@ -192,8 +213,7 @@ export class Group {
       return (consumer) => this.pendingCount(consumer);
     }
     const counts = new Uint32Array(this.consumersCreated + 1);
-    for (const { bytes, valueFrom } of this.records.entries(from, to))
-      counts[new PartReader(bytes, valueFrom).number()]!++;
+    for (const entry of this.records.entries(from, to)) counts[holderIn(entry)]!++;
     return (consumer) => counts[consumer]!;
   }
 
@@ -213,6 +233,29 @@ export class Group {
     records.set(keyOf(Kind.Held, number, consumer, id), EMPTY_BYTES);
   }
 
+  /** Delivers `count` entries, whose IDs ascend from after `after`. */
+  deliverAll(all: Iterable<Pending>, count: number, after: StreamId): void {
+    const taken = this.passOver(count, after + 1n, ID_MAX);
+    if (taken !== null && taken.from === taken.to) this.batch.add(all);
+    else for (const pending of all) this.deliver(pending);
+  }
+
+  /** Acknowledges entries that are pending. Their IDs must ascend. */
+  acknowledgeAll(ids: readonly StreamId[]): void {
+    const range = ids.length === 0 ? null : this.passOver(ids.length, ids[0]!, ids.at(-1)!);
+    if (range === null) {
+      for (const id of ids) this.acknowledge(id);
+      return;
+    }
+    const isWhole = range.to - range.from === ids.length;
+    let removed = 0;
+    this.batch.removeWhere(range, (entry) => {
+      if (!isWhole && pendingIn(entry).id !== ids[removed]) return false;
+      removed++;
+      return true;
+    });
+  }
+
   /** Removes an entry from the pending ones. @returns whether it was pending */
   acknowledge(id: StreamId): boolean {
     const { records, number } = this;
@@ -230,8 +273,11 @@ export class Group {
     if (this.isIndexed) return;
     this.isIndexed = true;
     this.save();
-    for (const pending of this.pendingFrom(0n))
-      this.records.set(this.idleKey(pending), EMPTY_BYTES);
+    const all = this.passOver(this.records.count, 0n, ID_MAX);
+    if (all !== null) this.batch.indexIdleTimes(all);
+    else
+      for (const pending of this.pendingFrom(0n))
+        this.records.set(this.idleKey(pending), EMPTY_BYTES);
   }
 
   /** The pending entry at this position in the index by idle time, where 0 has been idle the longest. */
@@ -245,6 +291,18 @@ export class Group {
   /** Removes a pending entry from the index by idle time, until it is delivered again. */
   forgetIdleTime(pending: Pending): void {
     if (this.isIndexed) this.records.delete(this.idleKey(pending));
+  }
+
+  private get batch(): PendingBatch {
+    return new PendingBatch(this.records, this.number, this.isIndexed);
+  }
+
+  /** The pending entries between two IDs, if a pass over them is faster than this many searches. */
+  private passOver(searches: number, first: StreamId, last: StreamId): Range | null {
+    const { work } = this.records.age;
+    if (!work.isBulk(searches)) return null;
+    const range = this.pendingRange(first, last);
+    return work.isBulk(searches, range.to - range.from) ? range : null;
   }
 
   private idleKey({ deliveredMs, id }: Pending): Uint8Array {
@@ -281,31 +339,4 @@ function consumerIn(entry: Entry): Consumer {
     seenMs: value.number(),
     activeMs: optional(value.number()),
   };
-}
-
-function pendingIn({ bytes, keyFrom, valueFrom }: Entry): Pending {
-  const key = new PartReader(bytes, keyFrom, true);
-  key.number();
-  const value = new PartReader(bytes, valueFrom);
-  const id = key.id();
-  return { id, consumer: value.number(), deliveredMs: value.number(), deliveries: value.number() };
-}
-
-function deliveredMsIn({ bytes, valueFrom }: Entry): number {
-  const value = new PartReader(bytes, valueFrom);
-  value.number();
-  return value.number();
-}
-
-function heldId({ bytes, keyFrom }: Entry): StreamId {
-  const key = new PartReader(bytes, keyFrom, true);
-  key.number();
-  key.number();
-  return key.id();
-}
-
-function idleId({ bytes, keyFrom }: Entry): StreamId {
-  const key = new PartReader(bytes, keyFrom, true);
-  for (let numbers = 3; numbers > 0; numbers--) key.number();
-  return key.id();
 }

@@ -43,6 +43,9 @@ export function keyOf(kind: number, ...parts: readonly Part[]): Uint8Array {
   return key;
 }
 
+/** Where the number at bytes[at] ends. It may be the first part of a key. */
+export const numberEnd = (bytes: Uint8Array, at: number): number => at + 1 + (bytes[at]! & 15);
+
 /** Reads the parts of bytes[at, …), one after another. */
 export class PartReader {
   at: number;

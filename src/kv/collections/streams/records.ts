@@ -1,5 +1,6 @@
 import { EMPTY_BYTES } from '../../../base/bytes.ts';
 import type { BlockAge } from '../block-age.ts';
+import type { BlockTree } from '../block-tree.ts';
 import { Elements } from '../elements.ts';
 import { type Entry, entryHash } from '../entry.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from '../stored.ts';
@@ -74,6 +75,58 @@ export class Records extends Elements {
     this.convert();
   }
 
+  /** Removes those records of a range that `isRemoved` selects, in one pass. */
+  removeWhere({ from, to }: Range, isRemoved: (entry: Entry) => boolean): void {
+    this.tree.removeWhere(from, to, (entry) => {
+      if (!isRemoved(entry)) return false;
+      this.leaving(entry);
+      return true;
+    });
+    this.convert();
+  }
+
+  /** Sets all records of a new tree, which is sorted. It takes over the blocks if they fit into one
+   *  gap. */
+  setAll(added: BlockTree): void {
+    if (added.count === 0) return;
+    const { from, to } = this.spanOf(added);
+    if (from < to || from === 0) {
+      for (const { nameBytes, valueBytes } of added.entries()) this.set(nameBytes, valueBytes);
+      return;
+    }
+    if (this.digest !== null) this.digest = (this.digest + digestOf(added)) | 0;
+    this.tree.insertAllAfter(from - 1, added);
+    this.convert();
+  }
+
+  /** Removes the records that have the keys of a sorted tree, if they exist. */
+  deleteAll(keys: BlockTree): void {
+    if (keys.count === 0) return;
+    const span = this.spanOf(keys);
+    const rest = keys.entries();
+    if (!this.age.work.isBulk(keys.count, span.to - span.from)) {
+      for (const { nameBytes } of rest) this.delete(nameBytes);
+      return;
+    }
+    rest.advance();
+    this.removeWhere(span, (entry) => {
+      let order = rest.entry.compareTo(entry);
+      while (order < 0 && rest.advance()) order = rest.entry.compareTo(entry);
+      if (order === 0) rest.advance();
+      return order === 0;
+    });
+  }
+
+  /** The records from the first key of another tree to its last. */
+  private spanOf(keys: BlockTree): Range {
+    const { tree } = this;
+    keys.toRank(0);
+    tree.findKeyOf(keys.entry);
+    const from = tree.rank;
+    keys.toRank(keys.count - 1);
+    return { from, to: tree.findKeyOf(keys.entry) ? tree.rank + 1 : tree.rank };
+  }
+
   /** Adds the next piece from a snapshot. @returns false if it is malformed */
   append(packed: Uint8Array): boolean {
     const { tree } = this;
@@ -101,9 +154,12 @@ export class Records extends Elements {
     const { tree, digest } = this;
     if (digest !== null) {
       if (tree.bytes <= SHRUNK_BYTES_MAX) this.digest = null;
-    } else if (tree.bytes > PACKED_BYTES_MAX) {
-      this.digest = 0;
-      for (const { hash } of tree.entries()) this.digest = (this.digest + hash) | 0;
-    }
+    } else if (tree.bytes > PACKED_BYTES_MAX) this.digest = digestOf(tree);
   }
+}
+
+function digestOf(tree: BlockTree): number {
+  let digest = 0;
+  for (const all = tree.entries(); all.advance(); ) digest = (digest + all.entry.hash) | 0;
+  return digest;
 }

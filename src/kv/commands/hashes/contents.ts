@@ -122,7 +122,7 @@ export const hrandfield = defineCommand({
     const size = ranks?.length ?? hash.count;
     const [kind, add] = withValues ? (['pairs', addField] as const) : (['array', addName] as const);
     const drawn = draw(state, key, size, hasCount ? Number(count) : 1, kind, (list, rank) =>
-      add(list, hash.at(ranks?.at(rank) ?? rank)),
+      add(list, hash.at(ranks?.lowest(rank) ?? rank)),
     );
     if (!(drawn instanceof ReplyList)) return drawn;
     return hasCount ? drawn.finish() : drawn.first;

@@ -106,7 +106,7 @@ export const ltrim = defineCommand({
     const { from, to } = ranksBetween(count, start, stop);
     if (from === 0 && to === count) state.notifyKeyEvent('l', 'ltrim', key);
     else {
-      state.spend((WRITE_UNITS * (count - (to - from))) / 10);
+      state.work.surcharge((WRITE_UNITS * (count - (to - from))) / 10);
       if (to < count) list.remove(to, count);
       if (from > 0) list.remove(0, from);
       store(state, key, list);
@@ -186,7 +186,7 @@ function* ranksOf(
   const length = Math.min(count, lengthMax);
   let passed = 0;
   for (const entry of fromEnd ? list.reversed(count - length) : list.entries(0, length)) {
-    state.spend(PASSED_UNITS);
+    state.work.surcharge(PASSED_UNITS);
     if (entry.isNamed(element)) yield fromEnd ? count - 1 - passed : passed;
     passed++;
   }
@@ -256,7 +256,7 @@ export const lrem = defineCommand({
       if (ranks.length === countMax) break;
     }
     if (ranks.length === 0) return integer(0);
-    state.spend(WRITE_UNITS * ranks.length);
+    state.work.surcharge(WRITE_UNITS * ranks.length);
     list.removeAll(ranks);
     store(state, key, list);
     return integer(ranks.length);

@@ -84,7 +84,7 @@ function pop(state: CommandContext, key: Uint8Array, atEnd: boolean, countMax: n
   const list = openList(state, key);
   const count = Math.min(countMax, list.count);
   if (count === 0) return popped;
-  state.spend(WRITE_UNITS * count);
+  state.work.surcharge(WRITE_UNITS * count);
   state.eventNames = { set: atEnd ? 'rpop' : 'lpop', del: 'del' };
   const from = atEnd ? list.count - count : 0;
   popped.addNames(atEnd ? list.reversed(from) : list.entries(0, count));

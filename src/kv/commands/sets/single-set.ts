@@ -21,6 +21,7 @@ import { ReplyList } from '../reply-list.ts';
 // The cost of one member (kv/work.ts).
 const READ_UNITS = 0.2;
 const WRITE_UNITS = 1;
+const DRAW_UNITS = 1 / 64;
 
 const isSorted = (state: CommandContext, key: Uint8Array): boolean =>
   state.keyspace.typeOf(key) !== ValueType.Set;
@@ -201,20 +202,40 @@ export const spop = defineCommand({
     const popped = new ReplyList(state, 'set');
     if (exists && count > 0) {
       const set = openSet(state, key);
-      const random = state.random();
-      // A reply that gets too long ends early. The next call returns the other members.
-      for (let left = Math.min(count, set.count); left > 0; left--) {
-        if (state.isPageFull(popped.bytes)) break;
-        const member = set.at(random.below(set.count));
-        popped.addName(member);
-        set.delete(member.nameBytes);
-      }
+      const wanted = Math.min(count, set.count);
+      const pop = state.work.isBulk(wanted, set.count) ? popInOnePass : popEach;
+      pop(state, set, wanted, popped);
       state.spend(WRITE_UNITS * popped.length);
       store(state, key, set);
     }
     return isSingle ? popped.first : popped.finish();
   },
 });
+
+/** Moves random members to a reply. If that gets too long, the next call returns the others. */
+function popEach(state: CommandContext, set: Members, count: number, popped: ReplyList): void {
+  const random = state.random();
+  while (popped.length < count && !state.isPageFull(popped.bytes)) {
+    const member = set.at(random.below(set.count));
+    popped.addName(member);
+    set.delete(member.nameBytes);
+  }
+}
+
+/** Like `popEach`. As in Redis, a set that is popped whole comes in its own order. */
+function popInOnePass(state: CommandContext, set: Members, count: number, popped: ReplyList): void {
+  const random = state.random();
+  const isPopped = new Uint8Array(set.count);
+  while (popped.length < count && !state.isPageFull(popped.bytes)) {
+    const rank = count === set.count ? popped.length : random.below(set.count);
+    state.work.measure(DRAW_UNITS);
+    if (isPopped[rank] === 1) continue;
+    isPopped[rank] = 1;
+    popped.addName(set.at(rank));
+  }
+  let rank = 0;
+  set.deleteWhere(() => isPopped[rank++] === 1);
+}
 
 export const srandmember = defineCommand({
   ...reading,

@@ -330,7 +330,7 @@ export const zremrangebyscore = defineCommand({
     const set = openSortedSet(state, key);
     const { from, to } = ranksOf(set, by, min, max);
     if (from === to) return integer(0);
-    state.spend(WRITE_UNITS * (to - from));
+    state.work.surcharge(WRITE_UNITS * (to - from));
     state.eventNames = { set: REMOVED[by] ?? null, del: 'del' };
     set.remove(from, to);
     storeSortedSet(state, key, set);

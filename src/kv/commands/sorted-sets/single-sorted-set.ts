@@ -307,7 +307,7 @@ export function popEntries(
   const set = openSortedSet(state, key);
   const count = Math.min(countMax, set.count);
   if (count === 0) return membersReply(state, [], layout);
-  state.spend(WRITE_UNITS * count);
+  state.work.surcharge(WRITE_UNITS * count);
   state.eventNames = { set: isMax ? 'zpopmax' : 'zpopmin', del: 'del' };
   const from = isMax ? set.count - count : 0;
   const entries = isMax ? set.reversed(from) : set.entries(0, count);

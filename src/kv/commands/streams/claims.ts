@@ -12,9 +12,10 @@ import {
 } from '../../../base/reply.ts';
 import { READ, READ_WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
-import type { Group, Pending } from '../../collections/streams/group.ts';
+import type { Group } from '../../collections/streams/group.ts';
+import type { Pending } from '../../collections/streams/pending.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
-import { formatId, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
+import { formatId, parseId } from '../../collections/streams/stream-id.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { repeatsTooMuch } from '../../earlier/replies.ts';
 import { textBytes } from '../../earlier/reply-measure.ts';
@@ -100,30 +101,16 @@ export const xpending = defineCommand({
     const consumer = consumerName && group.consumer(consumerName);
     if (countMax <= 0 || (consumerName && !consumer)) return array([]);
     const isIdle = (deliveredMs: number): boolean => {
-      state.spend(PASSED_UNITS);
+      state.work.surcharge(PASSED_UNITS);
       return idleMs(state, deliveredMs) >= idleMinMs;
     };
     const pending = consumer
-      ? heldBy(group, consumer.number, ids.start, ids.end, isIdle)
+      ? group.heldBy(consumer.number, ids.start, ids.end, isIdle)
       : group.pendingIn(group.pendingRange(ids.start, ids.end), isIdle);
     const found = pendingReplies(state, group, pending, countMax);
     return new ReplyList(state, 'array').addAll(found, (item) => item).finish();
   },
 });
-
-/** The pending entries of one consumer between two IDs. */
-function* heldBy(
-  group: Group,
-  consumer: number,
-  first: StreamId,
-  last: StreamId,
-  accepts: (deliveredMs: number) => boolean,
-): Iterable<Pending> {
-  for (const entry of group.pendingFrom(first, consumer)) {
-    if (entry.id > last) break;
-    if (accepts(entry.deliveredMs)) yield entry;
-  }
-}
 
 function* pendingReplies(
   state: CommandContext,

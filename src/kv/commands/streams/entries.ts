@@ -114,7 +114,7 @@ function trim(state: CommandContext, stream: Stream, trimming: Trimming): number
     return trimAcknowledged(state, stream, { from, to: end }, count);
   }
   if (countMax > 0) count = Math.min(count, countMax);
-  state.spend(REMOVE_UNITS * count * (1 + groupsChargedForEachId(state, groupCount)));
+  state.work.surcharge(REMOVE_UNITS * count * (1 + groupsChargedForEachId(state, groupCount)));
   if (count === 0) return 0;
   if (groupCount > 0) {
     const { from } = stream.range(0n);

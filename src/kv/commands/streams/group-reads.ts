@@ -11,7 +11,8 @@ import {
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Entry } from '../../collections/entry.ts';
 import type { Consumer, Group } from '../../collections/streams/group.ts';
-import { advance, countsOf } from '../../collections/streams/progress.ts';
+import type { Pending } from '../../collections/streams/pending.ts';
+import { advance, type Counts, countsOf } from '../../collections/streams/progress.ts';
 import { fieldsIn, idTextIn, type Stream } from '../../collections/streams/stream.ts';
 import { formatId, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
@@ -100,9 +101,12 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
   const found = new ReplyList(state, 'by-key');
   let bytes = 0;
   let claimsAfterMs = minIdleMs;
+  /** The streams that were read and are not stored yet. A key may be named several times. */
+  const changed = new Map<string, { key: Uint8Array; stream: Stream; group: Group }>();
   for (const { key, value } of streams) {
     if (state.isPageFull(bytes)) break; // The next call returns the remaining streams.
-    const stream = openStream(state, key);
+    const keyText = byteString(key);
+    const stream = changed.get(keyText)?.stream ?? openStream(state, key);
     const group = stream.group(name)!;
     const consumer = findConsumer(state, key, group, command.consumer);
     const isNew = isSign(value, '>');
@@ -117,12 +121,15 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
     group.saveConsumer(consumer);
     if (!isNew || entries.length > 0) {
       bytes += found.measure.array(entries.length) + entries.bytes;
-      found.add(bulk(byteString(key)));
+      found.add(bulk(keyText));
       found.add(entries.finish());
     }
-    storeGroup(state, key, stream, group);
+    if (state.rules.groupReadsStoreLast) changed.set(keyText, { key, stream, group });
+    else storeGroup(state, key, stream, group);
   }
-  return found.length === 0 ? NULL_ARRAY : found.finish();
+  const reply = found.length === 0 ? NULL_ARRAY : found.finish();
+  for (const { key, stream, group } of changed.values()) storeGroup(state, key, stream, group);
+  return reply;
 }
 
 /** One consumer, reading from one stream. */
@@ -148,7 +155,7 @@ function nextEntries(
   { countMax, noAck }: GroupRead,
   minIdleMs: number | null,
 ): ReplyList {
-  const { state, stream, group, consumer } = reader;
+  const { state, stream, group } = reader;
   const replies = ReplyList.ofStreamEntries(state);
   if (minIdleMs !== null) claimIdle(reader, replies, countMax, minIdleMs);
   const claimed = replies.length;
@@ -158,15 +165,26 @@ function nextEntries(
     if (state.isPageFull(replies.bytes)) break;
     replies.add(minIdleMs === null ? entryReply(entry) : claimReply(entry));
   }
+  const count = replies.length - claimed;
   const counts = countsOf(stream);
-  for (const id of stream.ids({ from, to: from + replies.length - claimed })) {
-    advance(counts, group, id);
-    if (noAck) continue;
-    state.spend(DELIVER_UNITS);
-    group.deliver({ id, consumer: consumer.number, deliveredMs: state.clockMs, deliveries: 1 });
-  }
-  if (replies.length > claimed) group.save();
+  const ids = stream.ids({ from, to: from + count });
+  if (noAck) for (const id of ids) advance(counts, group, id);
+  else group.deliverAll(firstDeliveries(reader, counts, ids), count, group.lastId);
+  if (count > 0) group.save();
   return replies;
+}
+
+/** Moves the group past each of these entries, and yields its delivery. */
+function* firstDeliveries(
+  { state, group, consumer }: Reader,
+  counts: Counts,
+  ids: Iterable<StreamId>,
+): Generator<Pending, void> {
+  for (const id of ids) {
+    advance(counts, group, id);
+    state.spend(DELIVER_UNITS);
+    yield { id, consumer: consumer.number, deliveredMs: state.clockMs, deliveries: 1 };
+  }
 }
 
 /** Takes over the pending entries that have been idle for `minIdleMs`, the longest idle first. As in

@@ -180,7 +180,7 @@ export const xgroupDestroy = defineCommand({
     const stream = openStream(state, key);
     const group = stream.group(name);
     if (group === undefined) return integer(0);
-    state.spend(REMOVE_UNITS * group.pendingCount());
+    state.work.surcharge(REMOVE_UNITS * group.pendingCount());
     group.destroy();
     storeStream(state, key, stream);
     state.notifyKeyEvent('t', 'xgroup-destroy', key);
@@ -225,7 +225,7 @@ export const xgroupDelconsumer = defineCommand({
     withGroup(state, key, name, (group) => {
       const consumer = group.consumer(consumerName);
       if (consumer === undefined) return integer(0);
-      state.spend(REMOVE_UNITS * group.pendingCount(consumer.number));
+      state.work.surcharge(REMOVE_UNITS * group.pendingCount(consumer.number));
       const pending = group.deleteConsumer(consumer);
       state.notifyKeyEvent('t', 'xgroup-delconsumer', key);
       return integer(pending);

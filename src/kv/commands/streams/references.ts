@@ -32,7 +32,7 @@ export function acknowledgeInAll(
   const wanted = new Candidates(ids);
   for (const group of stream.groups()) {
     state.work.measure(GROUP_UNITS);
-    for (const id of wanted.pendingIn(group)) group.acknowledge(id);
+    group.acknowledgeAll(wanted.pendingIn(group));
   }
 }
 

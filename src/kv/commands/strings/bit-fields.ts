@@ -72,15 +72,25 @@ function parseSteps(words: readonly Uint8Array[], bytesMax: number): readonly St
   return steps;
 }
 
+/** Integers are read and written in pieces, because each operation on a bigint allocates. */
+const PIECE_BITS = 24;
+
 function read(bytes: Uint8Array, { at, width, isSigned }: Step): bigint {
   let value = 0n;
-  for (let i = 0; i < width; i++) value = (value << 1n) | BigInt(bitAt(bytes, at + i));
+  for (let from = 0; from < width; from += PIECE_BITS) {
+    const length = Math.min(PIECE_BITS, width - from);
+    let piece = 0;
+    for (let i = 0; i < length; i++) piece = (piece << 1) | bitAt(bytes, at + from + i);
+    value = (value << BigInt(length)) | BigInt(piece);
+  }
   return isSigned ? BigInt.asIntN(width, value) : value;
 }
 
 function write(bytes: Uint8Array, { at, width }: Step, value: bigint): void {
-  for (let i = 0; i < width; i++) {
-    writeBit(bytes, at + i, Number((value >> BigInt(width - 1 - i)) & 1n));
+  for (let to = width; to > 0; to -= PIECE_BITS) {
+    const piece = Number(BigInt.asUintN(PIECE_BITS, value >> BigInt(width - to)));
+    for (let i = 0; i < Math.min(PIECE_BITS, to); i++)
+      writeBit(bytes, at + to - 1 - i, (piece >> i) & 1);
   }
 }
 
@@ -105,6 +115,7 @@ function runSteps(state: CommandContext, key: Uint8Array, steps: readonly Step[]
   state.spend(steps.length);
   let hasChanged = bytes.length > stored.length;
   const replies = steps.map((step) => {
+    state.work.measureArithmetic(1);
     const before = read(bytes, step);
     if (step.action === 'get') return narrow(before);
     // As in Redis, a negative operand for an unsigned integer counts as a very large one.
@@ -169,10 +180,15 @@ export const bitfieldReadOnly = defineCommand({
     if (parsed.some(({ action }) => action !== 'get')) return onlyGet;
     return elementsError(args, limits) ?? { kind: 'bitfield_ro', valueBytesMax, key, steps };
   },
-  apply({ keyspace }, { valueBytesMax, key, steps }) {
+  apply({ keyspace, work }, { valueBytesMax, key, steps }) {
     const parsed = parseSteps(steps, valueBytesMax);
     if ('kind' in parsed) return parsed;
     const bytes = keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
-    return array(parsed.map((step) => narrow(read(bytes, step))));
+    return array(
+      parsed.map((step) => {
+        work.measureArithmetic(1);
+        return narrow(read(bytes, step));
+      }),
+    );
   },
 });

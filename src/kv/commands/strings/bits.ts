@@ -1,14 +1,16 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
+import { byteString, EMPTY_BYTES, equalBytes, readU32 } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
 import { type ErrorReply, error, integer } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { BYTES_PER_UNIT } from '../../work.ts';
 import { keyError, keysError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
 import { isWord } from '../keywords.ts';
+import { combine, OPERATORS } from './bit-operators.ts';
 import { openString } from './editing.ts';
 
 /** Commands that use a value as a row of bits. Bit 0 is the highest one of the first byte, and whatever
@@ -87,7 +89,7 @@ export const setbit = defineCommand({
     const stored = state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
     const length = Math.max(stored.length, Math.floor(offset / 8) + 1);
     const [before, after] = [bitAt(stored, offset), isSet ? 1 : 0];
-    state.spendOnBytes(length);
+    state.work.surcharge(length / BYTES_PER_UNIT);
     if (before !== after || length > stored.length) {
       const bytes = openString(state, key, length);
       writeBit(bytes, offset, after);
@@ -169,20 +171,20 @@ function bitsOf(
   return [unit * place(Number(start)), unit * (last + 1)];
 }
 
-/** How many bits of each byte are 1. */
-const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
-  let ones = 0;
-  for (let rest = byte; rest > 0; rest &= rest - 1) ones++;
-  return ones;
-});
+/** How many of 32 bits are 1. It adds neighbouring bits, then pairs, then nibbles, and then all bytes. */
+function onesIn(word: number): number {
+  const pairs = word - ((word >>> 1) & 0x55555555);
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
+}
 
 /** How many of the bits [from, to) are 1. */
 function countOnes(bytes: Uint8Array, from: number, to: number): number {
   let count = 0;
   let [start, end] = [from, to];
   while (start < end && start % 8 !== 0) count += bitAt(bytes, start++);
-  while (start < end && end % 8 !== 0) count += bitAt(bytes, --end);
-  for (let at = start / 8; at < end / 8; at++) count += ONES[bytes[at]!]!;
+  while (start < end && (end - start) % 32 !== 0) count += bitAt(bytes, --end);
+  for (let at = start / 8; at < end / 8; at += 4) count += onesIn(readU32(bytes, at) | 0);
   return count;
 }
 
@@ -212,6 +214,13 @@ export const bitcount = defineCommand({
     return integer(isEmpty ? 0 : countOnes(bytes, from, to));
   },
 });
+
+/** The position of the first of bytes[from, to) that differs from `byte`, or `to`. */
+function runEnd(bytes: Uint8Array, from: number, to: number, byte: number): number {
+  if (bytes[from] !== byte) return from;
+  // A run equals itself, shifted by one.
+  return from + 1 + equalBytes(bytes, from, bytes, from + 1, to - from - 1);
+}
 
 export const bitpos = defineCommand({
   ...bitCommand,
@@ -243,8 +252,11 @@ export const bitpos = defineCommand({
     const other = isSet ? 0 : 0xff;
     let at = from;
     while (at < to && bitAt(bytes, at) !== bit) {
-      // Skips a whole byte if none of its bits is the one to find.
-      at += at % 8 === 0 && bytes[at / 8] === other ? 8 : 1;
+      // Skips whole bytes if none of their bits is the one to find.
+      at =
+        at % 8 === 0
+          ? Math.max(at + 1, 8 * runEnd(bytes, at / 8, Math.ceil(to / 8), other))
+          : at + 1;
     }
     spendOnPart(state, bytes, (at - from) / 8);
     if (at < to) return integer(at);
@@ -253,63 +265,8 @@ export const bitpos = defineCommand({
   },
 });
 
-/** A BITOP operator, which combines the first value with all others, byte by byte. */
-interface Operator {
-  readonly word: string;
-  readonly keysMin: number;
-  /**
-   * Computes one byte of the result from the bytes at the same position in all values.
-   * @param first the byte of the first value
-   * @param any the bits that are set in any of the other values
-   * @param every the bits that are set in all of the other values
-   * @param odd the bits that are set in an odd number of the other values
-   * @param two the bits that are set in at least two of the other values
-   */
-  readonly byte: (first: number, any: number, every: number, odd: number, two: number) => number;
-}
-
-/** The operators, in the order of their codes in the log. */
-const OPERATORS: readonly Operator[] = [
-  { word: 'and', keysMin: 1, byte: (first, _any, every) => first & every },
-  { word: 'or', keysMin: 1, byte: (first, any) => first | any },
-  { word: 'xor', keysMin: 1, byte: (first, _any, _every, odd) => first ^ odd },
-  { word: 'not', keysMin: 1, byte: (first) => ~first },
-  { word: 'diff', keysMin: 2, byte: (first, any) => first & ~any },
-  { word: 'diff1', keysMin: 2, byte: (first, any) => any & ~first },
-  { word: 'andor', keysMin: 2, byte: (first, any) => first & any },
-  {
-    word: 'one',
-    keysMin: 1,
-    byte: (first, any, _every, _odd, two) => (first | any) & ~(first & any) & ~two,
-  },
-];
-
-/** The most bytes that BITOP combines: 32 of the longest values. That blocks all other clients for about
- *  0.3 s. */
-const COMBINED_BYTES_MAX = 32 * 1024 * 1024;
-const TOO_LONG_TOGETHER = error(
-  `ERR the values together are longer than ${COMBINED_BYTES_MAX} bytes: combine fewer keys at once`,
-);
-
-function combine(operator: Operator, values: readonly Uint8Array[]): Uint8Array {
-  const [first = EMPTY_BYTES, ...others] = values;
-  const result = new Uint8Array(Math.max(0, ...values.map(({ length }) => length)));
-  for (let i = 0; i < result.length; i++) {
-    let any = 0;
-    let every = 0xff;
-    let odd = 0;
-    let two = 0;
-    for (const other of others) {
-      const byte = other[i] ?? 0;
-      two |= any & byte;
-      any |= byte;
-      every &= byte;
-      odd ^= byte;
-    }
-    result[i] = operator.byte(first[i] ?? 0, any, every, odd, two);
-  }
-  return result;
-}
+const tooLongTogether = (bytesMax: number): ErrorReply =>
+  error(`ERR the values together are longer than ${bytesMax} bytes: combine fewer keys at once`);
 
 export const bitop = defineCommand({
   ...bitCommand,
@@ -339,11 +296,12 @@ export const bitop = defineCommand({
     if (keys.some((key) => state.hasOtherType(key, ValueType.String))) return wrongType;
     const lengths = keys.map((key) => state.keyspace.get(key)?.valueLength ?? 0);
     const bytes = lengths.reduce((sum, length) => sum + length, 0);
-    if (bytes > COMBINED_BYTES_MAX && keys.length > 1) return TOO_LONG_TOGETHER;
-    state.spendOnBytes(bytes);
+    const { combinedBytesMax } = state.rules;
+    if (bytes > combinedBytesMax && keys.length > 1) return tooLongTogether(combinedBytesMax);
+    state.work.surcharge(bytes / BYTES_PER_UNIT);
     const values = keys.map((key) => state.keyspace.get(key)?.valueBytes ?? EMPTY_BYTES);
     // A faulty leader could have written an operator that doesn't exist.
-    const result = combine(OPERATORS[operator] ?? OPERATORS[0]!, values);
+    const result = combine(state.work, OPERATORS[operator] ?? OPERATORS[0]!, values);
     if (result.length === 0) state.delete(destination);
     else state.set(destination, result);
     return integer(result.length);

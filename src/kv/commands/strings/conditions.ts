@@ -2,6 +2,8 @@ import { unreachable } from '../../../base/assert.ts';
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import type { ErrorReply } from '../../../base/reply.ts';
+import type { CommandContext } from '../../command-context.ts';
+import { BYTES_PER_UNIT } from '../../work.ts';
 import { valueError } from '../checks.ts';
 import { COMPARISONS, type Comparison } from '../encoding.ts';
 import { digestForm, notAnInteger } from '../errors.ts';
@@ -24,6 +26,13 @@ export function parseComparand(
     return operand.length === 16 ? bytesOf(byteString(operand).toLowerCase()) : digestForm;
   }
   return valueError('value to compare with', operand, limits) ?? operand;
+}
+
+/** Estimates the cost of a condition on a value of this length. A digest takes longer than a
+ *  comparison. */
+export function spendOnCondition(state: CommandContext, condition: string, length = 0): void {
+  if (condition === 'ifdeq' || condition === 'ifdne') state.spend(length / BYTES_PER_UNIT);
+  else state.spendOnBytes(length);
 }
 
 export function compares(comparison: Comparison, comparand: Uint8Array, value: string): boolean {

@@ -28,7 +28,7 @@ import {
   type TimeOption,
 } from '../keys/deadlines.ts';
 import { isWord } from '../keywords.ts';
-import { compares, comparisonOf, parseComparand } from './conditions.ts';
+import { compares, comparisonOf, parseComparand, spendOnCondition } from './conditions.ts';
 
 /** SET and its relatives. A SET with a deadline, KEEPTTL or IFREV is stored as SETEX, because the
  *  encoding of SET can't change. */
@@ -178,7 +178,7 @@ function applySet(state: CommandContext, command: SetFields, time: ExpiryFields)
   const hasRevision =
     condition !== 'ifrev' || state.revisionOf(key) === Number(byteString(comparand));
   const before = state.keyspace.value(key);
-  state.spendOnBytes(before?.length ?? 0); // The old value may be compared or hashed.
+  spendOnCondition(state, condition, before?.length);
   const exists = before !== undefined || state.keyspace.has(key);
   const previous = command.get && before !== undefined ? bulk(before) : NULL;
   if (!hasRevision || !holds(command, before, exists)) return previous;

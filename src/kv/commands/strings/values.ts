@@ -4,6 +4,7 @@ import type { CommandLimits } from '../../../base/limits.ts';
 import { bulk, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { BYTES_PER_UNIT } from '../../work.ts';
 import { keyError, valueError } from '../checks.ts';
 import { defineAlias, defineCommand, defineOperation } from '../definition.ts';
 import { type Comparison, fields } from '../encoding.ts';
@@ -11,7 +12,13 @@ import { delexCondition, notAnInteger, offsetOutOfRange, wrongArity } from '../e
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
-import { compares, comparisonOf, parseComparand, parseRevision } from './conditions.ts';
+import {
+  compares,
+  comparisonOf,
+  parseComparand,
+  parseRevision,
+  spendOnCondition,
+} from './conditions.ts';
 import { openString } from './editing.ts';
 import { xxh3Hex } from './xxh3.ts';
 
@@ -120,7 +127,7 @@ export const delex = defineCommand({
   },
   apply(state, { key, comparison, comparand }) {
     const value = state.keyspace.value(key);
-    state.spendOnBytes(value?.length ?? 0);
+    spendOnCondition(state, comparison, value?.length);
     if (value === undefined || !compares(comparison, comparand, value)) return integer(0);
     state.delete(key);
     return integer(1);
@@ -176,7 +183,7 @@ export const digest = defineCommand({
   apply(state, { key }) {
     const value = state.keyspace.value(key);
     if (value === undefined) return NULL;
-    state.spendOnBytes(value.length);
+    state.spend(value.length / BYTES_PER_UNIT);
     return bulk(xxh3Hex(bytesOf(value)));
   },
 });

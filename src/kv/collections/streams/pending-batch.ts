@@ -1,0 +1,77 @@
+import { shortLived } from '../../../base/arena.ts';
+import { type Entry, entryBytes, NO_DEADLINE, writeEntry } from '../entry.ts';
+import { TreeBuilder } from '../tree-builder.ts';
+import { IndexKeys, PendingPart } from './index-keys.ts';
+import { join, keyOf } from './parts.ts';
+import { BY_IDLE_TIME, type Pending } from './pending.ts';
+import { Kind } from './record-keys.ts';
+import type { Range, Records } from './records.ts';
+
+/** What it costs to encode a pending entry (kv/work.ts). */
+const ENCODE_UNITS = 1 / 2;
+/** The record of a pending entry has six numbers. */
+const RECORD_BYTES_MAX = 64;
+
+/** Changes many pending entries of a group, with one pass for each kind of record. The result is the same
+ *  as that of changing them one by one. */
+export class PendingBatch {
+  private readonly records: Records;
+  private readonly group: number;
+  /** Whether the group has an index by idle time. */
+  private readonly isIndexed: boolean;
+
+  constructor(records: Records, group: number, isIndexed: boolean) {
+    this.records = records;
+    this.group = group;
+    this.isIndexed = isIndexed;
+  }
+
+  /** Adds entries that aren't pending. Their IDs must ascend. */
+  add(all: Iterable<Pending>): void {
+    const { group, records } = this;
+    const builder = new TreeBuilder(records.age);
+    const packed = shortLived(RECORD_BYTES_MAX);
+    for (const { id, consumer, deliveredMs, deliveries } of all) {
+      records.age.work.measure(ENCODE_UNITS);
+      const key = keyOf(Kind.Pending, group, id);
+      const value = join(consumer, deliveredMs, deliveries);
+      writeEntry(packed, 0, key, value, NO_DEADLINE);
+      builder.add(packed, 0, entryBytes(key.length, value.length, NO_DEADLINE));
+    }
+    const added = builder.finish(0);
+    for (const index of this.indexes(added.count)) {
+      for (const entry of added.entries()) index.add(entry);
+      records.setAll(index.finish());
+    }
+    records.setAll(added);
+  }
+
+  /** Removes those pending entries of a range that `isRemoved` selects. */
+  removeWhere(range: Range, isRemoved: (entry: Entry) => boolean): void {
+    const indexes = this.indexes(range.to - range.from);
+    this.records.removeWhere(range, (entry) => {
+      if (!isRemoved(entry)) return false;
+      for (const index of indexes) index.add(entry);
+      return true;
+    });
+    for (const index of indexes) this.records.deleteAll(index.finish());
+  }
+
+  /** Adds a range of pending entries to the index by idle time. */
+  indexIdleTimes({ from, to }: Range): void {
+    const index = this.byIdleTime(to - from);
+    for (const all = this.records.entries(from, to); all.advance(); ) index.add(all.entry);
+    this.records.setAll(index.finish());
+  }
+
+  private indexes(countMax: number): readonly IndexKeys[] {
+    const prefix = keyOf(Kind.Held, this.group);
+    const byConsumer = new IndexKeys(this.records.age, prefix, PendingPart.Consumer, countMax);
+    return this.isIndexed ? [byConsumer, this.byIdleTime(countMax)] : [byConsumer];
+  }
+
+  private byIdleTime(countMax: number): IndexKeys {
+    const prefix = keyOf(Kind.Held, this.group, BY_IDLE_TIME);
+    return new IndexKeys(this.records.age, prefix, PendingPart.DeliveredMs, countMax);
+  }
+}

@@ -1,0 +1,49 @@
+import type { Entry } from '../entry.ts';
+import { PartReader } from './parts.ts';
+import type { StreamId } from './stream-id.ts';
+
+/* Reads the records of pending entries (record-keys.ts). */
+
+/** An entry that was delivered to a consumer and is not acknowledged yet. */
+export interface Pending {
+  readonly id: StreamId;
+  /** The number of the consumer. */
+  readonly consumer: number;
+  readonly deliveredMs: number;
+  readonly deliveries: number;
+}
+
+/** A consumer number that no consumer has. The records stored under it form an index of all pending
+ *  entries by idle time. */
+export const BY_IDLE_TIME = 0;
+
+export function pendingIn({ bytes, keyFrom, valueFrom }: Entry): Pending {
+  const key = new PartReader(bytes, keyFrom, true);
+  key.number();
+  const value = new PartReader(bytes, valueFrom);
+  const id = key.id();
+  return { id, consumer: value.number(), deliveredMs: value.number(), deliveries: value.number() };
+}
+
+export function deliveredMsIn({ bytes, valueFrom }: Entry): number {
+  const value = new PartReader(bytes, valueFrom);
+  value.number();
+  return value.number();
+}
+
+export function heldId({ bytes, keyFrom }: Entry): StreamId {
+  const key = new PartReader(bytes, keyFrom, true);
+  key.number();
+  key.number();
+  return key.id();
+}
+
+export function idleId({ bytes, keyFrom }: Entry): StreamId {
+  const key = new PartReader(bytes, keyFrom, true);
+  for (let numbers = 3; numbers > 0; numbers--) key.number();
+  return key.id();
+}
+
+/** The number of the consumer that has a pending entry. */
+export const holderIn = ({ bytes, valueFrom }: Entry): number =>
+  new PartReader(bytes, valueFrom).number();

@@ -1,0 +1,79 @@
+import { copyBytes } from '../../base/bytes.ts';
+import {
+  type Block,
+  merged,
+  type Node,
+  parentsOver,
+  partOfBlock,
+  skip,
+  treeOver,
+} from './block.ts';
+import type { Entry } from './entry.ts';
+
+/*
+ * Changes many entries of a tree in one pass. It builds new nodes above the affected blocks and
+ * shares all others. The old tree stays as it was, so there is nothing to undo if the command fails
+ * halfway.
+ */
+
+/**
+ * Returns the blocks that take the place of a block, which it must not change.
+ * @param from,to the affected ranks within the block
+ */
+export type BlockEdit = (block: Block, from: number, to: number) => readonly Block[];
+
+/** Edits each block that has one of the ranks [from, to), in order. @returns the new root */
+export function rewrite(root: Node, from: number, to: number, age: number, edit: BlockEdit): Node {
+  const replacementsOf = (node: Node, firstRank: number): readonly Node[] => {
+    if (firstRank >= to || firstRank + node.count <= from) return [node];
+    if (node.isBlock)
+      return edit(node, Math.max(0, from - firstRank), Math.min(node.count, to - firstRank));
+    const children: Node[] = [];
+    let rank = firstRank;
+    for (const child of node.children) {
+      for (const next of replacementsOf(child, rank)) pushOrMerge(children, next, age);
+      rank += child.count;
+    }
+    return parentsOver(age, children);
+  };
+  return treeOver(age, replacementsOf(root, 0));
+}
+
+function pushOrMerge(nodes: Node[], next: Node, age: number): void {
+  const last = nodes.at(-1);
+  const both = last?.isBlock && next.isBlock ? merged(last, next, age) : null;
+  if (both === null) nodes.push(next);
+  else nodes[nodes.length - 1] = both;
+}
+
+/** A block with these ranks of another one; none if the range is empty. */
+export function sliced(block: Block, from: number, to: number, age: number): readonly Block[] {
+  if (from === to) return [];
+  if (to - from === block.count) return [block];
+  const start = skip(block, 0, from);
+  return [partOfBlock(block, start, skip(block, start, to - from), to - from, age)];
+}
+
+/** An edit that removes the entries that `isRemoved` selects. @param entry the cursor to use */
+export function filter(entry: Entry, age: number, isRemoved: (entry: Entry) => boolean): BlockEdit {
+  return (block, from, to) => {
+    const { bytes } = block;
+    // The start and the end of each run of bytes that stays.
+    const kept = [0];
+    let { count, length } = block;
+    for (let rank = from, at = skip(block, 0, from); rank < to; rank++, at = entry.to) {
+      entry.read(bytes, at);
+      if (!isRemoved(entry)) continue;
+      kept.push(at, entry.to);
+      count--;
+      length -= entry.to - at;
+    }
+    if (count === 0) return [];
+    if (count === block.count) return [block];
+    kept.push(block.length);
+    const own = new Uint8Array(length);
+    for (let i = 0, at = 0; i < kept.length; i += 2)
+      at = copyBytes(bytes, kept[i]!, kept[i + 1]!, own, at);
+    return [{ isBlock: true, age, count, bytes: own, length }];
+  };
+}
