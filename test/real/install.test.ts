@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   cpSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -11,11 +11,15 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { delimiter, join, relative } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
+import { pageFiles } from '../../src/page/delivery.ts';
 import { freePorts } from '../cli/ports.ts';
 import { ROOT } from '../structure/sources.ts';
+import { missingTool } from '../tools.ts';
 
 /**
  * Installs DKVS into an empty project and uses it there: the command, a cluster, the client library
@@ -63,6 +67,7 @@ describe('DKVS, installed in an empty project,', () => {
   const processes: ChildProcess[] = [];
   /** The project with the packed file. */
   let packed: string;
+  let packedFile: string;
   let installStartedMs: number;
 
   after(async () => {
@@ -79,9 +84,9 @@ describe('DKVS, installed in an empty project,', () => {
 
   /** @returns a node's address, and the commands that the cluster printed for another terminal. */
   async function startCluster(directory: string) {
-    const port = await freePorts(1);
+    const port = await freePorts(2);
     const program = join(directory, 'node_modules', '.bin', 'dkvs');
-    const args = ['cluster', '--nodes', '1', '--port', `${port}`];
+    const args = ['cluster', '--nodes', '1', '--port', `${port}`, `--http=${port + 1}`];
     const child = spawn(program, args, { cwd: directory, env });
     processes.push(child);
     let printed = '';
@@ -95,6 +100,7 @@ describe('DKVS, installed in an empty project,', () => {
     const lines = printed.split('\n').map((line) => line.trim());
     return {
       address: `127.0.0.1:${port}`,
+      page: `http://127.0.0.1:${port + 1}`,
       setting: lines.find((line) => line.startsWith('export ')) ?? ':',
       commands: lines.filter((line) => / (set|get) greeting/.test(line) && !/^redis/.test(line)),
     };
@@ -127,16 +133,16 @@ describe('DKVS, installed in an empty project,', () => {
 
   before(() => {
     npm(ROOT, 'pack', '--pack-destination', scratch);
-    const file = readdirSync(scratch).find((name) => name.endsWith('.tgz'))!;
+    packedFile = join(scratch, readdirSync(scratch).find((name) => name.endsWith('.tgz'))!);
     packed = project('packed');
     installStartedMs = performance.now();
-    npm(packed, 'install', '--offline', join(scratch, file));
+    npm(packed, 'install', '--offline', packedFile);
   });
 
   it('works from a packed file', async () => {
     const checkout = run(ROOT, process.execPath, join('bin', 'dkvs.mjs'), '--version');
     assert.equal(versionIn(packed), checkout);
-    const { address, setting, commands } = await startCluster(packed);
+    const { address, page, setting, commands } = await startCluster(packed);
     const program = `import { connect } from 'dkvs';
       const db = connect('${address}');
       await db.set('greeting', 'first');
@@ -145,6 +151,7 @@ describe('DKVS, installed in an empty project,', () => {
     assert.equal(first, 'first\n');
     const tookMs = performance.now() - installStartedMs;
     assert.ok(tookMs < FIRST_VALUE_MS_MAX, 'the first value takes too long');
+    await servesPages(page);
 
     assert.deepEqual(commands, ['npx dkvs set greeting hello', 'npx dkvs get greeting']);
     assert.equal(run(packed, 'sh', '-c', [setting, ...commands].join('\n')), 'OK\nhello\n');
@@ -160,7 +167,15 @@ describe('DKVS, installed in an empty project,', () => {
     assert.equal(run(packed, process.execPath, 'main.js', address), 'hello\n');
   });
 
-  it('works from the branch with the built package, without development tools', async () => {
+  it('satisfies publint, and Are the Types Wrong in every kind of project', () => {
+    const tool = (name: string) => join(ROOT, 'node_modules', '.bin', name);
+    run(scratch, tool('publint'), 'run', '--strict', packedFile);
+    run(scratch, tool('attw'), '--no-definitely-typed', packedFile);
+  });
+
+  it('works from the branch with the built package, without development tools', {
+    skip: missingTool('git'),
+  }, async () => {
     const repository = join(scratch, 'branch');
     run(scratch, 'git', 'init', '--quiet', repository);
     run(repository, 'git', 'config', 'user.name', 'test');
@@ -174,14 +189,11 @@ describe('DKVS, installed in an empty project,', () => {
     hasSamePackage(directory, ['devDependencies', 'scripts']);
   });
 
-  it('works from a git URL', async () => {
+  it('works from a git URL', { skip: missingTool('git') }, async () => {
     // A new repository with the current files, committed or not.
     const repository = join(scratch, 'repository');
-    mkdirSync(repository);
-    const listed = run(ROOT, 'git', 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
-    for (const file of listed.split('\0').filter((name) => name !== '')) {
-      if (existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(repository, file));
-    }
+    const left = ['.git', 'node_modules', 'build', 'dkvs-data'].map((name) => join(ROOT, name));
+    cpSync(ROOT, repository, { recursive: true, filter: (path) => !left.includes(path) });
     const git = (...args: string[]) => run(repository, 'git', ...args);
     git('init', '--quiet');
     git('add', '--all');
@@ -189,8 +201,21 @@ describe('DKVS, installed in an empty project,', () => {
     const directory = project('from-git');
     npm(directory, 'install', '--prefer-offline', '--omit=dev', `git+file://${repository}`);
     hasSamePackage(directory);
+    await servesPages((await startCluster(directory)).page);
   });
 });
+
+/** Checks that a cluster serves the same pages that the tests in a browser get from this checkout. */
+async function servesPages(origin: string): Promise<void> {
+  const playground = readdirSync(join(ROOT, 'build', 'playground')).map((name) => ({
+    path: `/playground/${name}`,
+    file: `build/playground/${name}`,
+  }));
+  for (const { path, file } of [...pageFiles, ...playground]) {
+    const [response] = await once(get(origin + path, { agent: false }), 'response');
+    assert.ok((await buffer(response)).equals(readFileSync(join(ROOT, file))), path);
+  }
+}
 
 /** Stops a cluster and waits until it has exited. */
 async function ended(child: ChildProcess): Promise<void> {

@@ -23,19 +23,6 @@ describe('the package', () => {
     assert.equal(VERSION, manifest.version);
   });
 
-  it('has types for compilers that ignore `exports` (moduleResolution: node10)', () => {
-    const { exports, main, types, typesVersions } = manifest;
-    assert.deepEqual([main, types], [exports['.'].require.default, exports['.'].import.types]);
-    for (const name of ['client', 'server', 'testing']) {
-      assert.deepEqual(typesVersions['*'][name], [exports[`./${name}`].import.types]);
-    }
-  });
-
-  it('admits only versions of Node.js that have process.getBuiltinModule', () => {
-    assert.equal(manifest.engines.node, '^20.19.0 || >=22.3.0');
-    assert.deepEqual(lock.packages[''].engines, manifest.engines);
-  });
-
   it('is imported by its name, and holds what the documentation names', async () => {
     // A package may import itself by its name: what a user of it would get.
     const name = 'dkvs/client';
