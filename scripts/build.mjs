@@ -54,9 +54,9 @@ const PARTS = {
 /** One JavaScript file for each source file. */
 export const MODULES = ['modules', 'page'];
 /** What DKVS needs to run in a checkout. */
-export const PRODUCT = ['program', 'library', 'page', 'playground'];
+export const PRODUCT = ['program', 'library', 'commonjs', 'page', 'playground'];
 /** What `npm pack` packs. */
-export const PACKAGE = [...PRODUCT, 'commonjs', 'types'];
+export const PACKAGE = [...PRODUCT, 'types'];
 
 /**
  * Brings parts up to date.

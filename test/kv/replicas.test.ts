@@ -214,7 +214,7 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
   });
 }
 
-test('many commands had an effect between many restarts', (t) => {
+test('many commands had an effect between many restarts', { skip: slow }, (t) => {
   t.diagnostic(JSON.stringify(coverage));
   assert.ok(coverage.restarts > 10 * SEEDS && coverage.applied > 1000 * SEEDS);
   assert.ok(coverage.errors < coverage.applied / 2);

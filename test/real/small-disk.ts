@@ -44,5 +44,7 @@ export function missingMount(): string | false {
   const { status, stderr } = mount('-t', 'tmpfs', '-o', 'size=1m', 'dkvs', path);
   if (status === 0) spawnSync('umount', [path]);
   rmSync(path, { recursive: true });
-  return status === 0 ? false : `no file system can be mounted here: ${stderr}`;
+  return status === 0
+    ? false
+    : `no file system can be mounted here: ${stderr ?? 'mount is missing'}`;
 }

@@ -11,7 +11,7 @@ export function isForEverybody(file: string): boolean {
   return file.startsWith(BASIC) || !ONLY_WITH_ALL.some((folder) => file.startsWith(folder));
 }
 
-/** The bundles that run in a checkout, or also the rest of the package: its types and CommonJS. */
+/** The bundles that run in a checkout, or also the types of the package. */
 export type Need = 'product' | 'package';
 
 /** The tests of the portable layers only import modules. */

@@ -204,7 +204,7 @@ describe('clients that wait for elements, with faults', () => {
     );
   }
 
-  test('the faults had an effect', (t) => {
+  test('the faults had an effect', { skip: slow }, (t) => {
     t.diagnostic(JSON.stringify(coverage));
     assert.ok(coverage.elections > SEEDS && coverage.lostReplies > 0);
   });

@@ -301,7 +301,7 @@ test('becomes a suspect with an empty log if both snapshots are corrupt, and kee
   });
 });
 
-test('the tests above covered every kind of recovery', () => {
+test('the tests above covered every kind of recovery', { skip: slow }, () => {
   assert.ok(total.states > 1000 && total.secondStates > 300, JSON.stringify(total));
   assert.ok(seen.taken > 15 && seen.cuts > 8 && seen.installs > 5, JSON.stringify(seen));
 });

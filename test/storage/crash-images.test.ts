@@ -5,7 +5,7 @@ import { index, NOBODY, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import type { HardState } from '../../src/base/persist.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { amount, slow } from '../amount.ts';
+import { amount } from '../amount.ts';
 import { type Explored, type ExploreOptions, explore } from './crash-images/explore.ts';
 import { Life } from './crash-images/life.ts';
 import { type Image, Killed, RecordingDisk } from './crash-images/recording-disk.ts';
@@ -115,9 +115,7 @@ function fromSeeds(body: (random: Prng) => void): void {
   }
 }
 
-test('recovers after a crash at any point between the first start and a clean stop', {
-  skip: slow,
-}, () => {
+test('recovers after a crash at any point between the first start and a clean stop', () => {
   fromSeeds((random) => {
     exploreLife(new Map(), random, (life) => {
       work(life, random);
@@ -149,7 +147,7 @@ function changed(image: Image, file: string, change: (bytes: Uint8Array) => void
   return new Map(image).set(file, bytes);
 }
 
-test('recovers after another crash that follows a kill or a torn tail', { skip: slow }, () => {
+test('recovers after another crash that follows a kill or a torn tail', () => {
   fromSeeds((random) => {
     const before = killed(random);
     exploreLife(before, random, work);
@@ -162,7 +160,7 @@ test('recovers after another crash that follows a kill or a torn tail', { skip: 
   });
 });
 
-test('syncs again what a killed process left unsynced', { skip: slow }, () => {
+test('syncs again what a killed process left unsynced', () => {
   fromSeeds((random) => {
     for (const before of [new Map(), killed(random)]) {
       for (let killAt = 1; ; killAt += 1 + random.below(6)) {
@@ -184,9 +182,7 @@ test('syncs again what a killed process left unsynced', { skip: slow }, () => {
   });
 });
 
-test('recovers a suspect whose log is corrupt at the start, in the middle or at the end', {
-  skip: slow,
-}, () => {
+test('recovers a suspect whose log is corrupt at the start, in the middle or at the end', () => {
   fromSeeds((random) => {
     const sound = new Life(new RecordingDisk(), setting);
     work(sound, random);
@@ -206,7 +202,7 @@ test('recovers a suspect whose log is corrupt at the start, in the middle or at 
   });
 });
 
-test('recovers after a crash on a full disk', { skip: slow }, () => {
+test('recovers after a crash on a full disk', () => {
   fromSeeds((random) => {
     exploreLife(killed(random), random, (life) => {
       const { disk, storage } = life;

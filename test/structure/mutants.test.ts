@@ -33,7 +33,7 @@ describe('the planted bugs', () => {
     }
   });
 
-  it('all have the right types', { skip: !runsAll }, () => {
+  it('all have the right types', { skip: !runsAll && 'only with --all' }, () => {
     assert.deepEqual(typeErrors(mutants.map(({ file }) => file)), []);
   });
 

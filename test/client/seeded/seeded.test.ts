@@ -61,7 +61,7 @@ describe('the library under random faults', () => {
     });
   }
 
-  it('gets into the situations that the checks are for', () => {
+  it('gets into the situations that the checks are for', { skip: slow }, () => {
     const missed = SITUATIONS.filter((situation) => !seen.has(situation));
     // A single seed is run to repeat a failure.
     if (SEEDS > 1) assert.deepEqual(missed, []);

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { integer, objectIdentifier, octetString, time } from '../../../src/host/tls/der.ts';
 import { createAuthority, issueCertificate } from '../../../src/host/tls/issue.ts';
+import { missingTool } from '../../tools.ts';
 import { issue, newAuthority } from './certificates.ts';
 
 const HOSTS = ['localhost', '10.0.0.1', '::1', '2001:db8::7:0:1', 'n1.example.org'];
-const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
 
 describe('certificates', () => {
   it('encodes DER as the standard says', () => {
@@ -54,7 +54,7 @@ describe('certificates', () => {
     assert.throws(() => issueCertificate(mixed, options), /doesn't belong/);
   });
 
-  it('satisfy openssl in its strict mode', { skip: !hasOpenssl }, () => {
+  it('satisfy openssl in its strict mode', { skip: missingTool('openssl') }, () => {
     const directory = mkdtempSync(join(tmpdir(), 'dkvs-x509-'));
     try {
       const authority = newAuthority();
