@@ -9,6 +9,9 @@ export type Reply =
       readonly details?: object;
       /** This node rejects the command because of its limits or settings. Redis has no such errors. */
       readonly isRefusal?: true;
+      /** The name of a limit of DKVS that the command has reached, where Redis would have run it. Such an
+       *  error undoes a transaction. Neither sessions nor clients get this field. */
+      readonly limit?: string;
       /** The command ran, and this is its own error. A script can choose any text, so the code says
        *  nothing about the cluster (protocol/verdict.ts). */
       readonly isResult?: true;
@@ -53,6 +56,11 @@ export const NULL_ARRAY: Reply = { kind: 'null-array' };
 export const simple = (text: string): Reply => ({ kind: 'simple', text });
 export const error = (text: string, details?: object): ErrorReply =>
   details === undefined ? { kind: 'error', text } : { kind: 'error', text, details };
+export const limitError = (limit: string, text: string): ErrorReply => ({
+  kind: 'error',
+  text,
+  limit,
+});
 /** Marks an error as the result of a command that ran (`isResult`). Other replies stay as they are. */
 export const asResult = (reply: Reply): Reply =>
   reply.kind === 'error' ? { kind: 'error', text: reply.text, isResult: true } : reply;

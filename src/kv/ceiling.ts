@@ -1,6 +1,7 @@
 import { asResult, error, type Reply } from '../base/reply.ts';
 import type { CommandContext } from './command-context.ts';
 import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
+import type { Rules } from './rules.ts';
 
 /*
  * Keeps commands from adding more data than the disks can store.
@@ -35,12 +36,12 @@ export const aboveCeiling: Reply = asResult(
 
 /** Whether a command may add far more data than its own length, so that it must run within
  *  `belowCeiling`. */
-export function mayOutgrow(operation: AnyOperation, fields: object): boolean {
+export function mayOutgrow(operation: AnyOperation, fields: object, rules: Rules): boolean {
   const command = fields as Command;
   if (command.kind !== 'transaction') return mayOutgrowAlone(operation);
   const inner = command.operations.flatMap(([opcode]) => definitionWithCode(opcode!) ?? []);
-  // A change of users or settings can't be undone, so a transaction with one isn't checked.
-  return inner.some(mayOutgrowAlone) && !inner.some(({ changesSettings }) => changesSettings);
+  const canUndo = rules.fullSavepoints || !inner.some(({ changesSettings }) => changesSettings);
+  return canUndo && inner.some(mayOutgrowAlone);
 }
 
 const mayOutgrowAlone = ({ name, needsMemory }: AnyOperation): boolean =>

@@ -52,10 +52,12 @@ export class CommandContext extends ReplicatedState {
   actor: Account | null = null;
   /** The longest reply of the current command. In a transaction, it is the rest of the limit. */
   replyRoom: number = this.limits.replyBytesMax;
+  /** Whether a limit that the current command reaches undoes a transaction. */
+  runsTransaction = false;
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;
-  private isWithinLimit = false;
+  private isGrowthGuarded = false;
 
   constructor(
     hashKey: HashKey,
@@ -80,11 +82,6 @@ export class CommandContext extends ReplicatedState {
   get scriptEngine(): ScriptEngine {
     this.engine ??= this.newScriptEngine(this);
     return this.engine;
-  }
-
-  /** Whether the current command was called by a script. */
-  get runsScript(): boolean {
-    return this.engine?.isRunning === true;
   }
 
   get users(): Users {
@@ -195,7 +192,7 @@ export class CommandContext extends ReplicatedState {
     this.stage = 'preparing';
     work.mayStop();
     this.replyRoom = replyRoom;
-    let reply = withinLimits(command);
+    let reply = catchLimitErrors(command);
     if (this.mayFail && this.isTooLong(reply)) reply = replyTooLong(this.limits.replyBytesMax);
     this.replyRoom = outerRoom;
     work.mustFinish();
@@ -212,7 +209,7 @@ export class CommandContext extends ReplicatedState {
    */
   private failed(reply: ErrorReply, published: number): void {
     if (this.stage === 'preparing') this.publications.truncate(published);
-    const isUndone = this.isWithinLimit && reply === outOfMemory;
+    const isUndone = this.isGrowthGuarded && reply === outOfMemory;
     assert(this.stage !== 'writing' || isUndone, () => `a command wrote, then said: ${reply.text}`);
   }
 
@@ -223,9 +220,10 @@ export class CommandContext extends ReplicatedState {
   }
 
   /** Whether a command that can leave the rest to its next call, such as XREAD, ends its reply at this
-   *  size. */
+   *  size. It doesn't in a transaction or script, whose next command might delete the rest. */
   isPageFull(bytes: number): boolean {
-    return bytes > PAGE_BYTES;
+    if (bytes <= PAGE_BYTES) return false;
+    return !this.rules.wholeTransactions || !(this.runsTransaction || this.runsScript);
   }
 
   /** Whether the current command has changed no key yet, so that a limit may end it. */
@@ -235,8 +233,8 @@ export class CommandContext extends ReplicatedState {
 
   /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that
    *  it must fail with `outOfMemory`. */
-  get keepsTooMuch(): boolean {
-    return this.isWithinLimit && this.undoBytes > UNDO_BYTES_MAX;
+  get isUndoTooLarge(): boolean {
+    return this.isGrowthGuarded && this.undoBytes > UNDO_BYTES_MAX;
   }
 
   /**
@@ -245,23 +243,23 @@ export class CommandContext extends ReplicatedState {
    * @param command returns `outOfMemory` if it can't be finished
    * @param bytesBefore for a command of a script, the size of the data when the script started
    */
-  withinLimit(command: () => Reply, bytesBefore: number = this.dataBytes): Reply {
+  undoIfDataGrows(command: () => Reply, bytesBefore: number = this.dataBytes): Reply {
     if (!this.rules.exactMaxmemory) return outOfMemory;
     let reply: Reply = outOfMemory;
-    const wasWithinLimit = this.isWithinLimit;
-    this.isWithinLimit = true;
+    const wasGrowthGuarded = this.isGrowthGuarded;
+    this.isGrowthGuarded = true;
     this.attempt(() => {
       const result = command();
       if (result === outOfMemory || this.dataBytes > this.bytesAllowed(bytesBefore)) return false;
       reply = result;
       return true;
     });
-    this.isWithinLimit = wasWithinLimit;
+    this.isGrowthGuarded = wasGrowthGuarded;
     return reply;
   }
 
   private bytesAllowed(bytesBefore: number): number {
-    const hasMargin = this.hasShrunkCollection && this.rules.maxmemoryMargin;
+    const hasMargin = this.progress.hasShrunkCollection && this.rules.maxmemoryMargin;
     return hasMargin ? bytesWithMargin(bytesBefore, this.dataBytesMax) : bytesBefore;
   }
 
@@ -325,7 +323,7 @@ export class CommandContext extends ReplicatedState {
 
   /** The elements of a key, to be changed. The changes count only if `saveCollection` follows. */
   openElements(key: Uint8Array): Stored {
-    this.keep(key);
+    this.copyingUndo.keep(key);
     return this.elements(key);
   }
 
@@ -369,7 +367,8 @@ export class CommandContext extends ReplicatedState {
     }
     // Job workers may exceed `maxmemory` a little, and are recognised by shrinking a collection. Streams
     // don't count, because producers trim a stream when they add to it.
-    if (this.dataBytes < dataBytes && type !== ValueType.Stream) this.hasShrunkCollection = true;
+    if (this.dataBytes < dataBytes && type !== ValueType.Stream)
+      this.progress.hasShrunkCollection = true;
   }
 
   /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */
@@ -414,7 +413,7 @@ export class CommandContext extends ReplicatedState {
     else if (!keyspace.hasDue && !this.rules.undoWithoutMissingKeys) {
       // Deleting a missing key leaves nothing to undo. But older builds count the work of recording the
       // key, and all nodes must count alike.
-      this.keep(key);
+      this.copyingUndo.keep(key);
     }
     return exists;
   }
@@ -451,7 +450,7 @@ export class CommandContext extends ReplicatedState {
     const { currentKeyspace: keyspace } = this;
     if (keyspace.has(key)) return;
     if (keyspace.isStored(key)) this.changeKey(EXPIRED, key);
-    else this.keep(key);
+    else this.copyingUndo.keep(key);
   }
 
   /** Deletes all keys, in constant time. */
@@ -461,7 +460,7 @@ export class CommandContext extends ReplicatedState {
 }
 
 /** Runs a command. If it throws because it exceeds a limit, the exception becomes its error reply. */
-function withinLimits(command: () => Reply): Reply {
+function catchLimitErrors(command: () => Reply): Reply {
   try {
     return command();
   } catch (error) {

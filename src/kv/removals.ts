@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter } from '../base/bytes.ts';
 import type { Revision } from '../base/ids.ts';
 import { revision } from '../base/ids.ts';
 import { keySlot, SLOTS } from './hash-slot.ts';
+import { Inverses, type Savepoint } from './savepoint.ts';
 
 const SLOT_BYTES = 10;
 
@@ -15,13 +16,30 @@ export class Removals {
   private readonly slots: Map<number, Revision> = new Map();
   /** The revision at which all keys were last removed at once; 0 if that never happened. */
   private readonly cleared: Revision;
+  private readonly inverses = new Inverses();
 
   constructor(cleared: Revision = revision(0)) {
     this.cleared = cleared;
   }
 
   removed(key: Uint8Array, at: Revision): void {
-    this.slots.set(keySlot(key), at);
+    const slot = keySlot(key);
+    if (this.inverses.areNeeded) this.keep(slot, at);
+    this.slots.set(slot, at);
+  }
+
+  savepoint(): Savepoint {
+    return this.inverses.savepoint();
+  }
+
+  private keep(slot: number, at: Revision): void {
+    const before = this.slots.get(slot);
+    if (before !== at) this.inverses.add(() => this.setSlot(slot, before));
+  }
+
+  private setSlot(slot: number, at: Revision | undefined): void {
+    if (at === undefined) this.slots.delete(slot);
+    else this.slots.set(slot, at);
   }
 
   /** The revision that is recorded for the key's hash slot, which an undo passes to `putBack`. */
@@ -31,8 +49,7 @@ export class Removals {
 
   /** Undoes the removal of a key by restoring the revision that its hash slot had before. */
   putBack(key: Uint8Array, recorded: Revision | undefined): void {
-    if (recorded === undefined) this.slots.delete(keySlot(key));
-    else this.slots.set(keySlot(key), recorded);
+    this.setSlot(keySlot(key), recorded);
   }
 
   /** The revision of the last removal in the key's slot; 0: there was none. */

@@ -19,6 +19,7 @@ import { Publications } from './changes/publications.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import type { LargeCollection } from './collections/stored.ts';
 import { typeName, typeWord, ValueType } from './collections/value-type.ts';
+import { CopyingUndo } from './earlier/copying-undo.ts';
 import { rulesAt } from './earlier/levels.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
@@ -27,19 +28,25 @@ import type { Reread, RereadFindings } from './memory/reread.ts';
 import { mix } from './murmur3.ts';
 import { Removals } from './removals.ts';
 import type { Rules } from './rules.ts';
+import { allOf, fieldsOf, type Savepoint } from './savepoint.ts';
 import { entryWorkFor, scriptStepsOf } from './script-steps.ts';
 import { stateHash } from './snapshot/state-hash.ts';
-import { encodeParts, noParts, partsDigest, type StateParts } from './snapshot/state-parts.ts';
+import {
+  encodeParts,
+  noParts,
+  partsDigest,
+  type StateParts,
+  savepointOf,
+} from './snapshot/state-parts.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import { StateSnapshot } from './snapshot/state-snapshot.ts';
-import { Undo } from './undo.ts';
 import type { Work } from './work.ts';
 
 /** The most that a snapshot stores for a key besides the bytes of the key and of its value. */
 const ITEM_HEAD_BYTES = 24;
 /** The cost of a change of a key, besides its bytes. */
 const CHANGE_UNITS = 1;
-/** The cost of a change that a script may have to undo. */
+/** What a script pays for a change, including its undo. The length of its entry bounds a transaction. */
 const KEPT_UNITS = 5;
 const CLEARED_UNITS = 20;
 // The heap bytes, besides the text itself, of each key in `updated` and of each pub/sub message.
@@ -52,6 +59,16 @@ const MESSAGE_BYTES = 128;
  * and these changes stay whatever it replies.
  */
 type Stage = 'preparing' | 'writing' | 'compound';
+
+/** What the changes of keys leave behind, besides the keys and the parts of the state. */
+interface Progress {
+  revision: Revision;
+  /** Whether the current entry has changed a key, and so has already incremented the revision. */
+  hasChanged: boolean;
+  /** Whether the current entry has made a collection smaller (memory-margin.ts). */
+  hasShrunkCollection: boolean;
+  expiredKeys: number;
+}
 
 /** What commands may do with the keyspace directly. Changes go through `CommandContext`. */
 export type KeyspaceReader = Pick<
@@ -86,6 +103,8 @@ export class ReplicatedState {
   eventNames: EventNames = PLAIN_EVENTS;
   /** The rules of the cluster's feature level. Only `raiseFeatureLevel` changes them. */
   rules: Rules = rulesAt(FIRST_FEATURE_LEVEL);
+  /** Whether the current command was called by a script. */
+  runsScript = false;
   readonly work: Work;
   readonly limits: StateLimits;
   protected currentKeyspace: Keyspace;
@@ -93,20 +112,19 @@ export class ReplicatedState {
   protected parts: StateParts = noParts();
   /** Set only while a read-only command runs without a log entry. */
   protected reading: { readonly timeMs: number; needsEntry: boolean } | null = null;
-  /** Whether the current entry has made a collection smaller (memory-margin.ts). */
-  protected hasShrunkCollection = false;
-  private currentRevision: Revision = revision(0);
+  protected readonly progress: Progress = {
+    revision: revision(0),
+    hasChanged: false,
+    hasShrunkCollection: false,
+    expiredKeys: 0,
+  };
+  protected readonly copyingUndo = new CopyingUndo();
   private appliedIndex: Index = INDEX_ZERO;
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
   /** How many steps a script may take. It is derived from the settings and the feature level. */
   private stepsMax = scriptStepsOf(this.parts.settings, this.rules);
-  /** Whether the current entry has changed a key, and so has already incremented the revision. */
-  private hasChanged = false;
-  /** Records the old values of keys during `attempt`; otherwise null. */
-  private undo: Undo | null = null;
-  private expired = 0;
   private readonly updated = new UpdatedKeys();
-  /** The heap bytes that the current entry holds, not counting those of `undo` (see `heldBytes`). */
+  /** The heap bytes that the current entry holds, not counting those of savepoints (see `heldBytes`). */
   private held = 0;
   /** How many random number generators the current entry has used. */
   private draws = 0;
@@ -126,7 +144,7 @@ export class ReplicatedState {
 
   /** The store's revision. It grows by one with every entry that changes at least one key. */
   get revision(): Revision {
-    return this.currentRevision;
+    return this.progress.revision;
   }
 
   /** The index of the last entry applied, or of the one being applied. */
@@ -171,7 +189,7 @@ export class ReplicatedState {
 
   /** How many keys have expired and were removed since the start. Not part of the state. */
   get expiredKeys(): number {
-    return this.expired;
+    return this.progress.expiredKeys;
   }
 
   /** Adds an estimate to the current command's cost (work.ts). The estimate must be the same on all
@@ -212,61 +230,54 @@ export class ReplicatedState {
   /** Starts an entry. Its changes share one revision. */
   begin(index: Index): void {
     this.appliedIndex = index;
-    this.hasChanged = false;
+    this.progress.hasChanged = false;
     this.draws = 0;
     this.work.beginEntry();
     this.held = 0;
     this.updated.reset();
-    this.hasShrunkCollection = false;
+    this.progress.hasShrunkCollection = false;
   }
 
   /** Ends an entry. */
   end(): void {
-    this.parts.history.settle(this.currentRevision);
+    this.parts.history.settle(this.progress.revision);
   }
 
   /** How many bytes of old keys and values are kept so that the current changes can be undone. */
   get undoBytes(): number {
-    return this.undo?.bytes ?? 0;
+    return (this.currentKeyspace.undo ?? this.copyingUndo).bytes;
   }
 
   /** About how much heap the current entry holds for its changes and messages. It is the same on all
    *  nodes, with or without subscribers, so it can count against the memory of a script. */
   get heldBytes(): number {
-    return this.held + (this.undo?.heapBytes ?? 0);
+    return this.held + (this.currentKeyspace.undo ?? this.copyingUndo).heapBytes;
   }
 
-  /** Runs `action`, and undoes its changes of keys, its messages and its calls of TIME if it returns
-   *  false. */
+  /** Runs `action`, and undoes all its changes and messages if it returns false. */
   attempt(action: () => boolean): void {
-    const { currentRevision, hasChanged, hasShrunkCollection, expired, parts, publications } = this;
-    const outer = this.rules.nestedUndo ? this.undo : null;
-    const { scriptTimeUs } = parts;
-    const mark = parts.history.mark();
-    const { count } = publications;
-    const updated = this.updated.mark();
-    const undo = new Undo(this.currentKeyspace, parts);
-    const outerBytes = outer?.heapBytes ?? 0;
-    this.undo = undo;
-    this.held += outerBytes;
-    // Only the commands within may be stopped, because an exception would skip the rest of this method.
+    const savepoint = this.savepoint();
+    // Only the commands within may be stopped, because an exception would leave the savepoint open.
     this.work.mustFinish();
-    const isDone = this.currentKeyspace.age.attempt(action);
-    this.held -= outerBytes;
-    this.undo = outer;
-    if (isDone) {
-      outer?.absorb(undo);
-      return;
+    if (action()) savepoint.commit();
+    else {
+      savepoint.rollBack();
+      this.adoptSettings();
     }
-    undo.undo();
-    parts.history.returnTo(mark);
-    publications.truncate(count);
-    parts.scriptTimeUs = scriptTimeUs;
-    this.currentRevision = currentRevision;
-    this.hasChanged = hasChanged;
-    this.hasShrunkCollection = hasShrunkCollection;
-    this.expired = expired;
-    this.updated.returnTo(updated);
+  }
+
+  private savepoint(): Required<Savepoint> {
+    const { currentKeyspace: keyspace, parts, progress, rules } = this;
+    const all = [
+      keyspace.age.savepoint(),
+      fieldsOf(progress),
+      this.updated.savepoint(),
+      this.publications.savepoint(),
+    ];
+    if (rules.fullSavepoints)
+      all.push(keyspace.savepoint(progress.revision, progress.hasChanged), savepointOf(parts));
+    else all.push(this.copyingUndo.savepoint(keyspace, parts, rules.nestedUndo));
+    return allOf(all);
   }
 
   advanceClock(ms: number): void {
@@ -282,7 +293,7 @@ export class ReplicatedState {
     const { history, users } = this.parts;
     users.raiseFeatureLevel(level);
     if (!this.rules.changeFeed || history.isRecording) return;
-    history.begin(revision(this.currentRevision + 1));
+    history.begin(revision(this.progress.revision + 1));
   }
 
   /** Recomputes the limits that depend on the settings and the feature level. Call it when either
@@ -315,14 +326,16 @@ export class ReplicatedState {
     type: ValueType = ValueType.String,
     large: LargeCollection | null = null,
   ): void {
-    const { currentKeyspace: keyspace, parts, undo, updated } = this;
+    const { currentKeyspace: keyspace, parts, copyingUndo, updated } = this;
     this.work.mustFinish();
     const { dataBytes } = keyspace;
     if (code !== EXPIRED) {
       this.stage = 'writing';
       keyspace.age.commit();
     } else if (this.stage === 'preparing') this.stage = 'compound';
-    if (undo !== null && code !== FLUSHALL) this.keep(partOf(key, keyFrom, keyTo));
+    if (copyingUndo.isOpen && code !== FLUSHALL) copyingUndo.keep(partOf(key, keyFrom, keyTo));
+    if (keyspace.undo !== null && this.runsScript)
+      this.spend(code === FLUSHALL ? CLEARED_UNITS : KEPT_UNITS);
     const hasEvents = parts.keyEvents !== 0;
     const typeBefore = hasEvents ? keyspace.typeOf(key.subarray(keyFrom, keyTo)) : undefined;
     const at = this.changeRevision();
@@ -341,16 +354,14 @@ export class ReplicatedState {
         updated.delete(keyspace.setDeadline(key, at, deadlineMs));
         break;
       case FLUSHALL: {
-        const cleared = keyspace.clear();
-        if (undo !== null) this.spend(CLEARED_UNITS);
-        undo?.clear(cleared, parts.removals);
+        copyingUndo.keepCleared(keyspace.clear(), parts.removals);
         if (this.rules.removalRevisions) parts.removals = new Removals(at);
         break;
       }
       default:
         keyspace.delete(key);
         if (this.rules.removalRevisions) parts.removals.removed(key, at);
-        if (code === EXPIRED) this.expired++;
+        if (code === EXPIRED) this.progress.expiredKeys++;
     }
     const bytes = keyTo - keyFrom + valueTo - valueFrom;
     this.work.measureStored(bytes, keyspace.dataBytes - dataBytes, CHANGE_UNITS);
@@ -371,21 +382,13 @@ export class ReplicatedState {
     this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
   }
 
-  /** Records the old value of a key, if `attempt` may have to restore it. That counts as work even if the
-   *  key is missing. */
-  protected keep(key: Uint8Array): void {
-    if (this.undo === null) return;
-    this.spend(KEPT_UNITS);
-    this.spendOnBytes(this.undo.keep(key));
-  }
-
   private changeRevision(): Revision {
     assert(this.reading === null, () => 'a read changes the state');
-    if (!this.hasChanged) {
-      this.hasChanged = true;
-      this.currentRevision = revision(this.currentRevision + 1);
+    if (!this.progress.hasChanged) {
+      this.progress.hasChanged = true;
+      this.progress.revision = revision(this.progress.revision + 1);
     }
-    return this.currentRevision;
+    return this.progress.revision;
   }
 
   /** Publishes the key events for one change. @param typeBefore undefined if the key didn't exist */
@@ -449,7 +452,7 @@ export class ReplicatedState {
     state.parts.sessions.limits = this.parts.sessions.limits;
     this.parts = state.parts;
     this.adoptSettings();
-    this.currentRevision = state.revision;
+    this.progress.revision = state.revision;
     this.appliedIndex = lastApplied;
     this.raiseFeatureLevel(state.featureLevel);
     this.parts.users.raiseFeatureLevel(this.level);
@@ -466,7 +469,7 @@ export class ReplicatedState {
   hash(): number {
     const { digest, keysCreated } = this.currentKeyspace;
     const whole = (digest + partsDigest(this.parts)) | 0;
-    return stateHash(whole, this.currentRevision, keysCreated);
+    return stateHash(whole, this.progress.revision, keysCreated);
   }
 
   /** Searches for corrupt memory in everything that stores values (memory/reread.ts). */
@@ -479,8 +482,8 @@ export class ReplicatedState {
   /** Begins a snapshot of the current state, which can be read while the state keeps changing. Only one
    *  may be in progress. */
   beginSnapshot(): StateSnapshot {
-    const { currentKeyspace, currentRevision, level, parts } = this;
-    return new StateSnapshot(currentKeyspace, currentRevision, level, encodeParts(parts));
+    const { currentKeyspace, level, parts } = this;
+    return new StateSnapshot(currentKeyspace, this.revision, level, encodeParts(parts));
   }
 
   /** Postpones sorting the keys until `arrange`, which speeds up the replay of a log. */

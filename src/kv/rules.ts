@@ -59,6 +59,10 @@ const rules = {
 
   // Transactions.
 
+  /** A transaction that reaches a limit is undone as a whole (commands/run-transaction.ts). */
+  wholeTransactions: true,
+  /** An undo covers all parts of the state, and copies no values (savepoint.ts). */
+  fullSavepoints: true,
   /** The most keys that a transaction may watch, if a command may have as many. */
   guardsMax: 1024,
   /** A transaction may have this many times as many commands as it may watch keys. */

@@ -380,7 +380,7 @@ export class StateMachine {
     const command = definition.encoding.read(definition.name, record, at + 1);
     if (command === null) return MALFORMED;
     const ceilingBytes = ceilingOf(record, ENTRY_HEADER_BYTES);
-    return ceilingBytes !== Number.POSITIVE_INFINITY && mayOutgrow(definition, command)
+    return ceilingBytes !== Number.POSITIVE_INFINITY && mayOutgrow(definition, command, state.rules)
       ? belowCeiling(state, ceilingBytes, record.length, () => this.run(definition, command))
       : this.run(definition, command);
   }
@@ -389,7 +389,7 @@ export class StateMachine {
     const { state } = this;
     const reply =
       definition.needsMemory && state.isOutOfMemory
-        ? state.withinLimit(() => run(definition, state, command))
+        ? state.undoIfDataGrows(() => run(definition, state, command))
         : run(definition, state, command);
     // An `outcome` command only reports the fate of an earlier command, so an error from it isn't marked
     // as the result of running a command.

@@ -35,7 +35,12 @@ export type Outcome =
   | { readonly kind: 'returned'; readonly values: LuaValues }
   | { readonly kind: 'failed'; readonly error: LuaValue; readonly line: number }
   /** The script exceeded a limit. */
-  | { readonly kind: 'stopped'; readonly reason: string; readonly line: number };
+  | {
+      readonly kind: 'stopped';
+      readonly limit: string;
+      readonly reason: string;
+      readonly line: number;
+    };
 
 /**
  * Compiles a script.
@@ -64,6 +69,6 @@ export function run(script: Script, machine: Machine): Outcome {
   } catch (error) {
     if (error instanceof LuaError) return { kind: 'failed', error: error.value, line: error.line };
     if (!(error instanceof LimitExceeded)) throw error;
-    return { kind: 'stopped', reason: error.reason, line: machine.line };
+    return { kind: 'stopped', limit: error.limit, reason: error.reason, line: machine.line };
   }
 }

@@ -102,10 +102,9 @@ describe('the work of an entry', () => {
     for (const n of numbers(3000)) kv.run(`LPUSH l element-${n}`);
     const copy = copyOf(kv, limits);
     const line = `TRANSACTION${' 4 LREM l 0 none'.repeat(8)}${' 4 LTRIM l 200 -1'.repeat(30)}`;
-    const replies = kv.plain(line) as unknown[];
+    const replies = kv.plain(line);
     assert.deepEqual(copy.plain(line), replies);
-    assert.equal(replies[0], 0);
-    assert.match(String(replies.at(-1)), TOO_MUCH_WORK);
+    assert.match(String(replies), /^EXECABORT command (?!1 ).* entryWorkMax/);
     assert.equal(copy.machine.hash(), kv.machine.hash());
   });
 

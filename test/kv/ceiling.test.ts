@@ -41,6 +41,8 @@ describe('a command that would leave the data above the ceiling of its entry is 
     `EVAL "redis.call('DEL','set') redis.call('COPY','list','a') redis.call('COPY','list','b')" 0`,
     `EVAL "for i=1,100 do redis.call('RPUSH','list',string.rep('x',100)) end" 0`,
     'TRANSACTION 3 SET a 1 3 COPY list to',
+    'TRANSACTION 3 SCRIPT LOAD return 3 COPY list to',
+    'TRANSACTION 4 CONFIG SET maxmemory 1gb 3 ACL SETUSER ann 3 COPY list to',
   ]) {
     test(line, () => {
       const machine = filled();
@@ -50,8 +52,7 @@ describe('a command that would leave the data above the ceiling of its entry is 
         machine.apply(nextEntry(machine, line, { ceilingBytes: dataBytes + roomBytes }));
       assert.equal(apply(ROOM_BYTES), aboveCeiling);
       assert.equal(machine.dataBytes, dataBytes);
-      // The source of a script stays known.
-      if (!line.startsWith('EVAL')) assert.equal(machine.hash(), hash);
+      assert.equal(machine.hash(), hash);
       assert.equal(restoreMachine(takeAll(machine.beginSnapshot())).hash(), machine.hash());
       assert.notEqual(apply(10 * ROOM_BYTES).kind, 'error');
       assert.ok(machine.dataBytes > dataBytes + ROOM_BYTES);

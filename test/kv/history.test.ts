@@ -150,9 +150,9 @@ describe('a full history', () => {
     append(history, 1, 'a');
     history.settle(revision(1));
     append(history, 2, 'b');
-    const mark = history.mark();
+    const savepoint = history.savepoint();
     for (const key of 'cdefghi') append(history, 2, key);
-    history.returnTo(mark);
+    savepoint.rollBack();
     append(history, 2, 'j');
     history.settle(revision(2));
     assert.equal(read(history, 1, 2), 'abj 3');
@@ -172,10 +172,10 @@ describe('a full history', () => {
         let begin = 1;
         for (const [i, changes] of list.entries()) {
           for (const [j, { length, isUndone }] of changes.entries()) {
-            const mark = history.mark();
+            const savepoint = history.savepoint();
             const key = `${i}.${j};`;
             append(history, i + 1, key, length);
-            if (isUndone) history.returnTo(mark);
+            if (isUndone) savepoint.rollBack();
             else model.push({ at: i + 1, key, bytes: 17 + key.length + length });
           }
           const sum = () => model.reduce((all, { bytes }) => all + bytes, 0);

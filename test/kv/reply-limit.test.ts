@@ -26,8 +26,8 @@ describe('the limit on replies', () => {
   const TEXT = "('a'):rep(4e5)";
   const NUMBERS = '(function() local t = {} for i = 1, 19000 do t[i] = 1e17 end return t end)()';
   for (const value of [TEXT, `{ok = ${TEXT}}`, `{err = ${TEXT}}`, `{{ok = ${TEXT}}}`, NUMBERS]) {
-    it(`undoes the script that would exceed it in a transaction: ${value}`, () => {
-      const kv = newKv();
+    it(`at level 8, undoes only the script that would exceed it: ${value}`, () => {
+      const kv = newKv(8);
       const words = transaction(script(value), script(value), script(value), ['INCR', 'm']);
       const replies = plain(kv.runWords(words)) as unknown[];
       assert.match(String(replies[2]).slice(0, 99), TOO_LONG);
@@ -51,11 +51,11 @@ describe('the limit on replies', () => {
     kv.runWords(['RPUSH', 'l', 'a'.repeat(3e5), 'b'.repeat(3e5)]);
     const range = ['LRANGE', 'l', '0', '-1'];
     const count = script("#redis.call('LRANGE', 'l', 0, -1)");
-    const replies = plain(
-      kv.runWords(transaction(range, range, ['LPOP', 'l', '2'], count)),
-    ) as unknown[];
-    for (const reply of replies.slice(1, 3)) assert.match(String(reply).slice(0, 99), TOO_LONG);
-    assert.equal(replies[3], 2);
+    for (const second of [range, ['LPOP', 'l', '2']]) {
+      const reply = plain(kv.runWords(transaction(range, second)));
+      assert.match(String(reply).slice(0, 99), /^EXECABORT command 2 .* replyBytesMax/);
+    }
+    assert.equal((plain(kv.runWords(transaction(range, count))) as unknown[])[1], 2);
   });
 
   it('counts the digits of scores', { skip: slow }, () => {

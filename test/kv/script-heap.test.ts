@@ -4,15 +4,20 @@ import { describe, it } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { runsAll, slow } from '../amount.ts';
+import { inTransaction } from './generated/requests.ts';
 import type { Result, Task } from './script-heap-program.ts';
 
 /** Of a node's 256 MiB, this leaves 64 for everything besides scripts. */
 const HEAP_MIB = 192;
 
-async function apply(requests: Task['requests'], level = FEATURE_LEVEL): Promise<Result[]> {
+async function apply(
+  requests: Task['requests'],
+  level = FEATURE_LEVEL,
+  heapMib = HEAP_MIB,
+): Promise<Result[]> {
   const worker = new Worker(new URL('./script-heap-program.js', import.meta.url), {
     workerData: { level, requests } satisfies Task,
-    resourceLimits: { maxOldGenerationSizeMb: HEAP_MIB },
+    resourceLimits: { maxOldGenerationSizeMb: heapMib },
   });
   try {
     return (await once(worker, 'message'))[0];
@@ -131,5 +136,26 @@ describe(`with a heap of ${HEAP_MIB} MiB`, () => {
   it('compiled scripts are forgotten', { skip: slow }, async () => {
     const sources = Array.from({ length: 40 }, (_, i) => `local a = ${i} ${'a=a '.repeat(16_000)}`);
     for (const { outcome } of await apply(sources.map(evalOf))) assert.equal(outcome, 'null');
+  });
+});
+
+describe('long replies leave a heap of 256 MiB to a script', { skip: slow }, () => {
+  // Only two strings of this length fit into a page of the heap, which wastes a third of it.
+  const set = ['SET', 'v', 'x'.repeat(87_500)];
+  const GET = "redis.call('GET', 'v')";
+  const KEEP = `local t = {} for i = 1, 1500 do t[i] = ${GET} end`;
+
+  for (const level of [8, FEATURE_LEVEL]) {
+    it(`after them in a transaction, at level ${level}`, async () => {
+      const earlier = evalOf(`return ${level === 8 ? GET : `{ok = ${GET}}`}`);
+      const transaction = inTransaction([...Array(700).fill(earlier), evalOf(KEEP)]);
+      assert.equal((await apply([set, transaction], level, 256))[1]!.outcome, 'array');
+    });
+  }
+
+  it('that asks for them', async () => {
+    const keys = "local k = {} for i = 1, 700 do k[i] = 'v' end";
+    const script = evalOf(`${KEEP} ${keys} redis.call('MGET', unpack(k))`);
+    assert.match((await apply([set, script], FEATURE_LEVEL, 256))[1]!.outcome, /bytes of memory/);
   });
 });

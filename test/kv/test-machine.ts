@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { byteString } from '../../src/base/bytes.ts';
 import { defaultLimits, type Limits, limitsAt } from '../../src/base/limits.ts';
 import { unpack } from '../../src/base/packed-reply.ts';
 import type { Reply } from '../../src/base/reply.ts';
@@ -59,6 +60,8 @@ export function plain(reply: Reply): unknown {
       return reply.value;
     case 'bulk':
       return reply.bytes;
+    case 'blob':
+      return byteString(reply.bytes);
     case 'null':
     case 'null-array':
       return null;

@@ -247,7 +247,12 @@ test('keys and values have limits, and the error names them', () => {
   assert.match(refused('KEYS a*234567890'), /^ERR pattern is 11 bytes; the limit is 10$/);
   const keys = Array.from({ length: 5 }, (_, i) => `k${i}`).join(' ');
   const few = { ...limits, commandKeysMax: 4 };
-  const tooMany = { kind: 'error', text: 'ERR too many keys: 5; the limit is 4', isRefusal: true };
+  const tooMany = {
+    kind: 'error',
+    text: 'ERR too many keys: 5; the limit is 4',
+    isRefusal: true,
+    limit: 'commandKeysMax',
+  };
   for (const line of [`DEL ${keys}`, `MGET ${keys}`, `MSET ${keys.replaceAll(' ', ' v ')} v`]) {
     assert.deepEqual(parse(line, few), tooMany);
     assert.notEqual(parse(line).kind, 'error');

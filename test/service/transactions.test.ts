@@ -359,20 +359,20 @@ test('a transaction can contain no other one', () => {
   assert.equal(client.ask('GET', 'a'), '(nil)');
 });
 
-test('a transaction reads no more values once its replies are too long, and loses none', {
-  skip: slow,
-}, () => {
-  const world = new World(18, 1, defaultLimits);
+test('EXEC applies nothing if a command reaches a limit, in its parser or while it runs', () => {
+  const world = new World(18, 1);
   world.startAll();
-  const client = world.client(world.elect());
+  const [client, ann] = [world.client(world.elect()), world.client(world.elect())];
   world.upgraded();
-  client.ask('SET', 'k', 'v'.repeat(1024 * 1024));
-  const reads = Array<string>(18).fill('GET k');
-  pipeline(world, client, 'MULTI', ...reads, 'GETDEL k', 'SET done 1', 'EXEC');
-  const last = client.replies.at(-1)!;
-  const items = last.kind === 'array' ? last.items.slice(-3).map(show) : [];
-  assert.match(items[0]!, /^-ERR not run: /);
-  assert.match(items[1]!, /^-ERR not run: /);
-  assert.equal(items[2], '+OK');
-  assert.equal(client.ask('EXISTS', 'k'), ':1');
+  client.ask('ACL', 'SETUSER', 'ann', 'on', 'nopass', '+@all');
+  assert.equal(ann.ask('AUTH', 'ann', 'any'), '+OK');
+  for (const line of ['SETBIT k 1000000000 1', 'SETRANGE k 100000000 x']) {
+    pipeline(world, client, 'MULTI', 'SET a 1', 'ACL SETUSER ann off', line, 'EXEC');
+    assert.match(show(client.replies.at(-1)!), /^-EXECABORT command 3 .* limit valueBytesMax, /);
+    assert.equal(client.ask('EXISTS', 'a'), ':0');
+    assert.equal(ann.ask('ACL', 'WHOAMI'), '$ann');
+  }
+  // Redis refuses this offset too.
+  pipeline(world, client, 'MULTI', 'SET a 1', 'SETBIT k 5000000000 1', 'EXEC');
+  assert.equal(client.ask('EXISTS', 'a'), ':1');
 });

@@ -1,9 +1,10 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { oneLine } from '../../base/one-line.ts';
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, error, limitError } from '../../base/reply.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { murmur3 } from '../murmur3.ts';
+import { fieldsOf, type Savepoint } from '../savepoint.ts';
 import type { RightsInfo } from './categories.ts';
 import { Rights } from './rights.ts';
 import { applyRule, rulesOf, withoutPassword } from './rules.ts';
@@ -13,8 +14,11 @@ import { DEFAULT_NAME, FIRST_DEFAULT, NEW_USER, type User } from './user.ts';
 const USERS_MAX = 10_000;
 const USER_BYTES_MAX = 16 * 1024;
 
-const tooManyUsers = error(`ERR too many users; the limit is ${USERS_MAX}`);
-const tooLongUser = error(`ERR the rules of the user are too long; the limit is ${USER_BYTES_MAX}`);
+const tooManyUsers = limitError('USERS_MAX', `ERR too many users; the limit is ${USERS_MAX}`);
+const tooLongUser = limitError(
+  'USER_BYTES_MAX',
+  `ERR the rules of the user are too long; the limit is ${USER_BYTES_MAX}`,
+);
 const defaultStays = error("ERR The 'default' user cannot be removed");
 const noAdministrator = error(
   'ERR no user could change users after this. First create an administrator: ' +
@@ -57,8 +61,8 @@ export class Users {
   changes = 0;
   /** A hash of all users; 0 if no user was ever changed. */
   digest = 0;
-  /** The users by name, in the order of their creation. */
-  private readonly byName: Map<string, Account>;
+  /** The users by name, in the order of their creation. A change replaces the map. */
+  private byName: Map<string, Account>;
   /** The cluster's feature level. `encode` doesn't store it. */
   private level: FeatureLevel = FIRST_FEATURE_LEVEL;
 
@@ -69,6 +73,10 @@ export class Users {
   raiseFeatureLevel(level: FeatureLevel): void {
     this.level = level;
     for (const { rights } of this.byName.values()) rights.raiseFeatureLevel(level);
+  }
+
+  savepoint(): Savepoint {
+    return fieldsOf(this);
   }
 
   /** The user of connections that haven't logged in. */
@@ -98,7 +106,7 @@ export class Users {
     const created = before?.created ?? change;
     const version = before !== undefined && hasSameRights(before, user) ? before.version : change;
     const lastOff = user.isOn ? (before?.lastOff ?? 0) : change;
-    this.byName.set(name, { name, version, created, lastOff, rights });
+    this.byName = new Map(this.byName).set(name, { name, version, created, lastOff, rights });
     this.updateDigest();
     return null;
   }
@@ -115,9 +123,11 @@ export class Users {
   delete(names: readonly string[]): number | ErrorReply {
     if (names.includes(DEFAULT_NAME)) return defaultStays;
     if (!this.hasAdministrator(names)) return noAdministrator;
+    const existing = names.filter((name) => this.byName.has(name));
+    if (existing.length === 0) return 0;
+    this.byName = new Map(this.byName);
     let deleted = 0;
-    for (const name of names) if (this.byName.delete(name)) deleted++;
-    if (deleted === 0) return 0;
+    for (const name of existing) if (this.byName.delete(name)) deleted++;
     this.changes++;
     this.updateDigest();
     return deleted;

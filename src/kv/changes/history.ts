@@ -4,6 +4,7 @@ import { defaultLimits } from '../../base/limits.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { SourceView } from '../memory/source-view.ts';
 import { murmur3 } from '../murmur3.ts';
+import type { Savepoint } from '../savepoint.ts';
 
 /**
  * What happened to a key. `expire`: only its deadline has changed. `expired`: it was removed because its
@@ -99,15 +100,6 @@ class Block {
     this.bytes = grown;
     this.view = viewOf(grown);
   }
-}
-
-/** A position in the history to which an undo can roll back. */
-export interface HistoryMark {
-  readonly blocks: number;
-  readonly end: number;
-  readonly last: number;
-  readonly bytes: number;
-  readonly isTooMuch: boolean;
 }
 
 /**
@@ -262,19 +254,17 @@ export class History {
     this.startAt = 0;
   }
 
-  // `mark` and `returnTo` take back the records of changes that are undone.
-
-  mark(): HistoryMark {
-    const { blocks, bytes, isTooMuch } = this;
-    const { end, last } = blocks.at(-1) ?? { end: 0, last: 0 };
-    return { blocks: blocks.length, end, last, bytes, isTooMuch };
-  }
-
-  returnTo({ blocks, end, last, bytes, isTooMuch }: HistoryMark): void {
-    this.blocks.length = blocks;
-    if (blocks > 0) Object.assign(this.blocks[blocks - 1]!, { end, last });
-    this.bytes = bytes;
-    this.isTooMuch = isTooMuch;
+  savepoint(): Savepoint {
+    const { bytes, isTooMuch } = this;
+    const { length } = this.blocks;
+    const { end, last } = this.blocks.at(-1) ?? { end: 0, last: 0 };
+    const rollBack = () => {
+      this.blocks.length = length;
+      if (length > 0) Object.assign(this.blocks[length - 1]!, { end, last });
+      this.bytes = bytes;
+      this.isTooMuch = isTooMuch;
+    };
+    return { rollBack };
   }
 
   /**

@@ -1,7 +1,9 @@
+import type { Savepoint } from '../savepoint.ts';
+
 /**
  * The collections that the current entry has changed, by the serials of their keys. The history has one
  * record for all changes of a collection by one entry. A deleted key needn't be removed from this set,
- * because it gets another serial if it is created again. An undo rolls the set back to an earlier `mark`.
+ * because it gets another serial if it is created again.
  */
 export class UpdatedKeys {
   private readonly serials = new Set<number>();
@@ -25,11 +27,12 @@ export class UpdatedKeys {
     if (this.toggled.length > 0 && this.serials.delete(serial)) this.toggled.push(serial);
   }
 
-  mark(): number {
-    return this.toggled.length;
+  savepoint(): Savepoint {
+    const { length } = this.toggled;
+    return { rollBack: () => this.returnTo(length) };
   }
 
-  returnTo(mark: number): void {
+  private returnTo(mark: number): void {
     while (this.toggled.length > mark) {
       const serial = this.toggled.pop()!;
       if (!this.serials.delete(serial)) this.serials.add(serial);

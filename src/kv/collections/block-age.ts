@@ -1,3 +1,4 @@
+import type { Savepoint } from '../savepoint.ts';
 import { Work } from '../work.ts';
 import type { Node } from './block.ts';
 import { Journal } from './journal.ts';
@@ -59,17 +60,18 @@ export class BlockAge {
     this.journal.rollBackTo(this.committed);
   }
 
-  /**
-   * Runs `action`. If it returns false, all trees that existed before are as they were.
-   * @returns the result of `action`
-   */
-  attempt(action: () => boolean): boolean {
+  /** Begins an attempt. After a rollback, all trees that existed before are as they were. */
+  savepoint(): Required<Savepoint> {
     const { attemptAge, committed } = this;
     this.attemptAge = this.now;
-    const isDone = action();
-    this.attemptAge = attemptAge;
-    if (!isDone) this.journal.rollBackTo(committed);
-    this.commit();
-    return isDone;
+    const commit = () => {
+      this.attemptAge = attemptAge;
+      this.commit();
+    };
+    const rollBack = () => {
+      this.journal.rollBackTo(committed);
+      commit();
+    };
+    return { commit, rollBack };
   }
 }

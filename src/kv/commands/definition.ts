@@ -36,7 +36,7 @@ export interface Operation<K extends string, T> {
    *  before they had their own opcode have one. */
   readonly earlierForm?: Method<T, EarlierForm> | undefined;
   /** The command can leave more data than before. The caller of `apply` has to call
-   *  `CommandContext.withinLimit` while `CommandContext.isOutOfMemory`. */
+   *  `CommandContext.undoIfDataGrows` while `CommandContext.isOutOfMemory`. */
   readonly needsMemory: boolean;
   /** The reply depends on more than the keys, or the command changes something. So it goes through the
    *  log at every read level. */

@@ -1,6 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { INT64_MIN, parseInt64 } from '../../base/int64.ts';
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, limitError } from '../../base/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { repetitionError } from '../earlier/replies.ts';
 import { notAnInteger, tooLow } from './errors.ts';
@@ -10,7 +10,8 @@ import { ReplyList } from './reply-list.ts';
 
 /** The most elements that a negative count may draw. Such a count allows repetitions. */
 const REPEATED_MAX = 2 ** 20;
-const TOO_MANY = error(
+const TOO_MANY = limitError(
+  'on repetitions',
   `ERR value is out of range: at most ${REPEATED_MAX} elements with repetitions`,
 );
 

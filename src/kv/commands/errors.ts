@@ -1,5 +1,5 @@
 import { NOT_AN_INTEGER } from '../../base/int64.ts';
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, error, limitError } from '../../base/reply.ts';
 
 /** Errors in the arguments of commands. Where Redis has the same error, the text is Redis's. */
 
@@ -29,6 +29,8 @@ export const digestForm = error('ERR must be exactly 16 hexadecimal characters')
 /** Makes an error that is caused by this node's limits or settings. */
 const refusal = (text: string): ErrorReply => ({ kind: 'error', text, isRefusal: true });
 
+const overLimit = (limit: string, text: string): ErrorReply => ({ ...refusal(text), limit });
+
 export const flushNotAllowed = refusal(
   'NOPERM FLUSHALL and FLUSHDB are not allowed on this node: start it with --allow-flushall',
 );
@@ -52,13 +54,13 @@ export const invalidExpireTime = (command: string): ErrorReply =>
 export const isNotSupportedYet = (text: string): boolean => text.includes(' is not supported yet ');
 
 export const emptyKey = (bytesMax: number): ErrorReply =>
-  refusal(`ERR empty key: a key is 1 to ${bytesMax} bytes long`);
+  overLimit('keyBytesMax', `ERR empty key: a key is 1 to ${bytesMax} bytes long`);
 
 export const tooManyKeys = (keys: number, keysMax: number): ErrorReply =>
-  refusal(`ERR too many keys: ${keys}; the limit is ${keysMax}`);
+  overLimit('commandKeysMax', `ERR too many keys: ${keys}; the limit is ${keysMax}`);
 
 export const tooManyArguments = (count: number, countMax: number, scope = ''): ErrorReply =>
-  refusal(`ERR too many arguments: ${count}; the limit is ${countMax}${scope}`);
+  overLimit('argumentsMax', `ERR too many arguments: ${count}; the limit is ${countMax}${scope}`);
 
 /**
  * The error for an argument or a command that exceeds a size limit.
@@ -66,18 +68,48 @@ export const tooManyArguments = (count: number, countMax: number, scope = ''): E
  * @param setting the flag of `dkvs serve` that raises the limit; empty if there is none
  */
 export const tooLong = (what: string, bytes: number, bytesMax: number, setting = ''): ErrorReply =>
-  refusal(`ERR ${what} is ${bytes} bytes; the limit is ${bytesMax}${setting && ` (${setting})`}`);
+  overLimit(
+    limitOn(what),
+    `ERR ${what} is ${bytes} bytes; the limit is ${bytesMax}${setting && ` (${setting})`}`,
+  );
 
-export const tooMuchWork = error(
+function limitOn(what: string): string {
+  if (/^(command|message|script|transaction)$/.test(what)) return 'entryBytesMax';
+  return what === 'key' || what === 'pattern' ? 'keyBytesMax' : 'valueBytesMax';
+}
+
+/** The longest string in Redis. Beyond it, an error is the command's own, and not a limit of DKVS. */
+export const REDIS_STRING_BYTES_MAX = 2 ** 29;
+
+/** The error of an ATOMIC transaction that was undone. Its code is always EXECABORT, because a script's
+ *  own error could be mistaken for one from the cluster. */
+export const commandFailed = (place: number, { text }: ErrorReply): ErrorReply =>
+  error(`EXECABORT command ${place} of the transaction failed, so nothing was applied: ${text}`);
+
+/** The error of a transaction in which a command has replied with a `limitError`. */
+export const limitReached = (place: number, { limit = '', text }: ErrorReply): ErrorReply =>
+  limitError(
+    limit,
+    `EXECABORT command ${place} of the transaction reached the limit ${limit}, so nothing was applied: ${text}`,
+  );
+
+export const tooMuchWork = limitError(
+  'entryWorkMax',
   'ERR this would keep all nodes busy for too long, and the command has changed nothing: ' +
     'handle fewer elements in one command or transaction',
 );
 
 export const replyTooLong = (bytesMax: number): ErrorReply =>
-  error(`ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`);
+  limitError(
+    'replyBytesMax',
+    `ERR the reply would be longer than ${bytesMax} bytes: request fewer elements at once`,
+  );
 
 export const valuesTooLong = (bytesMax: number): ErrorReply =>
-  error(`ERR the values together are longer than ${bytesMax} bytes: request fewer keys at once`);
+  limitError(
+    'replyBytesMax',
+    `ERR the values together are longer than ${bytesMax} bytes: request fewer keys at once`,
+  );
 
 /** Ends a command whose reply would be longer than `bytesMax`. */
 export class ReplyTooLong extends Error {

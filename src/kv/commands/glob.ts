@@ -25,11 +25,16 @@ export class Glob {
     this.prefix = byteString(new Uint8Array(tokens.slice(0, literals)));
   }
 
+  /** Matches without a limit of its own. @param pay gets the comparisons in slices, and may throw */
+  matchesPaying(text: string, pay: (steps: number) => void): boolean {
+    return this.matches(text, SLICE_STEPS, pay) === true;
+  }
+
   /**
    * Whether the text matches the pattern.
    * @param stepsMax how many comparisons this glob may take, including those of earlier calls
    */
-  matches(text: string, stepsMax: number): boolean | 'too costly' {
+  matches(text: string, stepsMax: number, pay?: (steps: number) => void): boolean | 'too costly' {
     const { sets, tokens } = this;
     let token = 0;
     let at = 0;
@@ -37,7 +42,11 @@ export class Glob {
     let starToken = -1;
     let starAt = 0;
     while (at < text.length) {
-      if (++this.steps > stepsMax) return 'too costly';
+      if (++this.steps > stepsMax) {
+        if (pay === undefined) return 'too costly';
+        pay(this.steps);
+        this.steps = 0;
+      }
       const current = tokens[token]!;
       if (current === STAR) {
         starToken = ++token;
@@ -55,6 +64,8 @@ export class Glob {
     return tokens[token] === END;
   }
 }
+
+const SLICE_STEPS = 1024;
 
 /*
  * A token is a literal byte, or one of the negative numbers below. Tokens and sets are kept in two typed

@@ -1,12 +1,15 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, limitError } from '../../base/reply.ts';
 import { invalidCursor, notAnInteger, syntaxError } from './errors.ts';
 import { isWord } from './keywords.ts';
 
 /** What SCAN, HSCAN, SSCAN and ZSCAN have in common. */
 
-export const PATTERN_TOO_COSTLY = error('ERR the pattern takes too long to match: use fewer stars');
+export const PATTERN_TOO_COSTLY = limitError(
+  'on matching',
+  'ERR the pattern takes too long to match: use fewer stars',
+);
 
 const COUNT_DEFAULT = 10;
 const ANY = bytesOf('*');

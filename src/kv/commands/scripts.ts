@@ -2,7 +2,16 @@ import { byteString } from '../../base/bytes.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import { array, bulk, type ErrorReply, error, integer, OK, type Reply } from '../../base/reply.ts';
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  error,
+  integer,
+  limitError,
+  OK,
+  type Reply,
+} from '../../base/reply.ts';
 import { READ, READ_WRITE } from '../access/user.ts';
 import type { CommandContext } from '../command-context.ts';
 import type { ScriptCall } from '../scripts/script-call.ts';
@@ -19,7 +28,10 @@ const noScript = error('NOSCRIPT No matching script. Please use EVAL.');
 const tooManyKeys = error("ERR Number of keys can't be greater than number of args");
 const negativeKeys = error("ERR Number of keys can't be negative");
 const flushMode = error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
-const cacheFull = error('ERR too many scripts are loaded: use SCRIPT FLUSH');
+const cacheFull = limitError(
+  'on loaded scripts',
+  'ERR too many scripts are loaded: use SCRIPT FLUSH',
+);
 
 /** The stored fields of a script call: the leader's limits, then the keys, then the other arguments. */
 const callFields = {

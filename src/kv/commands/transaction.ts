@@ -2,17 +2,14 @@ import { assert } from '../../base/assert.ts';
 import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
 import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import { pack } from '../../base/packed-reply.ts';
-import { array, type ErrorReply, error, integer, NULL, OK, type Reply } from '../../base/reply.ts';
+import { array, type ErrorReply, error, integer, NULL, OK } from '../../base/reply.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';
-import type { CommandContext } from '../command-context.ts';
 import { rulesAt } from '../earlier/levels.ts';
-import { OWN_BYTES_MAX } from '../earlier/replies.ts';
-import { textBytes } from '../earlier/reply-measure.ts';
+import { runSplitTransaction } from '../earlier/split-transaction.ts';
 import { keyError } from './checks.ts';
 import { ALL_KEYS, arityFits, NO_KEYS } from './command-info.ts';
-import { type Definition, defineCommand, defineOperation, run } from './definition.ts';
+import { type Definition, defineCommand, defineOperation } from './definition.ts';
 import { type Encoding, fields as fieldsOf, slice } from './encoding.ts';
 import {
   notAnInteger,
@@ -31,7 +28,7 @@ import {
   operationsByKind,
   replicatedCommand,
 } from './registry.ts';
-import { replyBytes } from './reply-size.ts';
+import { runTransaction } from './run-transaction.ts';
 import { parseRevision } from './strings/conditions.ts';
 
 /** Transactions, and the revisions that guard them. */
@@ -150,7 +147,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   remark:
     'MULTI … EXEC in one command. `count` is the number of words of the command after it. The reply ' +
     'is null if a key has another revision. With ATOMIC, a command that fails undoes the others, and ' +
-    'the reply is EXECABORT.',
+    'the reply is EXECABORT. A limit of DKVS undoes any transaction.',
   featureLevel: 2,
   needsMemory: false,
   opcode: 70,
@@ -201,79 +198,21 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     const commands = operations.map(commandIn).filter((command) => command !== null);
     if (commands.length < operations.length) return MALFORMED;
     const needsMemory = commands.some((command) => operationOf(command).needsMemory);
-    const isLimited = needsMemory && state.isOutOfMemory;
-    if (isAtomic(fields)) {
-      const runAll = () => runAtomically(commands.slice(0, -1), state);
-      return isLimited ? state.withinLimit(runAll) : runAll();
-    }
-    if (!isLimited) return array([...repliesTo(commands, state)]);
-    if (commands.some((command) => operationOf(command).changesSettings)) return outOfMemory;
-    return state.withinLimit(() => {
-      const replies: Reply[] = [];
-      for (const reply of repliesTo(commands, state)) {
-        if (state.keepsTooMuch) return outOfMemory;
-        replies.push(reply);
-      }
-      return array(replies);
-    });
+    const isGuarded = needsMemory && state.isOutOfMemory;
+    if (isGuarded && commands.some((command) => operationOf(command).changesSettings))
+      return outOfMemory;
+    if (isAtomic(fields)) commands.pop();
+    const runAll = () =>
+      state.rules.wholeTransactions
+        ? runTransaction(state, commands, isAtomic(fields))
+        : runSplitTransaction(state, commands, isAtomic(fields), isGuarded);
+    return isGuarded ? state.undoIfDataGrows(runAll) : runAll();
   },
 });
 
 const CANT_UNDO = error(
   "ERR an ATOMIC transaction can't change users, settings or stored scripts: that can't be undone",
 );
-
-/** Stops at the first command that answers with an error, and undoes the earlier ones. */
-function runAtomically(commands: readonly AnyCommand[], state: CommandContext): Reply {
-  const replies: Reply[] = [];
-  let failure: ErrorReply | null = null;
-  state.attempt(() => {
-    for (const reply of repliesTo(commands, state)) {
-      if (state.keepsTooMuch) failure = outOfMemory;
-      else if (reply.kind === 'error') failure = undone(replies.length + 1, reply);
-      if (failure !== null) return false;
-      replies.push(reply);
-    }
-    return true;
-  });
-  return failure ?? array(replies);
-}
-
-/** The error of an ATOMIC transaction that was undone. Its code is always EXECABORT, because a script's
- *  own error could be mistaken for one from the cluster. */
-const undone = (place: number, { text }: ErrorReply): ErrorReply =>
-  error(`EXECABORT command ${place} of the transaction failed, so nothing was applied: ${text}`);
-
-/** Once a transaction's replies exceed this size, further ones are packed as bytes, so that thousands of
- *  lists don't become millions of objects. */
-const UNPACKED_BYTES_MAX = 256 * 1024;
-
-/** A command in a transaction may always have a reply of this length. So none fails that has changed
- *  something besides keys, such as a setting, which a failed command wouldn't take back. */
-const REPLY_ROOM_MIN = 64 * 1024;
-
-function* repliesTo(commands: readonly AnyCommand[], state: CommandContext): Generator<Reply> {
-  state.spend(commands.length);
-  const sizeOf = state.rules.transactionReplySizes ? state.rules.replyMeasure.reply : textBytes;
-  const isBounded = state.rules.limitOnAllReplies;
-  const bytesMax = isBounded ? state.replyRoom : Number.POSITIVE_INFINITY;
-  let bytes = 0;
-  for (const command of commands) {
-    // Once the replies exceed OWN_BYTES_MAX, commands that return values are refused. Once they exceed
-    // `bytesMax`, all commands are refused. Before that, a command fails if its own reply doesn't fit.
-    const isRefused = bytes > bytesMax || (bytes > OWN_BYTES_MAX && returnsValues(command));
-    const room = Math.min(Math.max(bytesMax - bytes, REPLY_ROOM_MIN), state.replyRoom);
-    const reply = isRefused ? TOO_LONG : run(operationOf(command), state, command, room);
-    bytes += isBounded ? replyBytes(reply, state.work) : sizeOf(reply);
-    yield bytes > UNPACKED_BYTES_MAX && state.rules.transactionReplySizes ? pack(reply) : reply;
-  }
-}
-
-const TOO_LONG = error(
-  `ERR not run: the earlier replies of the transaction are longer than ${OWN_BYTES_MAX} bytes`,
-);
-const returnsValues = (command: AnyCommand): boolean =>
-  operationOf(command).returnsValues || ('get' in command && command.get === true);
 
 /** Checks the number of commands and guards, and the length of the entry. */
 export function transactionError(

@@ -15,6 +15,8 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     groupReadsStoreLast: false,
     replyMeasure: ITEM_MEASURE,
     oneReplyBudget: false,
+    wholeTransactions: false,
+    fullSavepoints: false,
   },
   8: {
     markedResults: false,

@@ -6,7 +6,7 @@ import { ITEM_BYTES } from './reply-measure.ts';
 /** Below feature level 9, some commands have this limit besides `replyBytesMax`. */
 export const OWN_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The most bytes of values that MGET and SORT may collect. */
+/** The most bytes of values that SORT may collect. */
 export const valuesBytesMax = ({ limits, rules }: CommandContext): number =>
   rules.oneReplyBudget ? limits.replyBytesMax : OWN_BYTES_MAX;
 

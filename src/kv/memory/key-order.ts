@@ -1,3 +1,4 @@
+import type { Work } from '../work.ts';
 import { BTree } from './b-tree.ts';
 import type { Cells } from './cells.ts';
 import type { CreationOrder } from './creation-order.ts';
@@ -5,6 +6,8 @@ import type { Address } from './slab.ts';
 
 /** Adding a cell to the tree costs as much as visiting this many cells. */
 const ADD_UNITS = 16;
+/** What a comparison of keys adds to the pace of heartbeats (work.ts). */
+const COMPARED_UNITS = 1 / 8;
 /** A value above every serial, which means that all cells are in the tree. */
 const ALL = Number.POSITIVE_INFINITY;
 
@@ -39,16 +42,14 @@ export class KeyOrder {
     if (this.isInTree(address)) this.tree.add(address, key, from, to);
   }
 
-  /** Replaces the address of key[from, to), which must exist, and frees the old cell. */
+  /** Replaces the address of key[from, to), which must exist. */
   move(before: Address, after: Address, key: Uint8Array, from: number, to: number): void {
     if (this.isInTree(before)) this.tree.move(after, key, from, to);
-    this.cells.free(before);
   }
 
-  /** Removes key[from, to) and frees its cell. */
+  /** Removes key[from, to), whose cell must not have been freed yet. */
   remove(address: Address, key: Uint8Array, from: number, to: number): void {
     if (this.isInTree(address)) this.tree.remove(key, from, to);
-    this.cells.free(address);
   }
 
   /**
@@ -62,7 +63,7 @@ export class KeyOrder {
 
   /** The cells whose keys begin with `prefix`, in key order. If sorting was postponed, only these are
    *  sorted: there may be millions of others. Nothing may change during the iteration. */
-  *withPrefix(prefix: Uint8Array): Generator<Address, void> {
+  *withPrefix(prefix: Uint8Array, work: Work): Generator<Address, void> {
     const { cells, creation, tree } = this;
     if (this.upTo === ALL) {
       for (const address of tree.notBelow(prefix, 0, prefix.length)) {
@@ -74,8 +75,12 @@ export class KeyOrder {
     const found: Address[] = [];
     for (const address of creation.oldestFrom(0)) {
       if (cells.hasPrefix(address, prefix)) found.push(address);
+      work.pulse(COMPARED_UNITS);
     }
-    yield* found.sort((a, b) => cells.compareKeys(a, b));
+    yield* found.sort((a, b) => {
+      work.pulse(COMPARED_UNITS);
+      return cells.compareKeys(a, b);
+    });
   }
 
   /**

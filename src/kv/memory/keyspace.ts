@@ -8,6 +8,7 @@ import { murmur3, murmur3View } from '../murmur3.ts';
 import { itemShare } from '../snapshot/state-hash.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { CellTable } from './cell-table.ts';
+import { CellUndo } from './cell-undo.ts';
 import { Cells, LARGE, NO_DEADLINE } from './cells.ts';
 import { CollectionTable } from './collection-table.ts';
 import { CreationOrder } from './creation-order.ts';
@@ -80,6 +81,8 @@ export class Keyspace {
   /** The copy-on-write state that the trees of all collections share. Code that keeps a second reference
    *  to a large collection must call `protect`. */
   readonly age: BlockAge;
+  /** The innermost open savepoint. */
+  undo: CellUndo | null = null;
   private readonly hashKey: HashKey;
   private readonly source = new SourceView();
   private cells: Cells;
@@ -301,8 +304,12 @@ export class Keyspace {
       if (deadlineBefore !== NO_DEADLINE && deadlineBefore !== deadlineMs) {
         this.deadlines.remove(found, deadlineBefore);
       }
-      address = cells.resize(found, valueBytes, deadlineMs, code);
+      const isKept = this.isKept(found);
+      address = isKept
+        ? cells.create(key, keyFrom, keyTo, valueBytes, cells.serial(found), deadlineMs, code)
+        : cells.resize(found, valueBytes, deadlineMs, code);
       if (address !== found) this.moved(hash, found, address, key, keyFrom, keyTo);
+      if (address !== found && !isKept) cells.free(found);
     }
     if (deadlineMs !== deadlineBefore && deadlineMs !== NO_DEADLINE) {
       this.deadlines.add(address, deadlineMs);
@@ -359,7 +366,7 @@ export class Keyspace {
     return this.keyAt(this.deadlines.first);
   }
 
-  private keyAt(address: Address): Uint8Array {
+  keyAt(address: Address): Uint8Array {
     const { cells } = this;
     const from = cells.keyFrom(address);
     return cells.bytes(address).subarray(from, from + cells.keyLength(address));
@@ -384,11 +391,24 @@ export class Keyspace {
     this.bytes = 0;
     const numbers = { keysCreated: created, digest: sum, dataBytes: bytes };
     const parts = { cells, table, order, creation, deadlines, collections, ...numbers };
+    this.undo?.keepCleared({ parts, watch });
     return { parts, watch };
   }
 
   // The next methods undo changes without a trace. A snapshot in progress (`walk`) must not advance
   // between a change and its undo.
+
+  /** @param hasChanged whether the current entry has already taken the revision */
+  savepoint(revision: Revision, hasChanged: boolean): CellUndo {
+    this.undo = new CellUndo(this, this.cells, hasChanged ? revision : revision + 1, hasChanged);
+    return this.undo;
+  }
+
+  /** Whether a savepoint takes over this cell, which is about to be replaced or removed. */
+  private isKept(address: Address): boolean {
+    const { cells, collections, undo } = this;
+    return undo?.keeps(address, collections.largeOf(cells.serial(address))) === true;
+  }
 
   undoClear({ parts, watch }: ClearedKeys): void {
     this.takeOver(parts);
@@ -417,22 +437,32 @@ export class Keyspace {
   putBack(key: Uint8Array, item: KeptItem | null): void {
     this.delete(key);
     if (item === null) return;
-    const { cells, table } = this;
+    const { cells } = this;
     const { value, modRevision, serial, deadlineMs, type, large } = item;
     const code = large === null ? type : type + LARGE;
-    const hash = table.hash(key, 0, key.length);
     const address = cells.create(key, 0, key.length, value.length, serial, deadlineMs, code);
-    if (type !== ValueType.String) this.collections.add(serial, type, large ?? value);
     const content = murmur3(value, 0, value.length, murmur3(key, 0, key.length, code));
     const share = itemShare(content, modRevision, serial, deadlineMs);
     cells.write(address, value, 0, modRevision, share);
+    this.link(key, address, large);
+  }
+
+  /** Puts a complete cell back into all indexes. @returns false if its key has a cell already */
+  link(key: Uint8Array, address: Address, large: LargeCollection | null): boolean {
+    const { cells, table } = this;
+    const hash = table.hash(key, 0, key.length);
+    if (table.find(hash, key, 0, key.length) !== NOWHERE) return false;
+    const item = new Item(cells, address);
+    const { deadlineMs, modRevision, serial, type } = item;
+    if (type !== ValueType.String) this.collections.add(serial, type, large ?? item.valueBytes);
     table.add(hash, address);
     this.order.add(address, key, 0, key.length);
     this.creation.insert(address);
     if (deadlineMs !== NO_DEADLINE) this.deadlines.add(address, deadlineMs);
-    this.sum = (this.sum + share) | 0;
+    this.sum = (this.sum + cells.share(address)) | 0;
     this.bytes += KEY_OVERHEAD_BYTES + key.length + dataLength(cells, address);
     this.watch?.putBack(serial, modRevision);
+    return true;
   }
 
   /** Resets the count of created keys, after those that were created since then have been removed
@@ -467,7 +497,8 @@ export class Keyspace {
   /** The items whose keys begin with `prefix`, in the order of their keys' bytes. Nothing may change
    *  during the iteration. */
   *itemsWithPrefix(prefix: Uint8Array): Generator<Item, void> {
-    for (const address of this.order.withPrefix(prefix)) yield new Item(this.cells, address);
+    for (const address of this.order.withPrefix(prefix, this.age.work))
+      yield new Item(this.cells, address);
   }
 
   /** The items with a lower serial, newest first. Nothing may change during the iteration. */
@@ -524,12 +555,14 @@ export class Keyspace {
     if (this.watch !== null) this.watch.beforeChange(address);
     const deadlineMs = cells.deadlineMs(address);
     if (deadlineMs !== NO_DEADLINE) this.deadlines.remove(address, deadlineMs);
+    const isKept = this.isKept(address);
     this.table.remove(hash, address);
     this.creation.remove(cells.serial(address));
     this.sum = (this.sum - cells.share(address)) | 0;
     this.bytes -= KEY_OVERHEAD_BYTES + to - from + dataLength(cells, address);
     if (cells.type(address) !== ValueType.String) this.collections.remove(cells.serial(address));
     this.order.remove(address, key, from, to);
+    if (!isKept) cells.free(address);
   }
 
   private moved(

@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter, byteString, bytesOf } from '../../base/bytes.ts
 import { sha1Hex } from '../../base/sha1.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
+import { fieldsOf, Inverses, type Savepoint } from '../savepoint.ts';
 
 /** The limits of the script cache. They must be the same on all nodes, or their states would diverge. */
 export interface ScriptCacheLimits {
@@ -23,17 +24,26 @@ export const scriptCacheLimits: ScriptCacheLimits = {
 const SHA_CHARS = 40;
 const LOADED = 1;
 
+/** A script that came from EVAL. */
+interface Evaluated {
+  readonly source: string;
+  /** The script with the lowest number is evicted first. Snapshots preserve that order. */
+  lastUse: number;
+}
+
 /** The sources of scripts that EVALSHA can run: a part of the state. Sources and hashes are byte
  *  strings, the hashes with 40 lower-case digits. */
 export class ScriptCache {
   /** A hash of all cached scripts; 0 if there are none. */
   digest = 0;
   private readonly limits: ScriptCacheLimits;
-  private readonly loaded = new Map<string, string>();
+  private loaded = new Map<string, string>();
   private loadedBytes = 0;
-  /** The scripts that came from EVAL, in the order of eviction. Snapshots preserve that order. */
-  private readonly evaluated = new Map<string, string>();
+  private evaluated = new Map<string, Evaluated>();
   private evaluatedBytes = 0;
+  /** How often scripts from EVAL were stored or used. */
+  private uses = 0;
+  private readonly inverses = new Inverses();
 
   constructor(limits: ScriptCacheLimits = scriptCacheLimits) {
     this.limits = limits;
@@ -49,7 +59,11 @@ export class ScriptCache {
   }
 
   sourceOf(sha: string): string | undefined {
-    return this.loaded.get(sha) ?? this.evaluated.get(sha);
+    return this.loaded.get(sha) ?? this.evaluated.get(sha)?.source;
+  }
+
+  savepoint(): Savepoint {
+    return this.inverses.savepoint();
   }
 
   /** Stores a script for SCRIPT LOAD. @returns false if there is no room */
@@ -59,6 +73,7 @@ export class ScriptCache {
     const bytes = this.loadedBytes + source.length;
     if (this.loaded.size >= loadedCountMax || bytes > loadedBytesMax) return false;
     this.forget(sha);
+    this.beforeChange(() => this.loaded.delete(sha));
     this.loaded.set(sha, source);
     this.loadedBytes = bytes;
     this.digest = (this.digest + shareOf(sha, LOADED)) | 0;
@@ -68,46 +83,70 @@ export class ScriptCache {
   /** Stores a script that EVAL has sent. */
   evaluate(sha: string, source: string): void {
     if (this.loaded.has(sha) || this.evaluated.has(sha)) return;
-    this.evaluated.set(sha, source);
+    this.beforeChange(() => this.evaluated.delete(sha));
+    this.evaluated.set(sha, { source, lastUse: ++this.uses });
     this.evaluatedBytes += source.length;
     this.digest = (this.digest + shareOf(sha, 0)) | 0;
     const { countMax, bytesMax } = this.limits;
-    for (const oldest of this.evaluated.keys()) {
-      if (this.evaluated.size <= countMax && this.evaluatedBytes <= bytesMax) return;
-      this.forget(oldest);
-    }
+    while (this.evaluated.size > countMax || this.evaluatedBytes > bytesMax) this.evict();
   }
 
   /** Makes a script the last one to be evicted. That changes the state, so a read that some nodes skip,
    *  such as SCRIPT EXISTS, must not call it. */
   markUsed(sha: string): void {
-    const source = this.evaluated.get(sha);
-    if (source === undefined) return;
-    this.evaluated.delete(sha);
-    this.evaluated.set(sha, source);
+    const script = this.evaluated.get(sha);
+    if (script === undefined) return;
+    const { lastUse } = script;
+    this.inverses.add(() => {
+      script.lastUse = lastUse;
+    });
+    script.lastUse = ++this.uses;
+  }
+
+  private evict(): void {
+    let oldest = '';
+    let oldestUse = Number.POSITIVE_INFINITY;
+    this.evaluated.forEach(({ lastUse }, sha) => {
+      if (lastUse < oldestUse) [oldest, oldestUse] = [sha, lastUse];
+    });
+    this.forget(oldest);
+  }
+
+  private inOrderOfEviction(): [sha: string, source: string][] {
+    return [...this.evaluated]
+      .sort(([, a], [, b]) => a.lastUse - b.lastUse)
+      .map(([sha, { source }]) => [sha, source]);
   }
 
   private forget(sha: string): void {
-    const source = this.evaluated.get(sha);
-    if (source === undefined) return;
+    const script = this.evaluated.get(sha);
+    if (script === undefined) return;
+    this.beforeChange(() => this.evaluated.set(sha, script));
     this.evaluated.delete(sha);
-    this.evaluatedBytes -= source.length;
+    this.evaluatedBytes -= script.source.length;
     this.digest = (this.digest - shareOf(sha, 0)) | 0;
   }
 
   clear(): void {
-    this.loaded.clear();
+    this.beforeChange(() => {});
+    this.loaded = new Map();
     this.loadedBytes = 0;
-    this.evaluated.clear();
+    this.evaluated = new Map();
     this.evaluatedBytes = 0;
     this.digest = 0;
   }
 
+  /** Saves all fields for a rollback. @param inverse takes back the change within a map */
+  private beforeChange(inverse: () => void): void {
+    this.inverses.add(fieldsOf(this).rollBack);
+    this.inverses.add(inverse);
+  }
+
   /** Checks that each source in memory still has its SHA-1. */
   *reread(findings: RereadFindings): Reread {
-    for (const scripts of [this.loaded, this.evaluated]) {
-      // Entries that are applied meanwhile change the order, so this walks over a copy.
-      for (const [sha, source] of [...scripts]) {
+    for (const scripts of [[...this.loaded], this.inOrderOfEviction()]) {
+      // Entries that are applied meanwhile change the maps, so this walks over copies.
+      for (const [sha, source] of scripts) {
         findings.compare(shareOf(sha1Hex(bytesOf(source)), LOADED), shareOf(sha, LOADED));
         yield source.length;
       }
@@ -118,13 +157,13 @@ export class ScriptCache {
    *  40 bytes · length u32 · source */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.size * (SHA_CHARS + 5) + this.bytes);
-    const write = (flags: number, scripts: ReadonlyMap<string, string>) => {
+    const write = (flags: number, scripts: Iterable<[string, string]>) => {
       for (const [sha, source] of scripts) {
         writer.u8(flags).rawText(sha).u32(source.length).rawText(source);
       }
     };
     write(LOADED, this.loaded);
-    write(0, this.evaluated);
+    write(0, this.inOrderOfEviction());
     return writer.view();
   }
 

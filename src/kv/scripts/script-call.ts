@@ -12,7 +12,6 @@ export interface ScriptCall {
 
 /** Runs scripts on a state (script-host.ts). */
 export interface ScriptEngine {
-  readonly isRunning: boolean;
   /** @returns an error reply if the source isn't a valid script, else its SHA-1 */
   check(source: string): Reply | string;
   /** Runs a script that `check` accepts. */

@@ -2,11 +2,12 @@ import { bytesOf } from '../../base/bytes.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { oneLine } from '../../base/one-line.ts';
-import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
+import { type ErrorReply, error, limitError, type Reply } from '../../base/reply.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import type { Edition } from '../../lua/edition.ts';
 import { scriptLimits } from '../../lua/limits.ts';
 import { invalidScriptReply, ScriptRunner } from '../../lua/redis/redis-script.ts';
+import { LimitExceeded } from '../../lua/runtime/errors.ts';
 import type { Machine } from '../../lua/runtime/machine.ts';
 import { refusalOf } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
@@ -70,13 +71,18 @@ function oversizedError(
   return bytes > entryBytesMax ? tooLong('command', bytes, entryBytesMax) : null;
 }
 
+/** Ends a script whose command has reached a limit. In a transaction, not even `pcall` may hide that. */
+function stopAtLimit(reply: Reply): void {
+  if (reply.kind === 'error' && reply.limit !== undefined)
+    throw new LimitExceeded(reply.limit, reply.text.replace(/^ERR /, ''));
+}
+
 /**
  * Runs scripts on a state. Every node must come to the same result, and a script can store what it
  * gets. So the parsers and error texts of all commands belong to the state machine, too: they change
  * only with the feature level.
  */
 export class ScriptHost implements ScriptEngine {
-  isRunning = false;
   private readonly state: CommandContext;
   private runner: ScriptRunner;
   private edition: Edition = 1;
@@ -146,8 +152,8 @@ export class ScriptHost implements ScriptEngine {
     const { keys, argv } = call;
     const seed = this.nextSeed();
     let reply: Reply = error('ERR the script did not run');
-    const wasRunning = this.isRunning;
-    this.isRunning = true;
+    const wasRunning = state.runsScript;
+    state.runsScript = true;
     state.attempt(() => {
       const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: state.heldBytes });
       state.spend(result.steps / STEPS_PER_UNIT);
@@ -155,7 +161,7 @@ export class ScriptHost implements ScriptEngine {
       reply = isTooLong ? replyTooLong(state.limits.replyBytesMax) : result.reply;
       return result.hasReturned && !isTooLong;
     });
-    this.isRunning = wasRunning;
+    state.runsScript = wasRunning;
     return reply;
   }
 
@@ -190,7 +196,11 @@ export class ScriptHost implements ScriptEngine {
     if (typeof shebang === 'string') return error(`ERR ${oneLine(shebang)}`);
     this.state.spendOnThisNode(source.length / COMPILED_BYTES_PER_UNIT);
     const script = this.runner.compile(shebang.source);
-    if (script.kind === 'invalid') return invalidScriptReply(script);
+    if (script.kind === 'invalid') {
+      const refusal = invalidScriptReply(script);
+      const isTooLong = shebang.source.length > scriptLimits[this.edition].sourceBytesMax;
+      return isTooLong ? limitError('sourceBytesMax', refusal.text) : refusal;
+    }
     const compiled = { sha: sha1Hex(bytesOf(source)), script, flags: shebang.flags };
     this.compiled.add(source, compiled);
     return compiled;
@@ -202,6 +212,7 @@ export class ScriptHost implements ScriptEngine {
     const units = state.costOf(() => {
       reply = this.replyTo(args);
     });
+    if (state.runsTransaction) stopAtLimit(reply);
     machine.step(COMMAND_STEPS + Math.ceil(units * STEPS_PER_UNIT));
     machine.memory.setHostBytes(state.heldBytes);
     return reply;
@@ -241,7 +252,7 @@ export class ScriptHost implements ScriptEngine {
       return notAllowed;
     }
     return isLimited && state.isOutOfMemory
-      ? state.withinLimit(() => run(definition, state, command), this.bytesBefore)
+      ? state.undoIfDataGrows(() => run(definition, state, command), this.bytesBefore)
       : run(definition, state, command);
   }
 }

@@ -6,6 +6,7 @@ import { EVENTS_MAX } from '../changes/key-events.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { type ChangedSettings, decodeSettings, encodeSettings } from '../redis-settings.ts';
 import { Removals } from '../removals.ts';
+import { allOf, fieldsOf, type Savepoint } from '../savepoint.ts';
 import { decodeScriptTime, encodeScriptTime, NO_SCRIPT_TIME } from '../script-time.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { Sessions } from '../sessions/sessions.ts';
@@ -55,6 +56,25 @@ export const noParts = (): StateParts => ({
   users: new Users(),
   history: new History(),
 });
+
+/** The parts that change in place. The others are values, which a change replaces. Sessions change only
+ *  before and after a command. */
+type MutablePart = {
+  [K in keyof StateParts]: StateParts[K] extends object
+    ? Exclude<K, 'sessions' | 'settings'>
+    : never;
+}[keyof StateParts];
+
+/** Opens a savepoint in all parts. The compiler reports a part that is missing here. */
+export function savepointOf(parts: StateParts): Savepoint {
+  const mutable: Record<MutablePart, Savepoint> = {
+    removals: parts.removals.savepoint(),
+    scripts: parts.scripts.savepoint(),
+    users: parts.users.savepoint(),
+    history: parts.history.savepoint(),
+  };
+  return allOf([fieldsOf(parts), ...Object.values(mutable)]);
+}
 
 /** What the parts add to the digest of the state. Removals and the history are left out, because they
  *  follow from the changes of keys. */

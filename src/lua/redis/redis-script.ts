@@ -1,5 +1,6 @@
 import { oneLine } from '../../base/one-line.ts';
 import type { Reply } from '../../base/reply.ts';
+import { type ErrorReply, limitError } from '../../base/reply.ts';
 import { type Edition, NEWEST_EDITION } from '../edition.ts';
 import { createEnvironment } from '../environment.ts';
 import { toStringValue } from '../library/base.ts';
@@ -102,7 +103,7 @@ export class ScriptRunner {
       result = this.resultOf(run(script, machine), machine, sha);
     } catch (error) {
       if (!(error instanceof LimitExceeded)) throw error;
-      result = stopped(error.reason, machine, sha);
+      result = stopped(error, machine, sha);
     }
     // KEYS and ARGV are replaced to free their memory, because the script may have stored its data in
     // them. Older editions keep them, because an outer script that has run this one continues with these
@@ -117,7 +118,7 @@ export class ScriptRunner {
    * @throws LimitExceeded
    */
   private resultOf(outcome: Outcome, machine: Machine, sha: string): ScriptResult {
-    if (outcome.kind === 'stopped') return stopped(outcome.reason, machine, sha);
+    if (outcome.kind === 'stopped') return stopped(outcome, machine, sha);
     const { memory, steps: stepsOfRun } = machine;
     const hasReturned = outcome.kind === 'returned';
     const value = hasReturned ? outcome.values[0] : outcome.error;
@@ -132,13 +133,17 @@ export class ScriptRunner {
 
 const place = (sha: string, line: number): string => ` script: ${sha}, on @${CHUNK_NAME}:${line}.`;
 
-function stopped(reason: string, { line, steps }: Machine, sha: string): ScriptResult {
-  const reply: Reply = { kind: 'error', text: `ERR ${reason}${place(sha, line)}` };
+function stopped(
+  { limit, reason }: LimitExceeded,
+  { line, steps }: Machine,
+  sha: string,
+): ScriptResult {
+  const reply = limitError(limit, `ERR ${reason}${place(sha, line)}`);
   return { reply, hasReturned: false, steps };
 }
 
 /** The reply to a script that doesn't compile. */
-export function invalidScriptReply({ reason }: InvalidScript): Reply {
+export function invalidScriptReply({ reason }: InvalidScript): ErrorReply {
   return { kind: 'error', text: oneLine(`ERR Error compiling script (new function): ${reason}`) };
 }
 

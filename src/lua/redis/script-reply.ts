@@ -178,7 +178,7 @@ export class ScriptReply {
 
   private isTooLarge(): boolean {
     if (this.bytes <= RETURNED_BYTES_MAX) return false;
-    if (this.machine.memory.isLimited) throw new LimitExceeded(REASON);
+    if (this.machine.memory.isLimited) throw new LimitExceeded('replyBytesMax', REASON);
     return true;
   }
 }

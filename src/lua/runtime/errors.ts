@@ -23,9 +23,12 @@ export class LuaError {
 
 /** Thrown when a script exceeds a limit. The script can't catch it. */
 export class LimitExceeded {
+  /** The name of the limit. */
+  readonly limit: string;
   readonly reason: string;
 
-  constructor(reason: string) {
+  constructor(limit: string, reason: string) {
+    this.limit = limit;
     this.reason = reason;
   }
 }

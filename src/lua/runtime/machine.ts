@@ -88,7 +88,10 @@ export class Machine {
     if (this.stepsLeft >= 0) return;
     if (this.stepsLeft + this.laterSteps < 0) {
       const { stepsAdvice, stepsMax } = this.limits;
-      throw new LimitExceeded(`the script takes more than ${stepsMax} steps${stepsAdvice}`);
+      throw new LimitExceeded(
+        'stepsMax',
+        `the script takes more than ${stepsMax} steps${stepsAdvice}`,
+      );
     }
     this.beginSlice();
     this.heartbeat.now();
@@ -195,7 +198,10 @@ export class Machine {
     this.bytesLeft -= bytes;
     if (this.bytesLeft < 0) {
       const { allocatedBytesMax } = this.limits;
-      throw new LimitExceeded(`the script allocates more than ${allocatedBytesMax} bytes`);
+      throw new LimitExceeded(
+        'allocatedBytesMax',
+        `the script allocates more than ${allocatedBytesMax} bytes`,
+      );
     }
   }
 
@@ -303,6 +309,7 @@ export class Machine {
 
   private deepen(nesting: number): void {
     this.depth += nesting;
-    if (this.depth > this.limits.callDepthMax) throw new LimitExceeded('stack overflow');
+    if (this.depth > this.limits.callDepthMax)
+      throw new LimitExceeded('callDepthMax', 'stack overflow');
   }
 }

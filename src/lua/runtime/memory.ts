@@ -171,7 +171,10 @@ export class Memory {
 
   private check(): void {
     if (this.bytes > this.bytesMax) {
-      throw new LimitExceeded(`the script uses more than ${this.bytesMax} bytes of memory`);
+      throw new LimitExceeded(
+        'memoryBytesMax',
+        `the script uses more than ${this.bytesMax} bytes of memory`,
+      );
     }
   }
 }

@@ -2,7 +2,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../base/reply.ts';
 import { type CommandSession, encodeCommand } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
-import { outOfMemory, tooManyKeys } from '../../kv/commands/errors.ts';
+import { limitReached, outOfMemory, tooManyKeys } from '../../kv/commands/errors.ts';
 import { outcome } from '../../kv/commands/once.ts';
 import {
   transaction as command,
@@ -195,6 +195,8 @@ export function execute(
   }
   if (isAborted) return transactionAborted;
   if (session !== null && queue.some((queued) => !('operation' in queued))) return onlyReplicated;
+  for (const [at, queued] of queue.entries())
+    if ('limit' in queued) return limitReached(at + 1, queued);
   const operations = queue.filter((queued) => 'operation' in queued);
   if (operations.length === 0 && guards.length === 0 && session === null) {
     return hasLocal

@@ -120,15 +120,14 @@ test('a failed attempt restores a tree, however attempts, commands and snapshots
   };
   const attempt = (depth: number) => {
     const [before, expected] = [open(), content()];
-    const isDone = age.attempt(() => {
-      for (let left = random.below(6); left > 0; left--) {
-        if (random.chance(0.05)) age.protect();
-        else if (depth < 2 && random.chance(0.3)) attempt(depth + 1);
-        else command();
-      }
-      return random.chance(0.5);
-    });
-    if (isDone) return;
+    const savepoint = age.savepoint();
+    for (let left = random.below(6); left > 0; left--) {
+      if (random.chance(0.05)) age.protect();
+      else if (depth < 2 && random.chance(0.3)) attempt(depth + 1);
+      else command();
+    }
+    if (random.chance(0.5)) return savepoint.commit();
+    savepoint.rollBack();
     stored = before;
     assert.equal(stored.check(true), stored.bytes);
     assert.ok(content() === expected);
@@ -153,12 +152,10 @@ test('an attempt changes blocks in place until it has done much work', () => {
     ({ root, bytes } = tree);
     return root !== before;
   };
-  age.attempt(() => {
-    const values = [10, 10, 2 ** 20, 2 ** 20, 2 ** 20].map((length) => new Uint8Array(length));
-    // One copy ends the journal, which would otherwise keep each of the long values.
-    assert.deepEqual(values.map(copiesFor), [false, false, false, true, false]);
-    return true;
-  });
+  age.savepoint();
+  const values = [10, 10, 2 ** 20, 2 ** 20, 2 ** 20].map((length) => new Uint8Array(length));
+  // One copy ends the journal, which would otherwise keep each of the long values.
+  assert.deepEqual(values.map(copiesFor), [false, false, false, true, false]);
 });
 
 test('entries with keys stay sorted by their bytes', { skip: slow }, () => {

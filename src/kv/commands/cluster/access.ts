@@ -6,6 +6,7 @@ import {
   type ErrorReply,
   error,
   integer,
+  limitError,
   map,
   NULL,
   OK,
@@ -32,7 +33,10 @@ const administration = {
 } as const;
 
 const badName = error("ERR Usernames can't contain spaces or null characters");
-const longName = error(`ERR the name of a user has at most ${USER_NAME_MAX} bytes`);
+const longName = limitError(
+  'on names',
+  `ERR the name of a user has at most ${USER_NAME_MAX} bytes`,
+);
 /** No client should see this error: the node that receives ACL SETUSER hashes the passwords first. */
 const plainPassword = error('ERR the password was not hashed: nothing was applied');
 

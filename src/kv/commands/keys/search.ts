@@ -1,9 +1,10 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { Prng } from '../../../base/prng.ts';
-import { array, bulk, error, NULL, type Reply } from '../../../base/reply.ts';
+import { array, bulk, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { boundedKeys } from '../../earlier/bounded-reads.ts';
 import { patternError } from '../checks.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
@@ -11,18 +12,13 @@ import { fields } from '../encoding.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { Glob } from '../glob.ts';
 import { isWord } from '../keywords.ts';
+import { ReplyList } from '../reply-list.ts';
 import { PATTERN_TOO_COSTLY, parseScanOptions } from '../scan-options.ts';
 
-/**
- * Commands that search the keys. A node applies each entry in one go, so each has a limit on the keys
- * it visits: KEYS returns an error above it, SCAN returns a cursor to continue from.
- */
-const KEYS_VISITED_MAX = 32_768;
 /** The most keys that one SCAN visits, whatever its COUNT. */
 const SCAN_VISITED_MAX = 4096;
-const KEYS_REPLY_BYTES_MAX = 4 * 1024 * 1024;
 const SCAN_PAGE_BYTES = 1024 * 1024;
-/** The most steps that a command may take to match its pattern with keys (Glob). */
+/** The most steps that one SCAN may take to match its pattern with keys (Glob). */
 const STEPS_MAX = 1_000_000;
 
 /*
@@ -37,15 +33,9 @@ const FULL_PAGE_STEPS = 100_000;
 // How much of each operation costs one unit of work (kv/work.ts).
 const VISITS_PER_UNIT = 4;
 const STEPS_PER_UNIT = 200;
+const MEASURED_STEPS_PER_UNIT = 256;
+const VISITED_BYTES_PER_UNIT = 2048;
 const SKIPPED_KEYS_PER_UNIT = 10_000;
-
-const TOO_MANY_KEYS = error(
-  `ERR KEYS would visit more than ${KEYS_VISITED_MAX} keys: ` +
-    'use SCAN, or a pattern with a longer fixed beginning',
-);
-const REPLY_TOO_LONG = error(
-  `ERR KEYS would return more than ${KEYS_REPLY_BYTES_MAX} bytes: use SCAN`,
-);
 
 /** Whether the current user may see the name of a key. Keys that the user may not read stay hidden. */
 const maySee = ({ actor }: CommandContext, key: string): boolean =>
@@ -62,9 +52,7 @@ export const keys = defineCommand({
   keys: NO_KEYS,
   group: 'generic',
   complexity: 'O(N) where N is the number of keys that begin as the pattern does.',
-  remark:
-    'Sorted. Returns an error if more than 32768 keys begin as the pattern does, or if the reply ' +
-    'would be longer than 4 MiB: use SCAN. Bytes in [a-z] are unsigned.',
+  remark: 'Sorted. Other clients wait while it runs, so prefer SCAN. Bytes in [a-z] are unsigned.',
   featureLevel: 1,
   returnsValues: true,
   opcode: 37,
@@ -73,26 +61,17 @@ export const keys = defineCommand({
     patternError(pattern!, limits) ?? { kind: 'keys', pattern: pattern! },
   apply(state, command) {
     const glob = new Glob(byteString(command.pattern));
-    const found: Reply[] = [];
-    let visited = 0;
-    let bytes = 0;
-    let refusal: Reply | null = null;
-    for (const item of state.keyspace.itemsWithPrefix(bytesOf(glob.prefix))) {
+    if (!state.rules.oneReplyBudget) return boundedKeys(state, glob, (key) => maySee(state, key));
+    const { keyspace, work } = state;
+    const found = new ReplyList(state, 'array');
+    const paySteps = (steps: number) => work.measure(steps / MEASURED_STEPS_PER_UNIT);
+    for (const item of keyspace.itemsWithPrefix(bytesOf(glob.prefix))) {
       const { key } = item;
-      if (++visited > KEYS_VISITED_MAX) refusal = TOO_MANY_KEYS;
-      else if (bytes > KEYS_REPLY_BYTES_MAX) refusal = REPLY_TOO_LONG;
-      if (refusal !== null) break;
-      const matches = glob.matches(key, STEPS_MAX);
-      if (matches === 'too costly') {
-        refusal = PATTERN_TOO_COSTLY;
-        break;
-      }
-      if (!matches || state.keyspace.isDue(item) || !maySee(state, key)) continue;
-      bytes += key.length;
-      found.push(bulk(key));
+      work.measure(1 / VISITS_PER_UNIT + key.length / VISITED_BYTES_PER_UNIT);
+      if (glob.matchesPaying(key, paySteps) && !keyspace.isDue(item) && maySee(state, key))
+        found.add(bulk(key));
     }
-    state.spend(visited / VISITS_PER_UNIT + glob.steps / STEPS_PER_UNIT);
-    return refusal ?? array(found);
+    return found.finish();
   },
 });
 

@@ -2,7 +2,6 @@ import { byteString } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import {
-  array,
   bulk,
   type ErrorReply,
   error,
@@ -14,15 +13,16 @@ import {
 import { METADATA, READ, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
-import { valuesBytesMax } from '../../earlier/replies.ts';
+import { boundedMget } from '../../earlier/bounded-reads.ts';
 import { keysError } from '../checks.ts';
 import { ALL_KEYS, KEYS_AND_VALUES, NO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
 import { fields, type Pair } from '../encoding.ts';
-import { outOfMemory, syntaxError, valuesTooLong, wrongArity } from '../errors.ts';
+import { outOfMemory, syntaxError, wrongArity } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { anyKeys } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
+import { ReplyList } from '../reply-list.ts';
 import { deadlineAfter, type ExpiryFields, ExpiryOptions, NEVER } from './deadlines.ts';
 
 /** Commands that take any number of keys. */
@@ -56,18 +56,14 @@ export const mget = defineCommand({
   returnsValues: true,
   opcode: 16,
   apply(state, { keys }) {
-    const items: Reply[] = [];
-    const bytesMax = valuesBytesMax(state);
-    let bytes = 0;
+    if (!state.rules.oneReplyBudget) return boundedMget(state, keys);
+    const values = new ReplyList(state, 'array');
     state.spend(keys.length);
     for (const key of keys) {
-      const value = state.keyspace.value(key);
-      items.push(value === undefined ? NULL : bulk(value));
-      bytes += value === undefined ? 0 : value.length;
-      if (bytes > bytesMax && keys.length > 1) return valuesTooLong(bytesMax);
+      const item = state.keyspace.get(key);
+      values.add(item?.type === ValueType.String ? bulk(item.value) : NULL);
     }
-    state.spendOnBytes(bytes);
-    return array(items);
+    return values.finish();
   },
 });
 
@@ -167,7 +163,7 @@ export const msetex = defineCommand({
     if (condition === 'xx' && !pairs.every(exists)) return integer(0);
     state.spend(WRITE_UNITS * pairs.length);
     for (const pair of pairs) {
-      if (state.keepsTooMuch) return outOfMemory;
+      if (state.isUndoTooLarge) return outOfMemory;
       setWithTime(state, pair, command);
     }
     return integer(1);
@@ -203,7 +199,7 @@ function parsePairs(
 function setAll(state: CommandContext, pairs: readonly Pair[]): Reply {
   state.spend(WRITE_UNITS * pairs.length);
   for (const { key, value } of pairs) {
-    if (state.keepsTooMuch) return outOfMemory;
+    if (state.isUndoTooLarge) return outOfMemory;
     state.set(key, value);
   }
   return OK;

@@ -25,6 +25,7 @@ import { fields } from '../encoding.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
+import { PAGE_BYTES } from '../reply-size.ts';
 import {
   entryReply,
   invalidId,
@@ -353,7 +354,7 @@ export const xautoclaim = defineCommand({
     let cursor = 0n;
     for (const before of group.pendingFrom(start)) {
       const { id, deliveredMs, deliveries } = before;
-      const isDone = claimed.length + removed.length >= countMax || state.isPageFull(claimed.bytes);
+      const isDone = claimed.length + removed.length >= countMax || claimed.bytes > PAGE_BYTES;
       if (isDone || passed === countMax * ATTEMPTS_PER_ENTRY) {
         cursor = id;
         break;

@@ -1,6 +1,6 @@
 import { byteString, EMPTY_BYTES, equalBytes, readU32 } from '../../../base/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import { type ErrorReply, error, integer } from '../../../base/reply.ts';
+import { type ErrorReply, error, integer, limitError } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -8,7 +8,7 @@ import { BYTES_PER_UNIT } from '../../work.ts';
 import { keyError, keysError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
-import { notAnInteger, syntaxError, wrongType } from '../errors.ts';
+import { notAnInteger, REDIS_STRING_BYTES_MAX, syntaxError, wrongType } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { combine, OPERATORS } from './bit-operators.ts';
 import { openString } from './editing.ts';
@@ -35,7 +35,11 @@ export function parseBitOffset(
   const isMultiplied = unitBits > 0 && text[0] === 0x23;
   const count = parseInt64(byteString(isMultiplied ? text.subarray(1) : text));
   const offset = count === null ? -1 : Number(count) * (isMultiplied ? unitBits : 1);
-  return offset >= 0 && offset + widthBits <= 8 * bytesMax ? offset : badOffset;
+  if (offset < 0) return badOffset;
+  if (offset + widthBits <= 8 * bytesMax) return offset;
+  return offset < 8 * REDIS_STRING_BYTES_MAX
+    ? limitError('valueBytesMax', badOffset.text)
+    : badOffset;
 }
 
 /** Whether the offset is within the longest value. The entry carries that limit, because it can differ
@@ -266,7 +270,10 @@ export const bitpos = defineCommand({
 });
 
 const tooLongTogether = (bytesMax: number): ErrorReply =>
-  error(`ERR the values together are longer than ${bytesMax} bytes: combine fewer keys at once`);
+  limitError(
+    'of BITOP',
+    `ERR the values together are longer than ${bytesMax} bytes: combine fewer keys at once`,
+  );
 
 export const bitop = defineCommand({
   ...bitCommand,

@@ -1,6 +1,6 @@
 import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
-import { array, bulk, error, integer, map, type Reply } from '../../../base/reply.ts';
+import { array, bulk, error, integer, limitError, map, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -19,7 +19,8 @@ const CELLS_PER_UNIT = 128;
 
 const bothReplies = error('ERR If you want both the length and indexes, please just use IDX.');
 const notStrings = error('ERR The specified keys must contain string values');
-const tooMuch = error(
+const tooMuch = limitError(
+  'of LCS',
   `ERR these values are too long for LCS: the product of their lengths may be ${CELLS_MAX}`,
 );
 

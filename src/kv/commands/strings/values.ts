@@ -1,14 +1,28 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { addInt64, type Int64, parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { bulk, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
+import {
+  bulk,
+  type ErrorReply,
+  error,
+  integer,
+  limitError,
+  NULL,
+  type Reply,
+} from '../../../base/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { BYTES_PER_UNIT } from '../../work.ts';
 import { keyError, valueError } from '../checks.ts';
 import { defineAlias, defineCommand, defineOperation } from '../definition.ts';
 import { type Comparison, fields } from '../encoding.ts';
-import { delexCondition, notAnInteger, offsetOutOfRange, wrongArity } from '../errors.ts';
+import {
+  delexCondition,
+  notAnInteger,
+  offsetOutOfRange,
+  REDIS_STRING_BYTES_MAX,
+  wrongArity,
+} from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
@@ -28,7 +42,10 @@ import { xxh3Hex } from './xxh3.ts';
  * The error for a string that would grow too long. The limit is stored in the command (`valueBytesMax`),
  * because nodes may be configured with different limits but must all come to the same result.
  */
-export const TOO_LONG = error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
+export const TOO_LONG = limitError(
+  'valueBytesMax',
+  'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
+);
 const LIMITED = "Limited to --value-bytes-max, with Redis's error.";
 const EMPTY = bulk('');
 
@@ -305,7 +322,9 @@ export const setrange = defineCommand({
     if (value.length === 0) return integer(state.keyspace.get(key)?.valueLength ?? 0);
     // `parse` refuses negative offsets, and a bigint is above every limit.
     if (typeof offset !== 'number' || offset < 0 || offset + value.length > valueBytesMax) {
-      return TOO_LONG;
+      return Number(offset) + value.length > REDIS_STRING_BYTES_MAX
+        ? error(TOO_LONG.text)
+        : TOO_LONG;
     }
     return overwrite(state, key, offset, value);
   },

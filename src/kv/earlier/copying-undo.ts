@@ -1,8 +1,10 @@
-import { byteString, bytesOf } from '../base/bytes.ts';
-import type { Revision } from '../base/ids.ts';
-import type { ClearedKeys, KeptItem, Keyspace } from './memory/keyspace.ts';
-import type { Removals } from './removals.ts';
-import type { StateParts } from './snapshot/state-parts.ts';
+import { byteString, bytesOf } from '../../base/bytes.ts';
+import type { Revision } from '../../base/ids.ts';
+import type { ClearedKeys, KeptItem, Keyspace } from '../memory/keyspace.ts';
+import type { Removals } from '../removals.ts';
+import type { Savepoint } from '../savepoint.ts';
+import type { StateParts } from '../snapshot/state-parts.ts';
+import { BYTES_PER_UNIT } from '../work.ts';
 
 interface Before {
   /** The key's old value and metadata; null if the key didn't exist. */
@@ -16,15 +18,84 @@ interface Before {
 const ARRAY_BYTES = 200;
 /** The heap that a changed key takes besides its name and its value. */
 const KEY_BYTES = 192;
+/** The cost of a change that may have to be undone, besides the copied bytes. */
+const KEPT_UNITS = 5;
+const CLEARED_UNITS = 20;
+// What paces the heartbeats, for each key.
+const RESTORED_UNITS = 4;
+const ABSORBED_UNITS = 1 / 4;
+
+/**
+ * The savepoints below feature level 9. They copy the old values, which counts as work and against the
+ * memory of a script. They don't cover users, settings and stored scripts.
+ */
+export class CopyingUndo {
+  private current: Undo | null = null;
+  private outerHeapBytes = 0;
+
+  get isOpen(): boolean {
+    return this.current !== null;
+  }
+
+  /** The length of the keys and values that the innermost savepoint has copied. */
+  get bytes(): number {
+    return this.current?.bytes ?? 0;
+  }
+
+  get heapBytes(): number {
+    return this.outerHeapBytes + (this.current?.heapBytes ?? 0);
+  }
+
+  /** @param nests false if an earlier savepoint records nothing from now on */
+  savepoint(keyspace: Keyspace, parts: StateParts, nests: boolean): Savepoint {
+    const { outerHeapBytes } = this;
+    const { scriptTimeUs } = parts;
+    const history = parts.history.savepoint();
+    const outer = nests ? this.current : null;
+    const undo = new Undo(keyspace, parts);
+    this.current = undo;
+    this.outerHeapBytes += outer?.heapBytes ?? 0;
+    const close = () => {
+      this.current = outer;
+      this.outerHeapBytes = outerHeapBytes;
+    };
+    return {
+      commit() {
+        close();
+        outer?.absorb(undo);
+      },
+      rollBack() {
+        close();
+        undo.undo();
+        history.rollBack();
+        parts.scriptTimeUs = scriptTimeUs;
+      },
+    };
+  }
+
+  /** Records the old value of a key. That counts as work even if the key is missing. */
+  keep(key: Uint8Array): void {
+    const { current } = this;
+    if (current === null) return;
+    const { work } = current.keyspace.age;
+    work.estimate(KEPT_UNITS);
+    work.estimate(current.keep(key) / BYTES_PER_UNIT);
+  }
+
+  keepCleared(keys: ClearedKeys, removals: Removals): void {
+    this.current?.keyspace.age.work.estimate(CLEARED_UNITS);
+    this.current?.clear(keys, removals);
+  }
+}
 
 /** Records the keys as they were before some commands changed them, so that the changes can be undone
  *  without a trace. */
-export class Undo {
+class Undo {
   /** The length of all keys and values that were copied. */
   bytes = 0;
   /** About how much heap the recorded keys take. */
   heapBytes = 0;
-  private readonly keyspace: Keyspace;
+  readonly keyspace: Keyspace;
   private readonly parts: StateParts;
   private readonly keysCreated: number;
   /** The old state of each changed key, by its name as a byte string, in the order of the first
@@ -69,6 +140,7 @@ export class Undo {
     if (this.cleared !== null) return;
     for (const [name, before] of later.changed) {
       if (!this.changed.has(name)) this.add(name, before);
+      this.keyspace.age.work.pulse(ABSORBED_UNITS);
     }
     this.bytes += later.bytes;
     this.cleared = later.cleared;
@@ -84,6 +156,9 @@ export class Undo {
     for (const name of [...this.changed.keys()].reverse()) {
       const { item, removal } = this.changed.get(name)!;
       const key = bytesOf(name);
+      keyspace.age.work.pulse(
+        RESTORED_UNITS + (key.length + (item?.value.length ?? 0)) / BYTES_PER_UNIT,
+      );
       keyspace.putBack(key, item && { ...item, value: expand(item.value) });
       parts.removals.putBack(key, removal);
     }

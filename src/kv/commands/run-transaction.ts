@@ -1,0 +1,51 @@
+import type { ErrorReply, Reply } from '../../base/reply.ts';
+import type { CommandContext } from '../command-context.ts';
+import { run } from './definition.ts';
+import { commandFailed, limitReached, outOfMemory, replyTooLong } from './errors.ts';
+import { HeldReplies } from './held-replies.ts';
+import { type AnyCommand, operationsByKind } from './registry.ts';
+import { RESP_MEASURE, replyBytes } from './reply-size.ts';
+
+/**
+ * Runs the commands of a transaction. If one of them reaches a limit that Redis doesn't have, all are
+ * undone. A command's own error undoes them only in an ATOMIC transaction.
+ */
+export function runTransaction(
+  state: CommandContext,
+  commands: readonly AnyCommand[],
+  isAtomic: boolean,
+): Reply {
+  const replies = new HeldReplies();
+  const { runsTransaction } = state;
+  let failure: ErrorReply | null = null;
+  state.spend(commands.length);
+  state.runsTransaction = true;
+  state.attempt(() => {
+    failure = runAll(state, commands, isAtomic, replies);
+    return failure === null;
+  });
+  state.runsTransaction = runsTransaction;
+  return failure ?? replies.finish();
+}
+
+/** @returns why the transaction has to be undone; null if it stays */
+function runAll(
+  state: CommandContext,
+  commands: readonly AnyCommand[],
+  isAtomic: boolean,
+  replies: HeldReplies,
+): ErrorReply | null {
+  const { limits, replyRoom, work } = state;
+  let bytes = RESP_MEASURE.array(commands.length);
+  for (const command of commands) {
+    const place = replies.length + 1;
+    const reply = run(operationsByKind.get(command.kind)!, state, command, replyRoom - bytes);
+    if (state.isUndoTooLarge) return outOfMemory;
+    if (reply.kind === 'error' && reply.limit !== undefined) return limitReached(place, reply);
+    if (reply.kind === 'error' && isAtomic) return commandFailed(place, reply);
+    bytes += replyBytes(reply, work);
+    if (bytes > replyRoom) return limitReached(place, replyTooLong(limits.replyBytesMax));
+    replies.add(reply, bytes);
+  }
+  return null;
+}
