@@ -308,7 +308,7 @@ describe('--dry-run', () => {
       true,
       { key: 'k', stream: many(500).map((_, i) => entry(i + 1, 70)) },
     ],
-    'an entry with thousands of fields': [false, { key: 'k', stream: [entry(1, 4100)] }],
+    'an entry with thousands of fields': [true, { key: 'k', stream: [entry(1, 4100)] }],
     'a field that expires too late': [
       false,
       { key: 'k', hash: { f: 'v' }, fieldsExpireAtMs: { f: 2 ** 50 } },

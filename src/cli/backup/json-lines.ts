@@ -50,9 +50,11 @@ const CREATES_STREAM = /^(?:XADD|XSETID|XGROUP|XCLAIM)$/;
 
 const arePairs = (type: CollectionType): boolean => type === 'hash' || type === 'zset';
 
-/** Matches base64 in the canonical form of RFC 4648, § 4. Other encodings of the same bytes are
- *  rejected. */
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+/** A line has to fit into a string of V8. */
+const LINE_BYTES_MAX = 500 * 1024 * 1024;
+/** More bytes in one line are written as base64, because JSON takes six characters for a control
+ *  character, and a field that expires is named twice. */
+const TEXT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Encodes one line of an export. Key, value and elements are text if they are valid UTF-8, and base64
  *  otherwise. */
@@ -64,7 +66,9 @@ export function encodeLine({ key, content, expiresAtMs }: ExportedKey): string {
 function encodeContent(content: Content): string {
   if (content.type === 'string') return encodeField('value', content.value);
   const { type, elements, deadlines, hasMore, offset } = content;
-  const isText = elements.flat().every((bytes) => textOf(bytes) !== null);
+  const all = elements.flat();
+  const isShort = all.reduce((sum, { length }) => sum + length, 0) <= TEXT_BYTES_MAX;
+  const isText = isShort && all.every((bytes) => textOf(bytes) !== null);
   const show = (bytes: Uint8Array) => JSON.stringify(isText ? textOf(bytes) : base64(bytes));
   const shown = elements
     .map((element) => element.map(show))
@@ -80,7 +84,7 @@ function encodeContent(content: Content): string {
 }
 
 function encodeField(name: string, bytes: Uint8Array): string {
-  const text = textOf(bytes);
+  const text = bytes.length <= TEXT_BYTES_MAX ? textOf(bytes) : null;
   return text === null ? `"${name}64":"${base64(bytes)}"` : `"${name}":${JSON.stringify(text)}`;
 }
 
@@ -205,8 +209,8 @@ function decodeText(name: string, text: unknown, isBase64: boolean): Uint8Array 
   return /\p{Surrogate}/u.test(text) ? `${name} has half of a surrogate pair` : utf8Encode(text);
 }
 
+/** Accepts only the canonical form of RFC 4648, § 4: the text that the bytes are encoded to again. */
 function decodeBase64(text: string): Uint8Array | null {
-  if (!BASE64.test(text)) return null;
   const bytes = Buffer.from(text, 'base64');
   return bytes.toString('base64') === text ? new Uint8Array(bytes) : null;
 }
@@ -219,7 +223,7 @@ export async function* linesOf(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<{ readonly number: number; readonly text: string }> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
-  for await (const { number, bytes } of textLines(chunks)) {
+  for await (const { number, bytes } of textLines(chunks, LINE_BYTES_MAX)) {
     let text: string;
     try {
       text = decoder.decode(bytes);

@@ -3,7 +3,7 @@ import { type Entry, packedEntries } from '../../kv/collections/entry.ts';
 import { PartReader } from '../../kv/collections/streams/parts.ts';
 import { Kind } from '../../kv/collections/streams/record-keys.ts';
 import { fieldsIn, idTextIn } from '../../kv/collections/streams/stream.ts';
-import { type Element, plainElement } from './pieces.ts';
+import type { Element } from './pieces.ts';
 
 /** Turns a stream in a snapshot into the commands that recreate it. The entries must be added first, but
  *  a snapshot stores the consumer groups before them, so the groups are held back until the end. */
@@ -18,7 +18,7 @@ export class StreamCommands {
     let end = 0;
     for (const entry of packedEntries(packed, 0)) {
       if (kindOf(entry) !== Kind.Entry) end = entry.to;
-      else commands.push(command('XADD', idTextIn(entry), ...fieldsIn(entry)));
+      else commands.push(commandOf(['XADD', idTextIn(entry), ...fieldsIn(entry)]));
     }
     if (end > 0) this.others.push(packed.slice(0, end));
     this.hasEntries ||= commands.length > 0;
@@ -72,4 +72,10 @@ export class StreamCommands {
 const kindOf = ({ bytes, keyFrom }: Entry): number => bytes[keyFrom]! >> 4;
 
 /** Makes the element that holds one command. @param words the command's words, as byte strings */
-const command = (...words: readonly string[]): Element => plainElement(...words.map(bytesOf));
+const commandOf = (words: readonly string[]): Element => ({
+  texts: words.map(bytesOf),
+  expiresAtMs: 0,
+});
+
+/** The same for a few words. Those of an entry could overflow the stack. */
+const command = (...words: readonly string[]): Element => commandOf(words);

@@ -170,7 +170,6 @@ class LineSink implements BackupSink {
         else this.take(owner, value);
       }
     }
-    if (this.text.length >= OUTPUT_CHARS) this.writeOut();
   }
 
   /** Takes the next elements of a collection. @returns whether they were the last ones */
@@ -184,7 +183,8 @@ class LineSink implements BackupSink {
       return false;
     }
     for (const command of stream?.rest() ?? []) {
-      if (elements.count >= STREAM_COMMANDS_MAX) this.addPart(owner, true);
+      if (elements.count >= STREAM_COMMANDS_MAX || elements.bytes >= LINE_BYTES)
+        this.addPart(owner, true);
       elements.add(command);
     }
     this.addPart(owner, false);
@@ -198,6 +198,7 @@ class LineSink implements BackupSink {
 
   private add(line: ExportedKey): void {
     this.text += encodeLine(line);
+    if (this.text.length >= OUTPUT_CHARS) this.writeOut();
   }
 
   flushed(): Promise<void> {

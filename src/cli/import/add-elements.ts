@@ -3,6 +3,7 @@ import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import type { Argument } from '../../client/client.ts';
 import type { Collection } from '../backup/json-lines.ts';
+import { SCRIPT_WORDS_MAX } from './large-entries.ts';
 
 /*
  * The scripts that build a collection. Each compares the length of the collection with the number of
@@ -24,7 +25,7 @@ const COMMANDS = {
 
 /** One command carries at most this many bytes and this many texts, unless a single element has more. */
 const PART_BYTES = 256 * 1024;
-const PART_TEXTS = 8192;
+const PART_TEXTS = SCRIPT_WORDS_MAX;
 
 const UNFINISHED = ':unfinished-import';
 

@@ -17,6 +17,7 @@ import {
 } from './add-elements.ts';
 import type { WallClock } from './cluster-clock.ts';
 import type { FoundKey } from './found.ts';
+import { ADDED_BEFORE, largeEntryIn } from './large-entries.ts';
 import type { SizeLimits } from './size-limits.ts';
 
 /** The limits on the number and on the total size of the lines that are in flight at once. */
@@ -202,7 +203,8 @@ export class Importer {
       return;
     }
     const parts = partsOf(content);
-    if (undoesScripts && open === undefined && !content.hasMore && parts.length === 1) {
+    const isOneCommand = parts.length === 1 && largeEntryIn(content) === null;
+    if (undoesScripts && open === undefined && !content.hasMore && isOneCommand) {
       const options = { keepsExisting, expiresAtMs, length: lengthAfter(EMPTY, content) };
       this.count(await this.add(addCommand(key, content, true, options)));
       return;
@@ -232,7 +234,9 @@ export class Importer {
     open.state = 'growing';
     open.length = lengthAfter(open.length, part);
     const options = { keepsExisting: false, expiresAtMs: null, length: open.length };
-    await this.add(addCommand(open.unfinished, part, isFirst, options));
+    const entry = largeEntryIn(part);
+    if (entry === null) await this.add(addCommand(open.unfinished, part, isFirst, options));
+    else await this.send(['XADD', open.unfinished, ...entry], ADDED_BEFORE);
   }
 
   private async add(command: readonly Argument[]): Promise<Outcome> {
@@ -266,13 +270,20 @@ export class Importer {
     else this.counts.kept++;
   }
 
-  /** Sends a command, with retries. @throws the last error of the client library */
-  private async send(args: readonly Argument[]): Promise<Outcome> {
+  /**
+   * Sends a command, with retries.
+   * @param doneBefore matches the error that a retry gets if an earlier attempt was applied
+   * @throws the last error of the client library
+   */
+  private async send(args: readonly Argument[], doneBefore?: RegExp): Promise<Outcome> {
     let isRepeated = false;
     for (let attempt = 1; ; attempt++) {
       try {
         return { reply: await this.target.command(args), isRepeated };
       } catch (error) {
+        if (isRepeated && error instanceof ReplyError && doneBefore?.test(error.message)) {
+          return { reply: { kind: 'null' }, isRepeated };
+        }
         const isUnknown = error instanceof UnknownOutcomeError;
         const mayRepeat = isUnknown || error instanceof UnavailableError;
         isRepeated ||= isUnknown;
@@ -287,9 +298,6 @@ const integerIn = (reply: RespValue): number | null =>
 
 /** Explains why the target has refused a key. */
 function whyRefused({ content }: ExportedKey, { message }: ReplyError): string {
-  if (message.includes('too many results to unpack')) {
-    return 'an entry has thousands of fields, which is more than a script can add';
-  }
   const hasFieldTtls = content.type !== 'string' && content.deadlines.length > 0;
   return hasFieldTtls && UNKNOWN_IN_SCRIPT.test(message)
     ? 'TTLs of hash fields need Redis 7.4 or newer, and this server has no HPEXPIREAT'
@@ -300,7 +308,7 @@ function whyRefused({ content }: ExportedKey, { message }: ReplyError): string {
  *  memory or of permissions has another error code. */
 const isAboutValue = ({ replyCode, message }: ReplyError): boolean =>
   ['ERR', 'NOGROUP'].includes(replyCode) &&
-  (PLACE_IN_SCRIPT.test(message) || message.includes('; the limit is '));
+  (PLACE_IN_SCRIPT.test(message) || /; the limit is |xadd|stream/i.test(message));
 
 function setCommand({ key, expiresAtMs }: ExportedKey, value: Uint8Array, keeps: boolean) {
   const args: Argument[] = ['SET', key, value];

@@ -40,7 +40,10 @@ export interface TextLine {
  * line doesn't count.
  * @throws CliError for a line that is too long, or invalid UTF-16.
  */
-export async function* textLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<TextLine> {
+export async function* textLines(
+  chunks: AsyncIterable<Uint8Array>,
+  bytesMax: number = LINE_BYTES_MAX,
+): AsyncGenerator<TextLine> {
   let parts: Uint8Array[] = [];
   let length = 0;
   let number = 1;
@@ -56,8 +59,8 @@ export async function* textLines(chunks: AsyncIterable<Uint8Array>): AsyncGenera
     if (from === chunk.length) continue;
     parts.push(chunk.subarray(from));
     length += chunk.length - from;
-    if (length > LINE_BYTES_MAX) {
-      throw new CliError(ExitCode.Usage, `line ${number} is longer than 16 MiB`);
+    if (length > bytesMax) {
+      throw new CliError(ExitCode.Usage, `line ${number} is longer than ${bytesMax / 2 ** 20} MiB`);
     }
   }
   if (length === 0) return;

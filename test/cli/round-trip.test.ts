@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { byteString, bytesOf } from '../../src/base/bytes.ts';
+import { defaultLimits } from '../../src/base/limits.ts';
+import { Prng } from '../../src/base/prng.ts';
+import { installNodeNative } from '../../src/host/native.ts';
+import { replicatedCommand, replicatedCommands } from '../../src/kv/commands/definitions.ts';
+import { amount, slow } from '../amount.ts';
+import { START_MS } from '../kv/generated/data.ts';
+import {
+  drawScenario,
+  extremeScenario,
+  type Scenario,
+  SEEDS_PER_ROUND,
+  SMALL_LIMITS,
+  seedsUpTo,
+} from '../kv/generated/scenario.ts';
+import type { TestMachine } from '../kv/test-machine.ts';
+import { checkRoundTrip } from './round-trip.ts';
+import { newKv } from './test-machine-server.ts';
+
+installNodeNative();
+
+const { entryBytesMax, keyBytesMax, valueBytesMax } = defaultLimits;
+
+describe('export and import keep', { skip: slow }, () => {
+  const binary = () => byteString(new Prng(1).bytes(valueBytesMax));
+  const zeros = (bytes = valueBytesMax) => '\0'.repeat(bytes);
+  const wide = (id: string, fields: number) => [
+    'XADD',
+    'x',
+    id,
+    ...Array.from({ length: 2 * fields }, (_, i) => `${i}`),
+  ];
+  const full = () => [
+    'XADD',
+    'x',
+    '*',
+    'a',
+    binary(),
+    binary(),
+    zeros(entryBytesMax - 2 * valueBytesMax - 400),
+  ];
+  const cases: Readonly<Record<string, () => readonly (readonly string[])[]>> = {
+    'the longest binary value': () => [['SET', zeros(keyBytesMax), binary()]],
+    'the longest bitmap': () => [['SETBIT', 'b', `${8 * valueBytesMax - 1}`, '1']],
+    'the longest field with a TTL': () => [
+      ['HSETEX', 'h', 'EX', '100', 'FIELDS', '1', zeros(), zeros()],
+    ],
+    'an entry with 5,000 fields': () => [wide('1', 5000)],
+    'entries of any width': () =>
+      [1, 3994, 3995, 3999, 4000, 1, 32_766].map((fields, i) => wide(`${i + 1}`, fields)),
+    'an entry that fills its command': () => [wide('1', 1), full(), wide('*', 1)],
+  };
+  function kvAfter(requests: readonly (readonly string[])[]): TestMachine {
+    const kv = newKv();
+    kv.clockMs = START_MS;
+    for (const words of requests) {
+      const reply = kv.runWords(words);
+      if (reply.kind === 'error') assert.fail(reply.text);
+    }
+    return kv;
+  }
+  for (const [name, requests] of Object.entries(cases))
+    it(name, () => checkRoundTrip(kvAfter(requests())));
+
+  it('large entries that have to be sent twice', async () => {
+    let writes = 0;
+    await checkRoundTrip(kvAfter([wide('1', 5000), full()]), (answer) => (words) => {
+      const reply = answer(words);
+      return words[0] === 'XADD' && writes++ % 2 === 0 ? '-UNKNOWN the reply was lost\r\n' : reply;
+    });
+    assert.equal(writes, 4);
+  });
+});
+
+describe('export and import keep the states of the generator', { skip: slow }, () => {
+  async function check(seeds: number, draw: (seed: number) => Scenario): Promise<void> {
+    for (const seed of seedsUpTo(seeds)) {
+      const { limits, steps } = draw(seed);
+      const kv = newKv({ ...SMALL_LIMITS, ...limits });
+      kv.clockMs = START_MS;
+      for (const { afterMs = 0, request } of steps) {
+        kv.clockMs += afterMs;
+        const spec = replicatedCommand(request.map(bytesOf));
+        if (spec !== undefined && !spec.isRead) kv.runWords(request);
+      }
+      await checkRoundTrip(kv).catch((error: Error) => {
+        throw new Error(`DKVS_GENERATED_SEED=${seed}: ${error.message}`, { cause: error });
+      });
+    }
+  }
+
+  it('after extreme operands', () => check(replicatedCommands.length, extremeScenario));
+  it('after random requests', () =>
+    check(amount('DKVS_GENERATED_ROUNDS', 1, 1, 8) * SEEDS_PER_ROUND, drawScenario));
+});
