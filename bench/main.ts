@@ -17,8 +17,10 @@ import { guard } from './guard.ts';
 import { hostile } from './hostile/hostile.ts';
 import { jobs } from './jobs/jobs.ts';
 import { latency } from './latency.ts';
+import { drift } from './memory/drift.ts';
 import { collections } from './memory/elements.ts';
 import { memory } from './memory/keys.ts';
+import { large } from './memory/large.ts';
 import { neighbours } from './neighbours/collections.ts';
 import { expiry } from './neighbours/expiry.ts';
 import { peers } from './peers/peers.ts';
@@ -47,7 +49,7 @@ export const benchmarks: readonly Benchmark[] = [
   client,
   jobs,
   replication,
-  ...[memory, collections],
+  ...[memory, collections, drift, large],
   ...[neighbours, expiry, hostile],
   steady,
   failover,

@@ -86,9 +86,14 @@ export function giveWay(pid: number): void {
 }
 
 /** Resident memory in bytes. @throws like `processFigures`. */
-export function residentBytes(pid: number): number {
+export const residentBytes = (pid: number): number => statusBytes(pid, 'VmRSS');
+
+/** The most resident memory since the start of the process. */
+export const peakResidentBytes = (pid: number): number => statusBytes(pid, 'VmHWM');
+
+function statusBytes(pid: number, name: string): number {
   const text = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Number(/VmRSS:\s+(\d+) kB/.exec(text)![1]) * 1024;
+  return Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(text)![1]) * 1024;
 }
 
 /** The median of each field. */

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fill, runClean, type Target, targetAt } from '../load/load.ts';
 import { residentBytes } from '../measure/processes.ts';
@@ -7,6 +8,7 @@ import { growing } from '../runner/lists.ts';
 import { perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 import { missingRedisTools, redisUsedBytes, startRedis } from '../servers/redis.ts';
+import { measureDrift, USUAL_DRIFT } from './drift.ts';
 
 const VALUE_BYTES = 64;
 const CLIENTS = 64;
@@ -50,8 +52,14 @@ export const memory: Benchmark = {
     count('settle', 'S', 'pause before memory is measured, for garbage collection', 100),
     count('rounds', 'N', 'measurements of the speed', 3),
     count('seconds', 'S', 'duration of a measurement', 3),
+    count(
+      'drift',
+      'MB',
+      'data of each size for `memory drift`, which runs last',
+      USUAL_DRIFT.megabytes,
+    ),
   ],
-  quick: { rounds: '1', seconds: '1', settle: '2', keys: '1000,20000' },
+  quick: { drift: '1', rounds: '1', seconds: '1', settle: '2', keys: '1000,20000' },
   examples: ['--keys 1000000', '--keys 100000,3000000 --rounds 1'],
   async run(context) {
     const sizes: Size[] = [];
@@ -70,7 +78,11 @@ export const memory: Benchmark = {
       sizes.push(await measure(context, systems, keys, filled));
       context.progress(`${perSecond(keys)} keys: measured`);
     }
-    return report(context, sizes);
+    const drifting = await measureDrift(
+      { ...context, port: context.port + 10, directory: join(context.directory, 'drift') },
+      { ...USUAL_DRIFT, megabytes: context.settings.count('drift', 1, 10_000) },
+    );
+    return report(context, sizes, drifting);
   },
 };
 
@@ -130,7 +142,7 @@ async function measure(
   return { keys, systems: found };
 }
 
-function report({ settings }: BenchContext, sizes: readonly Size[]): Report {
+function report({ settings }: BenchContext, sizes: readonly Size[], drifting: Report): Report {
   const rounds = settings.count('rounds', 1, 1000);
   const seconds = settings.count('seconds', 1, 600);
   const settle = settings.count('settle', 1, 3600);
@@ -146,9 +158,11 @@ function report({ settings }: BenchContext, sizes: readonly Size[]): Report {
       '',
       ...speedTable(sizes),
       ...target(sizes),
+      '',
+      ...drifting.lines,
     ],
-    results: { sizes },
-    failures: [],
+    results: { sizes, drift: drifting.results },
+    failures: drifting.failures,
   };
 }
 

@@ -124,11 +124,9 @@ export class BenchCluster implements Target {
   }
 
   /** Makes the leader take a snapshot, as a backup does, but doesn't read it. */
-  async takeSnapshot(leader: string): Promise<void> {
+  async takeSnapshot(leader: string, deadlineMs: number = PATIENCE_MS): Promise<void> {
     const ask = (...args: readonly string[]) =>
-      this.client.commandTo(this.addressOf(leader), ['BACKUP', ...args], {
-        deadlineMs: PATIENCE_MS,
-      });
+      this.client.commandTo(this.addressOf(leader), ['BACKUP', ...args], { deadlineMs });
     const digitsOf = (reply: RespValue | undefined) => {
       assert(reply?.kind === 'integer', () => `BACKUP returned ${reply?.kind}, not a number`);
       return String(reply.value);

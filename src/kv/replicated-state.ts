@@ -229,6 +229,7 @@ export class ReplicatedState {
 
   /** Starts an entry. Its changes share one revision. */
   begin(index: Index): void {
+    this.currentKeyspace.keepCompact();
     this.appliedIndex = index;
     this.progress.hasChanged = false;
     this.draws = 0;

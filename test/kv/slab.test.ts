@@ -1,16 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
-import { type Address, NOWHERE, offsetOf, pageOf, Slab } from '../../src/kv/memory/slab.ts';
+import { bytesOfClass, sizeClassOf } from '../../src/kv/memory/size-classes.ts';
+import {
+  type Address,
+  cellsOfPage,
+  NOWHERE,
+  PAGES_MAX,
+  pageOf,
+  Slab,
+} from '../../src/kv/memory/slab.ts';
 import { slow } from '../amount.ts';
 
 /** Fills a cell with its own pattern. The result checks whether the pattern is unchanged. */
 function fill(slab: Slab, address: Address, bytes: number): void {
-  const at = offsetOf(address);
+  const at = slab.offsetOf(address);
   slab.pageBytes[pageOf(address)]!.fill((address * 31) & 0xff, at, at + bytes);
 }
 function isIntact(slab: Slab, address: Address, bytes: number): boolean {
-  const at = offsetOf(address);
+  const at = slab.offsetOf(address);
   const cell = slab.pageBytes[pageOf(address)]!.subarray(at, at + bytes);
   return cell.length === bytes && cell.every((byte) => byte === ((address * 31) & 0xff));
 }
@@ -53,8 +61,8 @@ test('freed memory is reused for cells of other sizes', { skip: slow }, () => {
     // Each size that was used before may keep a page or two.
     assert.ok(fillOnce(bytes) < 1.25 * first, `${bytes} bytes: ${slab.bytesReserved} reserved`);
   }
-  // Only the spare pages and one page of each size are kept.
-  assert.ok(slab.bytesReserved < (16 + 9) * 256 * 1024, `${slab.bytesReserved}`);
+  // Only one page of each size is kept.
+  assert.ok(slab.bytesReserved < 9 * 256 * 1024, `${slab.bytesReserved}`);
 });
 
 test('a few cells need little memory', () => {
@@ -81,5 +89,34 @@ test('at most an eighth of a cell is unused', () => {
   }
   assert.ok(slab.fits(100_000, 100_000));
   assert.ok(slab.fits(1_000_000, 1_000_100));
-  assert.ok(!slab.fits(100_000, 101_000));
+  assert.ok(!slab.fits(100_000, 103_200));
+});
+
+test('each size gets the smallest class that holds it', () => {
+  for (let sizeClass = 0; bytesOfClass(sizeClass) < 2 ** 29; sizeClass++) {
+    const bytes = bytesOfClass(sizeClass);
+    assert.deepEqual(
+      [bytes % 16, sizeClassOf(bytes), sizeClassOf(bytes + 1)],
+      [0, sizeClass, sizeClass + 1],
+    );
+  }
+});
+
+test('large cells share their pages', () => {
+  const slab = new Slab();
+  const pages = new Set(Array.from({ length: 600 }, () => pageOf(slab.allocate(40_000))));
+  assert.ok(pages.size < 120, `${pages.size} pages`);
+});
+
+test('the addresses suffice for four billion cells or 100 TiB', () => {
+  const batch = 256;
+  for (const cellBytes of [32, 1024, 33_792, 140_000, 2 ** 22, 2 ** 25 + 2 ** 20]) {
+    let cells = 0;
+    for (let pages = 0; pages < PAGES_MAX; pages += batch)
+      cells += batch * cellsOfPage(cellBytes, cells * cellBytes);
+    assert.ok(
+      cells > 4e9 || cells * cellBytes > 100 * 2 ** 40,
+      `${cells} cells of ${cellBytes} bytes`,
+    );
+  }
 });

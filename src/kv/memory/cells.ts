@@ -1,6 +1,6 @@
 import { byteString, copyBytes } from '../../base/bytes.ts';
 import { type Revision, revision } from '../../base/ids.ts';
-import { type Address, offsetOf, pageOf, Slab } from './slab.ts';
+import { type Address, pageOf, Slab } from './slab.ts';
 
 // A cell has seven words, then the key, then the value. If the key has a deadline, two more words
 // follow at the next multiple of four bytes. The words are in the byte order of the host, because they
@@ -37,7 +37,7 @@ export const NO_DEADLINE = 0;
  * larger array. A slice would cost an object and keep the whole array in memory.
  */
 export class Cells {
-  private readonly slab = new Slab();
+  readonly slab: Slab = new Slab();
 
   /** Memory allocated from the host, in bytes. */
   get bytesReserved(): number {
@@ -61,7 +61,7 @@ export class Cells {
     const keyLength = keyTo - keyFrom;
     const { slab } = this;
     const address = slab.allocate(cellBytes(keyLength + valueBytes, deadlineMs !== NO_DEADLINE));
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     const words = slab.pageWords[pageOf(address)]!;
     const at = offset >> 2;
     words[at + SERIAL_LOW] = serial;
@@ -90,7 +90,7 @@ export class Cells {
     const address = slab.allocate(cellBytes(length, deadlineMs !== NO_DEADLINE));
     const page = pageOf(address);
     const words = slab.pageWords[page]!;
-    const at = offsetOf(address) >> 2;
+    const at = this.slab.offsetOf(address) >> 2;
     words[at + SHARE] = share;
     words[at + REVISION_LOW] = modRevision;
     words[at + REVISION_HIGH] = modRevision / WORD;
@@ -119,7 +119,7 @@ export class Cells {
    */
   resize(address: Address, valueBytes: number, deadlineMs = NO_DEADLINE, type = 0): Address {
     const { slab } = this;
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     const at = offset >> 2;
     const words = slab.pageWords[pageOf(address)]!;
     const keyLength = words[at + KEY_LENGTH]!;
@@ -150,7 +150,7 @@ export class Cells {
     share: number,
   ): void {
     const { slab } = this;
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     const at = offset >> 2;
     const words = slab.pageWords[pageOf(address)]!;
     words[at + SHARE] = share;
@@ -162,43 +162,45 @@ export class Cells {
   }
 
   share(address: Address): number {
-    return this.slab.pageWords[pageOf(address)]![(offsetOf(address) >> 2) + SHARE]!;
+    return this.slab.pageWords[pageOf(address)]![(this.slab.offsetOf(address) >> 2) + SHARE]!;
   }
 
   modRevision(address: Address): Revision {
     const words = this.slab.pageWords[pageOf(address)]!;
-    const at = offsetOf(address) >> 2;
+    const at = this.slab.offsetOf(address) >> 2;
     return revision(words[at + REVISION_HIGH]! * WORD + (words[at + REVISION_LOW]! >>> 0));
   }
 
   /** The key's number in the order of creation. */
   serial(address: Address): number {
     const words = this.slab.pageWords[pageOf(address)]!;
-    const at = offsetOf(address) >> 2;
+    const at = this.slab.offsetOf(address) >> 2;
     return (words[at + SERIAL_HIGH]! & SERIAL_HIGH_MASK) * WORD + (words[at + SERIAL_LOW]! >>> 0);
   }
 
   /** The type of the value (collections/value-type.ts), plus LARGE for a large collection. */
   type(address: Address): number {
     const words = this.slab.pageWords[pageOf(address)]!;
-    return (words[(offsetOf(address) >> 2) + SERIAL_HIGH]! >> TYPE_SHIFT) & TYPE_MASK;
+    return (words[(this.slab.offsetOf(address) >> 2) + SERIAL_HIGH]! >> TYPE_SHIFT) & TYPE_MASK;
   }
 
   /** When the key expires, in ms since 1970, or NO_DEADLINE. */
   deadlineMs(address: Address): number {
     const words = this.slab.pageWords[pageOf(address)]!;
-    const at = offsetOf(address) >> 2;
+    const at = this.slab.offsetOf(address) >> 2;
     if (words[at + SERIAL_HIGH]! >= 0) return NO_DEADLINE;
     const deadlineAt = at + deadlineWord(words[at + KEY_LENGTH]! + words[at + VALUE_LENGTH]!);
     return words[deadlineAt + 1]! * WORD + (words[deadlineAt]! >>> 0);
   }
 
   valueLength(address: Address): number {
-    return this.slab.pageWords[pageOf(address)]![(offsetOf(address) >> 2) + VALUE_LENGTH]!;
+    return this.slab.pageWords[pageOf(address)]![
+      (this.slab.offsetOf(address) >> 2) + VALUE_LENGTH
+    ]!;
   }
 
   keyLength(address: Address): number {
-    return this.slab.pageWords[pageOf(address)]![(offsetOf(address) >> 2) + KEY_LENGTH]!;
+    return this.slab.pageWords[pageOf(address)]![(this.slab.offsetOf(address) >> 2) + KEY_LENGTH]!;
   }
 
   /**
@@ -210,12 +212,12 @@ export class Cells {
   }
 
   keyFrom(address: Address): number {
-    return offsetOf(address) + HEADER_BYTES;
+    return this.slab.offsetOf(address) + HEADER_BYTES;
   }
 
   /** The key as a byte string. */
   key(address: Address): string {
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     const length = this.slab.pageWords[pageOf(address)]![(offset >> 2) + KEY_LENGTH]!;
     const from = offset + HEADER_BYTES;
     return byteString(this.slab.pageBytes[pageOf(address)]!, from, from + length);
@@ -223,7 +225,7 @@ export class Cells {
 
   /** The value as a byte string. */
   value(address: Address): string {
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     const at = offset >> 2;
     const words = this.slab.pageWords[pageOf(address)]!;
     const from = offset + HEADER_BYTES + words[at + KEY_LENGTH]!;
@@ -233,7 +235,7 @@ export class Cells {
 
   /** Whether the cell's key is key[from, to). */
   hasKey(address: Address, key: Uint8Array, from: number, to: number): boolean {
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     if (this.slab.pageWords[pageOf(address)]![(offset >> 2) + KEY_LENGTH] !== to - from) {
       return false;
     }
@@ -279,7 +281,7 @@ export class Cells {
    * they are equal, positive if it sorts after.
    */
   compare(key: Uint8Array, from: number, to: number, address: Address): number {
-    const offset = offsetOf(address);
+    const offset = this.slab.offsetOf(address);
     const length = this.slab.pageWords[pageOf(address)]![(offset >> 2) + KEY_LENGTH]!;
     const bytes = this.slab.pageBytes[pageOf(address)]!;
     const shared = Math.min(length, to - from);
@@ -315,7 +317,7 @@ export class Cells {
     length: number,
   ): number {
     const bytes = this.slab.pageBytes[pageOf(address)]!;
-    const at = offsetOf(address) + HEADER_BYTES;
+    const at = this.slab.offsetOf(address) + HEADER_BYTES;
     const shared = Math.min(length, to - from);
     for (let i = 0; i < shared; i++) {
       const difference = key[from + i]! - bytes[at + i]!;

@@ -1,11 +1,11 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { ChurnMap } from '../../base/churn-map.ts';
 import { BlockAge } from '../collections/block-age.ts';
 import { BlockTree } from '../collections/block-tree.ts';
 import { firstDeadline } from '../collections/field-deadlines.ts';
 import { byDeadline, DEADLINE_BYTES, readDeadline } from '../collections/sort-keys.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { ValueType } from '../collections/value-type.ts';
+import { SerialMap } from './serial-map.ts';
 
 /** The keyspace's bookkeeping for collections: the trees of large ones, and which hash has the field that
  *  expires first. It identifies keys by their serials. */
@@ -14,9 +14,9 @@ export class CollectionTable {
   count = 0;
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
-  private readonly large = new ChurnMap<number, LargeCollection>();
+  private readonly large = new SerialMap<LargeCollection>();
   /** For each hash with fields that expire: when the first one does. */
-  private readonly deadlines = new ChurnMap<number, number>();
+  private readonly deadlines = new SerialMap<number>();
   /** The earliest field deadline of each hash, sorted by time and then by the serial of the key. */
   private readonly order = new BlockTree(new BlockAge(), 0);
 

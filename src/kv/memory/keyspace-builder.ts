@@ -14,7 +14,9 @@ import { DeadlineOrder } from './deadline-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { KeyOrder } from './key-order.ts';
 import { KEY_OVERHEAD_BYTES, Keyspace } from './keyspace.ts';
-import { type Address, NOWHERE } from './slab.ts';
+import { NumberList } from './number-list.ts';
+import { SerialMap } from './serial-map.ts';
+import { NOWHERE } from './slab.ts';
 
 /** How many out-of-order cells are inserted between two yields, and the cost of each. */
 const SLICE = 256;
@@ -37,11 +39,12 @@ export class KeyspaceBuilder {
   private readonly creation = new CreationOrder(this.cells);
   private readonly deadlines = new DeadlineOrder(this.cells);
   /** Cells that didn't arrive in the order of their creation. */
-  private readonly strays: Address[] = [];
+  private readonly strays = new NumberList();
   private dataBytes = 0;
   private readonly age = new BlockAge();
   /** Large collections by the serial of their key, with their summaries. */
-  private readonly partial = new Map<number, PartialCollection>();
+  private readonly partial = new SerialMap<PartialCollection>();
+  private readonly largeSerials = new NumberList();
   private readonly collections = new CollectionTable();
 
   constructor(hashKey: HashKey) {
@@ -89,6 +92,7 @@ export class KeyspaceBuilder {
     if (elements !== null) {
       const summary = byteString(bytes, keyTo, valueTo);
       this.partial.set(serial, { elements, summary, type: plain as ValueType });
+      this.largeSerials.push(serial);
     } else if (!isValueType(type) || borrowedBlock(bytes.subarray(keyTo, valueTo)) === null) {
       throw new MalformedState(`item ${serial} has a malformed value of type ${type}`);
     } else this.collections.add(serial, type, bytes.subarray(keyTo, valueTo));
@@ -96,7 +100,8 @@ export class KeyspaceBuilder {
 
   /** Completes the large collections, and checks each against its summary. */
   private endGrowth(): void {
-    for (const [serial, { elements, summary, type }] of this.partial) {
+    for (const serial of this.largeSerials.values) {
+      const { elements, summary, type } = this.partial.get(serial)!;
       const { stored } = elements;
       if (stored instanceof Uint8Array || byteString(summaryOf(stored)) !== summary) {
         throw new MalformedState(`the elements of item ${serial} do not have its hash`);
@@ -111,7 +116,7 @@ export class KeyspaceBuilder {
    */
   *build(keysCreated: number, digest: number): Generator<number, Keyspace> {
     const { age, cells, collections, creation, dataBytes, deadlines, strays, table } = this;
-    for (const [at, address] of strays.entries()) {
+    for (const [at, address] of strays.values.entries()) {
       const serial = cells.serial(address);
       const [next] = creation.oldestFrom(serial);
       if (next !== undefined && cells.serial(next) === serial) {

@@ -16,6 +16,7 @@ import { DeadlineOrder } from './deadline-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { dataLength, Item, typeIn } from './item.ts';
 import { KeyOrder } from './key-order.ts';
+import { type Indexes, moveCell, replaceCell } from './move-cell.ts';
 import type { Reread, RereadFindings } from './reread.ts';
 import { rereadKeys } from './reread-keys.ts';
 import { type Address, NOWHERE } from './slab.ts';
@@ -29,6 +30,9 @@ export const KEY_OVERHEAD_BYTES = 64;
 
 /** What it costs to find a key, besides its bytes (kv/work.ts). */
 const LOOKUP_UNITS = 1 / 16;
+
+/** The most work that one entry spends on emptying sparse pages: a few hundred keys. */
+const ENTRY_COMPACTION_MAX = 8192;
 
 /** An observer of cell changes. A snapshot in progress uses it to save the old content of cells. */
 export interface CellWatch {
@@ -308,7 +312,7 @@ export class Keyspace {
       address = isKept
         ? cells.create(key, keyFrom, keyTo, valueBytes, cells.serial(found), deadlineMs, code)
         : cells.resize(found, valueBytes, deadlineMs, code);
-      if (address !== found) this.moved(hash, found, address, key, keyFrom, keyTo);
+      if (address !== found) replaceCell(this.indexes, hash, found, address);
       if (address !== found && !isKept) cells.free(found);
     }
     if (deadlineMs !== deadlineBefore && deadlineMs !== NO_DEADLINE) {
@@ -480,9 +484,23 @@ export class Keyspace {
     this.order.postpone();
   }
 
-  /** Continues the postponed sorting. See `KeyOrder.arrange`. */
+  /** Continues the postponed sorting (`KeyOrder.arrange`), and then the emptying of sparse pages. Like
+   *  `keepCompact`, it may only be called between entries. */
   arrange(workMax: number): boolean {
-    return this.order.arrange(workMax);
+    return (
+      this.order.arrange(workMax) || (this.cells.slab.needsCompaction && this.compact(workMax))
+    );
+  }
+
+  /** Empties sparse pages as fast as new ones are taken, for a node that is too busy for `arrange`. */
+  keepCompact(): void {
+    const { owedWork } = this.cells.slab;
+    if (owedWork > 0) this.compact(Math.min(owedWork, ENTRY_COMPACTION_MAX));
+  }
+
+  private compact(workMax: number): boolean {
+    const { indexes } = this;
+    return this.cells.slab.compact(workMax, (address) => moveCell(indexes, address));
   }
 
   /** The keys that haven't expired, as byte strings, in the order of their bytes: `start` or the first
@@ -565,20 +583,8 @@ export class Keyspace {
     if (!isKept) cells.free(address);
   }
 
-  private moved(
-    hash: number,
-    before: Address,
-    after: Address,
-    key: Uint8Array,
-    keyFrom: number,
-    keyTo: number,
-  ): void {
-    this.table.move(hash, before, after);
-    this.creation.move(this.cells.serial(before), after);
-    const deadlineMs = this.cells.deadlineMs(before);
-    if (deadlineMs !== NO_DEADLINE && deadlineMs === this.cells.deadlineMs(after)) {
-      this.deadlines.move(before, after, deadlineMs);
-    }
-    this.order.move(before, after, key, keyFrom, keyTo);
+  private get indexes(): Indexes {
+    const { cells, creation, deadlines, order, table } = this;
+    return { cells, creation, deadlines, order, table };
   }
 }

@@ -1,205 +1,209 @@
 import { assert } from '../../base/assert.ts';
+import { Page, SizeClass } from './page.ts';
+import { bytesOfClass, SMALL_BYTES_MAX, sizeClassOf } from './size-classes.ts';
 
 /**
- * The address of a cell: the number of its page, then its place within the page in units of 16
- * bytes. It has 31 bits, and 0 is never a cell.
+ * The address of a cell: the number of its page, then its place within the page. It is a signed 32-bit
+ * integer, and 0 is never a cell. Addresses count cells, not bytes, and pages grow with the slab until
+ * they have 1,024 cells or 64 MiB. So the addresses suffice for billions of keys of any size.
  */
 export type Address = number;
 export const NOWHERE: Address = 0;
 
-const UNIT_BITS = 4;
-const PAGE_BITS = 18;
-const UNIT_BYTES = 1 << UNIT_BITS;
-const PAGE_BYTES = 1 << PAGE_BITS;
-const PLACE_BITS = PAGE_BITS - UNIT_BITS;
-const PLACE_MASK = (1 << PLACE_BITS) - 1;
-const PAGES_MAX = 2 ** (31 - PLACE_BITS);
-/**
- * Minimum size of a page. Later pages have a quarter of the memory already allocated, up to
- * PAGE_BYTES.
- */
+const PLACE_BITS = 10;
+const PAGE_CELLS_MAX = 1 << PLACE_BITS;
+const PLACE_MASK = PAGE_CELLS_MAX - 1;
+export const PAGES_MAX: number = 2 ** (32 - PLACE_BITS);
+
 const PAGE_BYTES_MIN = 2 ** 14;
-/** A page has room for at least this many cells. */
-const CELLS_OF_A_PAGE_MIN = 8;
-/** Larger cells get a page of their own. */
-const SHARED_UNITS_MAX = 2048;
-/** Maximum number of empty pages kept for reuse by any size. */
-const SPARE_PAGES_MAX = 16;
+const USUAL_PAGE_BYTES = 2 ** 18;
+const PAGE_BYTES_MAX = 2 ** 26;
+/** A page may exceed the usual size as long as it is this share of the slab. */
+const LARGE_PAGE_SHARE = 1 / 4096;
 
-/** The size classes of cells, in units of 16 bytes. Consecutive sizes differ by one unit at first, later
- *  by an eighth, so at most an eighth of a cell is wasted. */
-const CLASS_UNITS: readonly number[] = makeClasses();
-const CLASS_OF_UNITS = makeClassOfUnits();
-
-/** A page has cells of a single size. */
-class Page {
-  readonly number: number;
-  bytes: Uint8Array;
-  /** The page's memory as 32-bit words. */
-  words: Int32Array;
-  /** The length of the page, in units of 16 bytes. */
-  readonly units: number;
-  cellUnits = 0;
-  used = 0;
-  /** Cells from this unit on have never been used. */
-  untouched = 0;
-  /** The first freed cell, or -1. The first word of each freed cell has the place of the next. */
-  freePlace = -1;
-  /** Neighbours in the list of pages that have room for cells of this size. */
-  previous: Page | null = null;
-  next: Page | null = null;
-
-  constructor(number: number, bytes: number) {
-    this.number = number;
-    const buffer = new ArrayBuffer(bytes);
-    this.bytes = new Uint8Array(buffer);
-    this.words = new Int32Array(buffer);
-    this.units = bytes >> UNIT_BITS;
-  }
-
-  get hasRoom(): boolean {
-    return this.freePlace !== -1 || this.untouched + this.cellUnits <= this.units;
-  }
-}
+/** A page, or the whole slab, is sparse if at most this share of it is in use. */
+const SPARSE_SHARE = 3 / 4;
+/** Between two sweeps, this share of the slab must be freed, so that futile ones are rare. */
+const SWEEP_FREED_SHARE = 1 / 16;
+const SWEEP_FREED_BYTES_MIN = 16 * 1024;
+/** Moving a cell costs as much as visiting this many, plus one for each `BYTES_PER_UNIT` of its size. */
+const MOVE_UNITS = 16;
+const BYTES_PER_UNIT = 256;
+/** Emptying sparse pages moves at most this many bytes for each byte that it frees. */
+const MOVED_PER_FREED = SPARSE_SHARE / (1 - SPARSE_SHARE);
 
 /** A placeholder for page numbers that aren't in use. */
-const EMPTY = new Page(0, 0);
+const EMPTY = new Page(0, new SizeClass(0), 0);
 
 /**
- * Memory for many small objects that the garbage collector doesn't scan: pages with cells of a few
- * sizes (Bonwick, "The Slab Allocator", 1994). When a page has become empty, it can serve another
- * size.
+ * Memory for many objects that the garbage collector doesn't scan: pages with cells of a few sizes
+ * (Bonwick, "The Slab Allocator", 1994). An empty page goes back to the host.
+ *
+ * A free cell can only serve its own size. So when the slab has become sparse, `compact` sweeps over the
+ * pages in small steps, and has the cells of sparse ones moved into the gaps of others.
  */
 export class Slab {
-  /**
-   * The memory of each page as bytes, and as signed 32-bit words in the byte order of the host.
-   * Page numbers that aren't in use have an empty page or old content.
-   */
+  /** The memory of each page as bytes, and as signed 32-bit words in the byte order of the host. */
   readonly pageBytes: Uint8Array[] = [EMPTY.bytes];
   readonly pageWords: Int32Array[] = [EMPTY.words];
-  private readonly pages: (Page | null)[] = [EMPTY];
+  /** The work that `compact` has to do to free as much memory as the sparse slab has taken anew. */
+  owedWork = 0;
+  private readonly cellBytes: number[] = [0];
+  private readonly pages: Page[] = [EMPTY];
   private readonly freeNumbers: number[] = [];
-  private readonly roomy: (Page | null)[] = CLASS_UNITS.map(() => null);
-  private readonly spares: Page[] = [];
+  private readonly classes: (SizeClass | undefined)[] = [];
   private reserved = 0;
+  /** The size of all free cells. */
+  private unused = 0;
+  /** The size of the cells that were freed since the last sweep began. */
+  private freedBytes = 0;
+  /** The sweep has yet to visit the pages up to this number; 0 between sweeps. */
+  private sweepAt = 0;
+  /** The page that is being emptied, and the next place in it. Nothing is allocated there. */
+  private emptying: Page | null = null;
+  private emptyingAt = 0;
 
-  /** Memory allocated from the host, in bytes, including spare pages. */
+  /** Memory allocated from the host, in bytes. */
   get bytesReserved(): number {
     return this.reserved;
   }
 
+  /** The start of the cell within its page, in bytes. */
+  offsetOf(address: Address): number {
+    return (address & PLACE_MASK) * this.cellBytes[pageOf(address)]!;
+  }
+
   /** Returns a cell of at least this size. Its content is undefined. */
   allocate(bytes: number): Address {
-    const units = (bytes + UNIT_BYTES - 1) >> UNIT_BITS;
-    if (units > SHARED_UNITS_MAX) return this.allocateAlone(roundedUp(units));
-    const sizeClass = CLASS_OF_UNITS[units]!;
-    const page = this.roomy[sizeClass] ?? this.openPage(sizeClass);
-    let place = page.freePlace;
-    if (place !== -1) {
-      page.freePlace = page.words[place << 2]!;
-    } else {
-      place = page.untouched;
-      page.untouched += page.cellUnits;
-    }
-    page.used++;
-    if (!page.hasRoom) this.unlink(page, sizeClass);
+    const number = sizeClassOf(bytes);
+    const page = this.classes[number]?.roomy ?? this.openPage(number);
+    const { sizeClass } = page;
+    const place = page.take();
+    if (page.isFull) sizeClass.unlink(page);
+    this.countFree(sizeClass, -1);
     return (page.number << PLACE_BITS) | place;
+  }
+
+  /** Returns a new cell with the same content. */
+  copy(address: Address): Address {
+    const { bytes, sizeClass } = this.pages[pageOf(address)]!;
+    const from = this.offsetOf(address);
+    const copy = this.allocate(sizeClass.cellBytes);
+    this.pageBytes[pageOf(copy)]!.set(
+      bytes.subarray(from, from + sizeClass.cellBytes),
+      this.offsetOf(copy),
+    );
+    return copy;
   }
 
   free(address: Address): void {
     const page = this.pages[pageOf(address)]!;
-    if (page.cellUnits > SHARED_UNITS_MAX) {
-      this.dropPage(page);
-      return;
-    }
-    const sizeClass = CLASS_OF_UNITS[page.cellUnits]!;
-    const hadRoom = page.hasRoom;
-    const place = address & PLACE_MASK;
-    page.words[place << 2] = page.freePlace;
-    page.freePlace = place;
-    page.used--;
-    if (!hadRoom) this.link(page, sizeClass);
-    // Each size keeps one empty page, because it would soon need it again.
-    if (page.used === 0 && (page.previous !== null || page.next !== null)) {
-      this.unlink(page, sizeClass);
-      this.closePage(page);
-    }
+    const { sizeClass } = page;
+    if (page.isFull) sizeClass.link(page);
+    page.release(address & PLACE_MASK);
+    this.countFree(sizeClass, 1);
+    if (page === this.emptying) return;
+    this.freedBytes += sizeClass.cellBytes;
+    if (page.used > 0) return;
+    // Each small size keeps one empty page, because it would soon need it again.
+    const isSmall = sizeClass.cellBytes <= SMALL_BYTES_MAX && page.bytes.length <= USUAL_PAGE_BYTES;
+    if (isSmall && sizeClass.freeCells === page.cells) return;
+    sizeClass.unlink(page);
+    this.dropPage(page);
   }
 
   /** Whether a cell allocated for `had` bytes has the size that `wanted` bytes need. */
   fits(had: number, wanted: number): boolean {
-    const hadUnits = (had + UNIT_BYTES - 1) >> UNIT_BITS;
-    const units = (wanted + UNIT_BYTES - 1) >> UNIT_BITS;
-    if (hadUnits > SHARED_UNITS_MAX || units > SHARED_UNITS_MAX)
-      return roundedUp(hadUnits) === roundedUp(units);
-    return CLASS_OF_UNITS[hadUnits] === CLASS_OF_UNITS[units];
+    return sizeClassOf(had) === sizeClassOf(wanted);
   }
 
-  private openPage(sizeClass: number): Page {
-    const cellUnits = CLASS_UNITS[sizeClass]!;
-    const page = this.spares.pop() ?? this.newPage(this.nextPageBytes(cellUnits));
-    page.cellUnits = cellUnits;
-    page.used = 0;
-    page.untouched = 0;
-    page.freePlace = -1;
-    this.link(page, sizeClass);
-    return page;
+  /**
+   * Continues to empty sparse pages.
+   * @param workMax the approximate amount of work, in cells visited
+   * @param move must replace the cell by a `copy`, and free it. If it doesn't, the page stays.
+   * @returns whether there is more to do
+   */
+  compact(workMax: number, move: (address: Address) => void): boolean {
+    let work = 0;
+    while (work < workMax && this.needsCompaction) {
+      if (this.emptying !== null) work += this.empty(this.emptying, workMax - work, move);
+      else if (this.sweepAt > 0) this.visit(this.pages[this.sweepAt--]!);
+      else {
+        this.sweepAt = this.pages.length - 1;
+        this.freedBytes = 0;
+      }
+      work++;
+    }
+    this.owedWork = this.needsCompaction ? Math.max(0, this.owedWork - work) : 0;
+    return this.needsCompaction;
   }
 
-  private nextPageBytes(cellUnits: number): number {
-    const wanted = Math.max(this.reserved / 4, CELLS_OF_A_PAGE_MIN * cellUnits * UNIT_BYTES);
-    let bytes = PAGE_BYTES_MIN;
-    while (bytes < wanted && bytes < PAGE_BYTES) bytes *= 2;
-    return bytes;
+  get needsCompaction(): boolean {
+    if (this.sweepAt > 0 || this.emptying !== null) return true;
+    const { freedBytes, reserved, unused } = this;
+    const isSparse = reserved - unused <= reserved * SPARSE_SHARE;
+    return isSparse && freedBytes >= Math.max(SWEEP_FREED_BYTES_MIN, reserved * SWEEP_FREED_SHARE);
   }
 
-  /** Only pages of full size are reused, because they fit all cell sizes. */
-  private closePage(page: Page): void {
-    const isSpare = page.bytes.length === PAGE_BYTES && this.spares.length < SPARE_PAGES_MAX;
-    if (isSpare) this.spares.push(page);
-    else this.dropPage(page);
+  /** Begins to empty a sparse page, if its cells fit into other pages or into a much smaller one. */
+  private visit(page: Page): void {
+    const { cells, sizeClass, used } = page;
+    if (used === 0 || used > cells * SPARSE_SHARE) return;
+    const isOversized =
+      page.bytes.length > 2 * Math.max(USUAL_PAGE_BYTES, pageBytesAt(this.reserved));
+    if (sizeClass.freeCells < cells && !isOversized) return;
+    sizeClass.unlink(page);
+    this.emptying = page;
+    this.emptyingAt = 0;
   }
 
-  private allocateAlone(units: number): Address {
-    const page = this.newPage(units * UNIT_BYTES);
-    page.cellUnits = units;
-    page.used = 1;
-    return page.number << PLACE_BITS;
+  /** Moves the next cells out of the page. @returns the work done */
+  private empty(page: Page, workMax: number, move: (address: Address) => void): number {
+    const isUsed = page.occupancy();
+    let work = page.cells / MOVE_UNITS;
+    for (let moved = 0; this.emptyingAt < page.cells; this.emptyingAt++) {
+      if (isUsed[this.emptyingAt] === 0) continue;
+      if (moved++ > 0 && work >= workMax) return work;
+      move((page.number << PLACE_BITS) | this.emptyingAt);
+      work += unitsToMove(page.sizeClass);
+    }
+    this.emptying = null;
+    if (page.used === 0) this.dropPage(page);
+    else page.sizeClass.link(page);
+    return work;
   }
 
-  private newPage(bytes: number): Page {
+  private openPage(classNumber: number): Page {
+    this.classes[classNumber] ??= new SizeClass(bytesOfClass(classNumber));
+    const sizeClass = this.classes[classNumber];
     const number = this.freeNumbers.pop() ?? this.pages.length;
     assert(number < PAGES_MAX, () => `more than ${PAGES_MAX} pages of data`);
-    const page = new Page(number, bytes);
-    this.pages[number] = page;
-    this.pageBytes[number] = page.bytes;
-    this.pageWords[number] = page.words;
-    this.reserved += bytes;
+    const page = new Page(number, sizeClass, cellsOfPage(sizeClass.cellBytes, this.reserved));
+    if (this.needsCompaction)
+      this.owedWork += MOVED_PER_FREED * page.cells * unitsToMove(sizeClass);
+    this.setPage(number, page);
+    this.countFree(sizeClass, page.cells);
+    sizeClass.link(page);
     return page;
   }
 
   private dropPage(page: Page): void {
-    this.pages[page.number] = null;
-    this.pageBytes[page.number] = EMPTY.bytes;
-    this.pageWords[page.number] = EMPTY.words;
+    this.setPage(page.number, EMPTY);
+    this.countFree(page.sizeClass, -page.cells);
     this.freeNumbers.push(page.number);
-    this.reserved -= page.bytes.length;
   }
 
-  private link(page: Page, sizeClass: number): void {
-    const first = this.roomy[sizeClass]!;
-    page.previous = null;
-    page.next = first;
-    if (first !== null) first.previous = page;
-    this.roomy[sizeClass] = page;
+  private setPage(number: number, page: Page): void {
+    this.reserved += page.bytes.length - (this.pageBytes[number]?.length ?? 0);
+    this.pages[number] = page;
+    this.pageBytes[number] = page.bytes;
+    this.pageWords[number] = page.words;
+    this.cellBytes[number] = page.sizeClass.cellBytes;
   }
 
-  private unlink(page: Page, sizeClass: number): void {
-    if (page.previous === null) this.roomy[sizeClass] = page.next;
-    else page.previous.next = page.next;
-    if (page.next !== null) page.next.previous = page.previous;
-    page.previous = null;
-    page.next = null;
+  private countFree(sizeClass: SizeClass, cells: number): void {
+    sizeClass.freeCells += cells;
+    this.unused += cells * sizeClass.cellBytes;
   }
 }
 
@@ -207,32 +211,15 @@ export function pageOf(address: Address): number {
   return address >>> PLACE_BITS;
 }
 
-/** The start of the cell within its page, in bytes. */
-export function offsetOf(address: Address): number {
-  return (address & PLACE_MASK) << UNIT_BITS;
+/** How many cells of this size the next page of a slab has. */
+export function cellsOfPage(cellBytes: number, reservedBytes: number): number {
+  return Math.max(1, Math.min(PAGE_CELLS_MAX, Math.floor(pageBytesAt(reservedBytes) / cellBytes)));
 }
 
-/** The size of a cell that has a page of its own: up to 1/256 more than it needs, so that APPEND doesn't
- *  allocate a page for every few bytes. */
-function roundedUp(units: number): number {
-  const step = 2 ** Math.max(0, 23 - Math.clz32(units));
-  return Math.ceil(units / step) * step;
+/** The size that pages should have. A small slab has small ones, because each size needs a page. */
+function pageBytesAt(reservedBytes: number): number {
+  const usual = Math.max(PAGE_BYTES_MIN, Math.min(USUAL_PAGE_BYTES, reservedBytes / 4));
+  return Math.max(usual, Math.min(PAGE_BYTES_MAX, reservedBytes * LARGE_PAGE_SHARE));
 }
 
-function makeClasses(): number[] {
-  const classes: number[] = [];
-  for (let units = 1; units < SHARED_UNITS_MAX; units += Math.max(1, units >> 3)) {
-    classes.push(units);
-  }
-  return [...classes, SHARED_UNITS_MAX];
-}
-
-function makeClassOfUnits(): Uint8Array {
-  const classOf = new Uint8Array(SHARED_UNITS_MAX + 1);
-  let sizeClass = 0;
-  for (let units = 1; units <= SHARED_UNITS_MAX; units++) {
-    if (units > CLASS_UNITS[sizeClass]!) sizeClass++;
-    classOf[units] = sizeClass;
-  }
-  return classOf;
-}
+const unitsToMove = ({ cellBytes }: SizeClass): number => MOVE_UNITS + cellBytes / BYTES_PER_UNIT;

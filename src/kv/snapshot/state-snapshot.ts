@@ -8,6 +8,7 @@ import { type Cells, NO_DEADLINE } from '../memory/cells.ts';
 import type { CollectionTable } from '../memory/collection-table.ts';
 import type { CreationOrder } from '../memory/creation-order.ts';
 import type { Keyspace } from '../memory/keyspace.ts';
+import { SerialMap } from '../memory/serial-map.ts';
 import type { Address } from '../memory/slab.ts';
 import { stateHash } from './state-hash.ts';
 import {
@@ -64,7 +65,7 @@ export class StateSnapshot {
   private lastSerial = 0;
   /** The serials of cells that were written early and then restored by an undo. The walk must skip them,
    *  although they have their old revision again. */
-  private readonly written = new Set<number>();
+  private readonly written = new SerialMap<true>();
   private isWhole = false;
   private isEnded = false;
 
@@ -129,7 +130,7 @@ export class StateSnapshot {
     const { cells } = this;
     const serial = cells.serial(address);
     if (serial <= this.position || cells.modRevision(address) > this.revision) return;
-    if (this.written.has(serial)) return;
+    if (this.written.get(serial)) return;
     const at = writeVarint(this.head, 0, 0);
     this.write(address, writeVarint(this.head, at, serial));
     this.close();
@@ -137,7 +138,7 @@ export class StateSnapshot {
 
   /** An undo has restored a cell that `beforeChange` has already written, so the walk must skip it. */
   putBack(serial: number, modRevision: Revision): void {
-    if (serial > this.position && modRevision <= this.revision) this.written.add(serial);
+    if (serial > this.position && modRevision <= this.revision) this.written.set(serial, true);
   }
 
   private takeHeader(bytesMax: number): Uint8Array {
@@ -159,7 +160,7 @@ export class StateSnapshot {
     let visits = Math.ceil(bytes / BYTES_PER_VISIT);
     for (const address of this.creation.oldestFrom(this.position + 1)) {
       this.position = cells.serial(address);
-      if (cells.modRevision(address) <= this.revision && !this.written.has(this.position)) {
+      if (cells.modRevision(address) <= this.revision && !this.written.get(this.position)) {
         const step = this.position - this.lastSerial;
         this.lastSerial = this.position;
         this.write(address, writeVarint(this.head, 0, step));

@@ -1,0 +1,41 @@
+import type { CellTable } from './cell-table.ts';
+import { type Cells, NO_DEADLINE } from './cells.ts';
+import type { CreationOrder } from './creation-order.ts';
+import type { DeadlineOrder } from './deadline-order.ts';
+import type { KeyOrder } from './key-order.ts';
+import type { Address } from './slab.ts';
+
+/** The cells, and everything that holds their addresses. */
+export interface Indexes {
+  readonly cells: Cells;
+  readonly creation: CreationOrder;
+  readonly deadlines: DeadlineOrder;
+  readonly order: KeyOrder;
+  readonly table: CellTable;
+}
+
+/** Makes all indexes point to a key's new cell. @param hash that of the key */
+export function replaceCell(indexes: Indexes, hash: number, before: Address, after: Address): void {
+  const { cells, creation, deadlines, order, table } = indexes;
+  table.move(hash, before, after);
+  creation.move(cells.serial(before), after);
+  const deadlineMs = cells.deadlineMs(before);
+  if (deadlineMs !== NO_DEADLINE && deadlineMs === cells.deadlineMs(after)) {
+    deadlines.move(before, after, deadlineMs);
+  }
+  const from = cells.keyFrom(after);
+  order.move(before, after, cells.bytes(after), from, from + cells.keyLength(after));
+}
+
+/** Moves a key out of a sparse page. Its content stays, so neither a hash nor a snapshot notices. */
+export function moveCell(indexes: Indexes, address: Address): void {
+  const { cells, table } = indexes;
+  const bytes = cells.bytes(address);
+  const from = cells.keyFrom(address);
+  const to = Math.min(from + cells.keyLength(address), bytes.length);
+  const hash = table.hash(bytes, from, to);
+  // A corrupt key stays where it is, until the check of the memory reports it (reread-keys.ts).
+  if (table.find(hash, bytes, from, to) !== address) return;
+  replaceCell(indexes, hash, address, cells.slab.copy(address));
+  cells.free(address);
+}
