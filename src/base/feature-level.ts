@@ -51,6 +51,8 @@ export const LEVEL_WITH = {
   largerCommands: 8,
   /** A candidate can win an election that takes longer than its timeout. */
   slowElections: 8,
+  /** The id of a session can say that it is a follower's (kv/sessions/follower-sessions.ts). */
+  followerSessionIds: 9,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** The payload of a FeatureLevel entry: u32, little-endian. */

@@ -37,7 +37,8 @@ export interface SessionLimits {
   /** The total size of the replies that one session stores. Each counts its length and a fixed
    *  overhead. */
   readonly sessionBytesMax: number;
-  /** The total size of the replies that all sessions store. */
+  /** The total size of the replies that all sessions store. Forwarding followers have as much again for
+   *  short replies. */
   readonly bytesMax: number;
   /** The longest reply that a session stores. */
   readonly replyBytesMax: number;
@@ -119,7 +120,7 @@ export interface Limits extends CommandLimits {
   readonly applyBytesPerTurnMax: number;
 
   /** The most requests, of all clients together, that wait for a leader or for their entry to be
-   *  applied. */
+   *  applied. Further commands wait in their connections. */
   readonly pendingRequestsMax: number;
   /** The total length of the pending requests. */
   readonly pendingBytesMax: number;

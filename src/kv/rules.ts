@@ -19,6 +19,8 @@ const rules = {
   completeAclCategories: true,
   /** A session records whether a stored error came from the command itself or from the cluster. */
   markedResults: true,
+  /** The session of a follower drops long replies, instead of refusing writes. */
+  followerSessionIds: true,
   /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
    *  one when it deletes a field. */
   completeKeyEvents: true,

@@ -235,7 +235,8 @@ export class StateMachine {
     this.state.postponeOrder();
   }
 
-  /** Continues the postponed sorting of the keys. @returns whether there is more to do */
+  /** Continues the postponed sorting of the keys, and the emptying of sparse pages.
+   *  @returns whether there is more to do */
   arrange(workMax: number): boolean {
     return this.state.arrange(workMax);
   }
@@ -359,7 +360,7 @@ export class StateMachine {
 
   private executeOnce(session: CommandSession, record: Uint8Array, at: number): Reply {
     const { clockMs, lastApplied, sessions } = this.state;
-    const earlier = sessions.replyTo(session, clockMs, lastApplied, this.sender);
+    const earlier = sessions.replyTo(session, clockMs, lastApplied, this.sender, this.state.rules);
     if (earlier !== null) return earlier;
     const reply = this.execute(record, at);
     sessions.keep(session, reply, this.state.featureLevel);

@@ -1,5 +1,5 @@
 import { byteString } from '../base/bytes.ts';
-import { type ErrorReply, error } from '../base/reply.ts';
+import { type ErrorReply, error, type Reply } from '../base/reply.ts';
 import { isWrongArity, syntaxError } from '../kv/commands/errors.ts';
 
 /**
@@ -99,6 +99,15 @@ export const notApplied = (): ErrorReply =>
  */
 export const unknownOutcome = (reason: string): ErrorReply =>
   error(`UNKNOWN ${reason}${MAY_BE_APPLIED}`);
+
+/** Stands for a long reply that the connection of a forwarding follower had no room for. Released builds
+ *  send the same text. */
+export const droppedReply: ErrorReply = unknownOutcome(
+  'too many long replies were on their way to another node',
+);
+
+export const isDroppedReply = (reply: Reply): boolean =>
+  reply.kind === 'error' && reply.isResult !== true && reply.text === droppedReply.text;
 
 // Errors of connections and nodes.
 

@@ -28,6 +28,11 @@ export class Session {
     return nowMs - this.usedAtMs < (this.lastSequence === 0 ? NEW_ID_MS : IDLE_MS);
   }
 
+  /** For how many writes the cluster may have to store a reply. */
+  get unacknowledged(): number {
+    return this.lastSequence - this.acknowledged;
+  }
+
   begin(): number {
     return ++this.lastSequence;
   }

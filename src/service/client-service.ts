@@ -174,7 +174,9 @@ export class ClientService implements Service {
     if (traces.isActive) traces.applying();
   }
 
+  /** Called once for each entry, just before it is applied. */
   awaits(entry: Entry): boolean {
+    if (entry.type === EntryType.Command) this.router.forwarder.ownResults.applying(entry.record);
     return this.proposals.awaits(entry);
   }
 
@@ -182,7 +184,7 @@ export class ClientService implements Service {
     const { firstAdministrator, subscriptions, traces } = this.context;
     if (entry.type === EntryType.Command) {
       firstAdministrator.hasCommands();
-      this.router.applied(entry.record, reply);
+      this.router.forwarder.ownResults.applied(reply);
     }
     this.reviewUsers(false);
     const receivers = subscriptions.applied(entry.index);
@@ -194,6 +196,7 @@ export class ClientService implements Service {
   installed(info: SnapshotInfo): void {
     const { firstAdministrator, subscriptions } = this.context;
     this.connections.waiting.stateReplaced();
+    this.router.forwarder.ownResults.installed();
     firstAdministrator.hasCommands();
     this.proposals.jumped(info);
     subscriptions.disconnectAll();

@@ -7,7 +7,9 @@ import { parseInt64 } from '../../src/base/int64.ts';
 import { defaultLimits, type SessionLimits } from '../../src/base/limits.ts';
 import { array, bulk, error, integer, map, NULL, OK, type Reply } from '../../src/base/reply.ts';
 import { type Command, encodeCommand, stampTime } from '../../src/kv/commands/command.ts';
+import { followerWritesMax } from '../../src/kv/sessions/follower-sessions.ts';
 import {
+  asFollowerId,
   formatSessionId,
   isFresh,
   newSessionId,
@@ -123,6 +125,30 @@ const step = fc.oneof(
   },
   { weight: 1, arbitrary: fc.constantFrom('restart', 'minute', 'hour' as const) },
 );
+
+describe('the session of a follower', () => {
+  it('takes all writes that it may have in flight, however long their replies, and stays bounded', () => {
+    const limits = { ...defaultLimits.sessions, sessionBytesMax: 20_000 };
+    const sessions = new Sessions(limits);
+    const id = asFollowerId(newSessionId(START_MS, index(1), [1, 2]));
+    const write = (sequence: number) => ({ id, sequence, acknowledged: 0 });
+    const replyTo = (sequence: number) => sessions.replyTo(write(sequence), START_MS, index(2));
+    const long = bulk('v'.repeat(3000));
+    let taken = 0;
+    while (taken < 1000 && replyTo(taken + 1) === null) sessions.keep(write(++taken), long);
+    assert.ok(taken >= followerWritesMax(limits), `${taken} writes`);
+    assert.deepEqual(replyTo(1), long);
+    assert.deepEqual(
+      [codeOf(replyTo(taken)!), codeOf(replyTo(taken + 1)!)],
+      ['REPLYTOOLONG', 'ONCEFULL'],
+    );
+  });
+
+  it('is refused below its feature level, as released builds do', () => {
+    const log = new Log();
+    assert.equal(codeOf(log.apply(incr, asFollowerId(log.open()))), 'NOSESSION');
+  });
+});
 
 describe('sessions', () => {
   it('apply a command at most once, and never change its reply, whatever happens', () => {

@@ -196,7 +196,11 @@ describe('a forwarder', () => {
 
   test('sends a redirected command again, unless a later one of its client was applied', () => {
     const [one, two] = CLIENTS;
-    stage.submit(request('a', 'write', one), request('b', 'write', two), request('c', 'read', one));
+    stage.submit(
+      request('a', 'write', one),
+      request('b', 'write', two),
+      request('c', 'write', one),
+    );
     stage.open();
     stage.says('-REDIRECT n3:7001\r\n-REDIRECT n3:7001\r\n');
     assert.deepEqual(stage.outcomes, []);
@@ -207,6 +211,16 @@ describe('a forwarder', () => {
     assert.equal(stage.dialed, 'n3');
     stage.open();
     assert.deepEqual(stage.sent, ['b']);
+  });
+
+  test('sends a read again that has overtaken a refused command of its client', () => {
+    stage.submit(request('a', 'write'), request('b', 'read'));
+    stage.open();
+    stage.says('-REDIRECT n3:7001\r\n+before\r\n');
+    stage.pass(20);
+    stage.endTurn();
+    stage.says('+OK\r\n+after\r\n');
+    assert.deepEqual(stage.outcomes, ['a: OK', 'b: after']);
   });
 
   test('waits for a long reply while its bytes arrive, and no longer', () => {

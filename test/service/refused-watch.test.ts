@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { concatBytes } from '../../src/base/bytes.ts';
 import type { Limits } from '../../src/base/limits.ts';
-import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
-import { type Node, type SimClient, show, smallLimits, World } from '../replica/world.ts';
+import { type Node, type SimClient, smallLimits, World } from '../replica/world.ts';
 
 const ABORTED = '-EXECABORT Transaction discarded because of previous errors.';
 
@@ -79,12 +77,16 @@ const stories: Record<string, () => Story> = {
     return { client, refuse: () => ask(client, 'CLIENT CACHING YES; WATCH k')[1]! };
   },
   'because too many requests are pending': () => {
-    const { client, world } = started(1, { ...smallLimits, pendingRequestsMax: 1 });
+    const { client, leader, world } = started(1, { ...smallLimits, pendingRequestsMax: 1 });
     const refuse = () => {
-      const before = client.replies.length;
-      client.raw(concatBytes([encodeRequest(['GET', 'k']), encodeRequest(['WATCH', 'k'])]));
-      assert.ok(world.until(() => client.replies.length === before + 2));
-      return show(client.replies.at(-1)!);
+      leader.diskDelayMs = 1300;
+      world.client(leader).send('GET', 'k');
+      world.run(20);
+      leader.diskDelayMs = 0;
+      const refused = client.ask('WATCH', 'k');
+      assert.match(refused, /too many requests are pending/);
+      world.run(2000);
+      return refused;
     };
     return { client, refuse };
   },

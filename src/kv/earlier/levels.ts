@@ -13,6 +13,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     },
     combinedBytesMax: 32 * 1024 * 1024,
     groupReadsStoreLast: false,
+    followerSessionIds: false,
     replyMeasure: ITEM_MEASURE,
     oneReplyBudget: false,
     wholeTransactions: false,

@@ -5,13 +5,17 @@ import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 /*
  * The id of a session says when it was made, by the log of the node that made it: never by a clock.
  *
- *     seconds u32 of the log's clock · lastApplied u48 · random u48; numbers are little-endian
+ *     seconds u32 of the log's clock · lastApplied u47 · of a follower, 1 bit · random u48
+ *
+ * Numbers are little-endian.
  *
  * The first command with a fresh id creates the session, so a client needs no round trip for that.
  * A session is remembered for as long as its id is fresh. So once it is forgotten, no late copy of a
  * command can create it again and be applied a second time.
  */
 export const SESSION_ID_BYTES = 16;
+/** The bit of byte 9 that marks the session of a forwarding follower (follower-sessions.ts). */
+const FOLLOWER_BIT = 0x80;
 const ID_TEXT = /^[0-9a-f]{32}$/;
 
 /** Creates a session id from the log's clock and position. @param random two random numbers below 2^32 */
@@ -29,6 +33,10 @@ export function newSessionId(
   return id;
 }
 
+export const asFollowerId = (id: Uint8Array): Uint8Array => id.with(9, id[9]! | FOLLOWER_BIT);
+
+export const isFollowerId = (id: Uint8Array): boolean => id[9]! >= FOLLOWER_BIT;
+
 /** Whether the id may create a session at this point of the log. */
 export function isFresh(
   id: Uint8Array,
@@ -36,7 +44,7 @@ export function isFresh(
   index: Index,
   { freshEntries, freshSeconds }: SessionLimits = defaultLimits.sessions,
 ): boolean {
-  const entries = index - (readU32(id, 4) + (id[8]! + id[9]! * 256) * 2 ** 32);
+  const entries = index - (readU32(id, 4) + (id[8]! + (id[9]! & ~FOLLOWER_BIT) * 256) * 2 ** 32);
   const seconds = Math.floor(clockMs / 1000) - readU32(id, 0);
   // A node makes ids from the entries that it has applied, so an id from the future is forged. It is
   // refused, because it could become fresh again later.

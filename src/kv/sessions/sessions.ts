@@ -14,7 +14,9 @@ import { type ErrorReply, error, OK, type Reply } from '../../base/reply.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
-import { isFresh, SESSION_ID_BYTES } from './session-id.ts';
+import { NEWEST_RULES, type Rules } from '../rules.ts';
+import { followerReplyRoom, REPLY_BYTES, withReserve } from './follower-sessions.ts';
+import { isFollowerId, isFresh, SESSION_ID_BYTES } from './session-id.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
 export interface CommandSession {
@@ -26,8 +28,6 @@ export interface CommandSession {
   readonly acknowledged: number;
 }
 
-/** The fixed overhead, in bytes, that is counted for each stored reply. */
-const REPLY_BYTES = 64;
 /** The fixed cost of checking one session in `reread`, expressed as a number of bytes hashed. */
 const SESSION_BYTES = 64;
 /** The most expired sessions that one command removes. */
@@ -109,8 +109,15 @@ export class Sessions {
    * @param owner the user who sent the command (`Account.created`)
    * @returns the reply if the command must not be applied. After null, apply it and call `keep`.
    */
-  replyTo(command: CommandSession, clockMs: number, index: Index, owner = 0): Reply | null {
+  replyTo(
+    command: CommandSession,
+    clockMs: number,
+    index: Index,
+    owner = 0,
+    rules: Rules = NEWEST_RULES,
+  ): Reply | null {
     this.removeExpired(clockMs, index);
+    if (isFollowerId(command.id) && !rules.followerSessionIds) return noSession;
     const session = this.use(command.id, clockMs, index, owner);
     if ('kind' in session) return session;
     this.acknowledge(session, command.acknowledged);
@@ -118,7 +125,8 @@ export class Sessions {
     const stored = session.replies.get(command.sequence);
     if (stored !== undefined) return replyIn(stored);
     const { sessionBytesMax } = this.limits;
-    const hasRoom = session.bytes < sessionBytesMax && this.makeRoom(0, clockMs, index, session);
+    const hasRoom =
+      session.bytes < sessionBytesMax && this.makeRoom(session.id, clockMs, index, session);
     return hasRoom ? null : tooManyReplies;
   }
 
@@ -128,13 +136,23 @@ export class Sessions {
    */
   keep({ sequence }: CommandSession, reply: Reply, level = FIRST_FEATURE_LEVEL): void {
     const losesMark = reply.kind === 'error' && !rulesAt(level).markedResults;
-    this.put(this.recent!, sequence, losesMark ? error(reply.text) : reply);
+    const { bytes, limits } = this;
+    const session = this.recent!;
+    const room = isFollowerId(session.id)
+      ? followerReplyRoom(limits, session.bytes, bytes)
+      : limits.replyBytesMax;
+    this.put(session, sequence, losesMark ? error(reply.text) : reply, room);
   }
 
-  private put(session: Session, sequence: number, reply: Reply): void {
+  private put(
+    session: Session,
+    sequence: number,
+    reply: Reply,
+    room = this.limits.replyBytesMax,
+  ): void {
     let { bytes, hash } = ENCODED_OK;
     let kept: Reply | string = reply;
-    if (reply.kind === 'packed' && reply.bytes.length > this.limits.replyBytesMax) {
+    if ((reply.kind === 'packed' || reply.kind === 'bulk') && reply.bytes.length > room) {
       this.put(session, sequence, tooLongReply);
       return;
     }
@@ -143,7 +161,7 @@ export class Sessions {
       scratch.clear();
       writeReply(scratch, reply);
       bytes = scratch.length;
-      if (bytes > this.limits.replyBytesMax) {
+      if (bytes > room) {
         this.scratch = new ByteWriter();
         this.put(session, sequence, tooLongReply);
         return;
@@ -172,7 +190,7 @@ export class Sessions {
       return known;
     }
     if (!isFresh(id, clockMs, index, this.limits)) return noSession;
-    if (!this.makeRoom(1, clockMs, index)) return tooManySessions;
+    if (!this.makeRoom(id, clockMs, index)) return tooManySessions;
     const session = newSession(id.slice(), clockMs, 0, owner);
     this.digest = (this.digest + session.share) | 0;
     this.byId.set(byteString(id), session);
@@ -235,16 +253,18 @@ export class Sessions {
 
   /**
    * Removes the least recently used sessions while there are too many sessions or replies.
-   * @param inUse is never removed: its command needs the room
+   * @param inUse is never removed: its command needs the room. Null: the session is new.
    * @returns false if the next one to remove is in use, or has an id that is still fresh.
    */
   private makeRoom(
-    newSessions: number,
+    id: Uint8Array,
     clockMs: number,
     index: Index,
     inUse: Session | null = null,
   ): boolean {
-    const { bytesMax, sessionsMax } = this.limits;
+    const { sessionsMax } = this.limits;
+    const bytesMax = isFollowerId(id) ? withReserve(this.limits) : this.limits.bytesMax;
+    const newSessions = inUse === null ? 1 : 0;
     while (this.byId.size + newSessions > sessionsMax || this.bytes >= bytesMax) {
       const [oldest] = this.byId.values();
       if (oldest === undefined || oldest === inUse) return false;

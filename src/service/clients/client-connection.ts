@@ -5,10 +5,10 @@ import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import type { Address, CloseReason, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import {
+  droppedReply,
   type ErrorReply,
   TOO_MANY_CLIENTS,
   unblockedByClient,
-  unknownOutcome,
 } from '../../protocol/errors.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
@@ -42,7 +42,6 @@ const CHARGED_BYTES_MIN = 4096;
 /** On a connection that a follower's clients share (`nowait`), a reply of up to this size is never
  *  dropped for lack of buffer space. */
 const SHORT_REPLY_BYTES = 4096;
-const noRoomForReply = unknownOutcome('too many long replies were on their way to another node');
 
 /**
  * The socket of one client. It parses commands, gives each to its `Dispatcher`, and writes the
@@ -75,6 +74,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   // The state of the commands that have no reply yet.
   readonly dispatcher: Dispatcher;
   lastIndex: Index = INDEX_ZERO;
+  lastRead: Request | null = null;
   readonly counts = { entries: 0, reads: 0 };
   /** The reply that takes several turns; null if there is none. */
   deferred: Deferred | null = null;
@@ -144,7 +144,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   /** Whether the next command has to wait for a reply. */
   private get isBlocked(): boolean {
     const { postponed } = this.dispatcher;
-    if (this.deferred !== null || postponed?.kind === 'hashing') return true;
+    if (this.deferred !== null || postponed?.kind === 'waiting') return true;
     return postponed !== null && this.owesReplies;
   }
 
@@ -399,10 +399,10 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.window.wrote(reply, this.owesReplies, this.clients.now());
     const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.fullLimits;
     // A follower's shared connection is never closed for its unread output. A long reply is replaced by
-    // an error, and the follower retries the command once it has read the other replies.
+    // an error, and the follower computes it or asks again (requests/own-results.ts).
     const lacksRoom = this.capabilities.nowait && this.unsentBytes > clientOutputBytesMax;
     const isDropped = lacksRoom && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
-    this.replies.wrote(this.output.write(isDropped ? noRoomForReply : reply));
+    this.replies.wrote(this.output.write(isDropped ? droppedReply : reply));
     const unread = this.unsentBytes;
     if (unread > clientOutputBytesMax && !this.capabilities.nowait) this.shed();
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are

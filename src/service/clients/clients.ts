@@ -74,9 +74,9 @@ export class Clients implements NodeParts {
   readonly logins: Logins;
   readonly firstAdministrator: FirstAdministrator;
   readonly traces: Traces;
+  readonly clock: Clock;
   private readonly context: ServiceContext;
   private readonly earlierLimits: Limits;
-  private readonly clock: Clock;
   private readonly deferred = new DeferredReplies<ClientConnection>();
   private readonly memory: ClientLimits;
   private listener: Listener | null = null;

@@ -15,6 +15,7 @@ import { deferUntilAclApplied } from './await-acl.ts';
 import type { OuterCommand, RequestEntrance } from './client.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { Clients } from './clients.ts';
+import { delayOf, makesRequest } from './command-delay.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 import { HEAP } from './heap-use.ts';
@@ -22,6 +23,8 @@ import { HEAP } from './heap-use.ts';
 /** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
  *  takes about a hundred microseconds, and most commands take one. */
 const SLOW_COMMAND_COST = 15;
+/** How often a delayed command checks whether the node can take it. */
+const DELAY_CHECK_MS = 5;
 
 type Args = readonly Uint8Array[];
 
@@ -29,15 +32,16 @@ type Args = readonly Uint8Array[];
 type Postponed =
   /** The command is held, and is dispatched again when all earlier commands are answered. */
   | { readonly kind: 'held'; readonly args: Args; readonly bytes: number }
-  /** The command's passwords are being hashed. Afterwards, the command is held. */
-  | { readonly kind: 'hashing'; readonly bytes: 0 };
+  /** The command waits for the hashes of its passwords, or for the node (command-delay.ts). Then it
+   *  is held. */
+  | { readonly kind: 'waiting'; readonly bytes: number };
 
 /**
  * Takes the parsed commands of one connection through four stages. Any stage may answer it:
  *
  * 1. **Check**: does the command exist, and may this client use it now? If not, it gets an error.
  * 2. **Order**: could it overtake an earlier command of this client? Then it is *held*, and starts
- *    again at stage 1 when all earlier ones are answered.
+ *    again at stage 1 when all earlier ones are answered. It also waits if the node can't take it yet.
  * 3. **Prepare**: passwords are replaced by their hashes, and after MULTI the command is queued.
  * 4. **Route**: a connection command runs here, a blocking command begins to wait, and every other one
  *    becomes a `Request` for the router (requests/router.ts).
@@ -160,7 +164,29 @@ export class Dispatcher implements RequestEntrance {
    * @returns false if the command is held
    */
   private order(spec: CommandSpec, args: Args): boolean {
-    return !(this.connection.owesReplies && this.mustRunAlone(spec, args) && this.hold(args));
+    const { clients, connection } = this;
+    if (connection.owesReplies && this.mustRunAlone(spec, args) && this.hold(args)) return false;
+    const mustWait = delayOf(clients, spec, args, connection.activeMs);
+    if (mustWait !== null) this.delay(args, mustWait);
+    return mustWait === null;
+  }
+
+  /** Dispatches the command again when its wait is over. */
+  private delay(args: Args, mustWait: (nowMs: number) => boolean): void {
+    const { clients, connection } = this;
+    this.keep(args.map((arg) => arg.slice()));
+    const held = this.postponed!;
+    this.postponed = { kind: 'waiting', bytes: held.bytes };
+    const check = () => {
+      if (connection.isClosed) return;
+      const nowMs = clients.clock.now();
+      if (mustWait(nowMs)) clients.clock.timer(nowMs + DELAY_CHECK_MS, check);
+      else {
+        this.postponed = held;
+        clients.processLater(connection);
+      }
+    };
+    clients.clock.timer(clients.now() + DELAY_CHECK_MS, check);
   }
 
   /**
@@ -173,6 +199,7 @@ export class Dispatcher implements RequestEntrance {
     if (connection.counts.reads > 0 && !spec.isRead) return true;
     // A forwarded command is pending. This command would take another route, and could overtake it.
     if (this.keyless !== null) return true;
+    if (clients.router.isCrowded && makesRequest(spec)) return true;
     if (spec.where === 'connection') return spec.inOrder && !hasTooMany(spec, args.length);
     if (connection.transaction.isQueueing) return false;
     if (this.blocks(spec, args)) return true;
@@ -214,7 +241,7 @@ export class Dispatcher implements RequestEntrance {
     const elsewhere = mayRedirect
       ? clients.router.redirectTo(connection.capabilities.redirect)
       : null;
-    this.postponed = { kind: 'hashing', bytes: 0 };
+    this.postponed = { kind: 'waiting', bytes: 0 };
     const wrong =
       elsewhere ??
       hashPasswords(clients, args, (hashed) => {

@@ -65,7 +65,10 @@ export class ReplyQueue {
     if (head === undefined || head.reply === null) return null;
     this.pending.shift();
     this.pendingBytes -= head.bytes;
-    return head.reply;
+    const { reply } = head;
+    // A forwarded request stays in memory until the leader has answered it too.
+    if (reply.kind !== 'error') head.reply = null;
+    return reply;
   }
 
   /** Removes this pending reply and all later ones from the queue, and withdraws their commands. The

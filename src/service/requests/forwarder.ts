@@ -7,9 +7,9 @@ import { isPublish, sessionOf } from '../../kv/commands/command.ts';
 import {
   clusterDown,
   type ErrorReply,
+  isDroppedReply,
   moved,
   NOT_APPLIED_CODES,
-  tryAgain,
   unknownOutcome,
 } from '../../protocol/errors.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
@@ -17,10 +17,12 @@ import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { forwardsAll, type NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { HeldRequests } from './held-requests.ts';
 import { LeaderConnection } from './leader-connection.ts';
 import type { LocalReads } from './local-reads.ts';
+import { OwnResults } from './own-results.ts';
 import type { Proposals } from './proposals.ts';
-import { ELSEWHERE, type Request, type Requester } from './request.ts';
+import { ELSEWHERE, type Request } from './request.ts';
 import { ForwardingSessions } from './session-slot.ts';
 
 /** The pause after a refusal or a lost connection before the same leader is tried again. */
@@ -60,8 +62,11 @@ const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUS
  * The commands of a client must take effect in their order. So after the first refusal, nothing
  * more is sent until everything in flight is answered, and a command fails instead of being retried
  * if a later one of its client may have had an effect.
+ *
+ * `OwnResults` may answer a request at any time. The forwarder drops it when it comes across it next.
  */
 export class Forwarder {
+  readonly ownResults: OwnResults;
   private readonly options: NodeOptions;
   private readonly view: NodeView;
   private readonly turns: Turns;
@@ -70,12 +75,7 @@ export class Forwarder {
   private readonly sessions: ForwardingSessions;
   /** Requests that have to be sent, oldest first. */
   private waiting = new Queue<Request>();
-  /** Requests that the leader refused without effect, oldest first. They are retried when the later
-   *  requests in flight have been answered. */
-  private held: Request[] = [];
-  /** Writes that the leader has applied, but whose reply was too long for the session to store. They are
-   *  answered when this node applies them itself. */
-  private readonly applying: { readonly request: Request; readonly verdict: Reply }[] = [];
+  private readonly held = new HeldRequests();
   /** The connection to the leader, or to the previous one while it owes replies. */
   private link: LeaderConnection | null = null;
   /** Since when this node has doubted that the member it forwards to still leads; Infinity while that
@@ -85,11 +85,14 @@ export class Forwarder {
   private retryAtMs: number | null = null;
   /** When this node's last long turn ended. */
   private stalledAtMs = Number.NEGATIVE_INFINITY;
+  /** When the leader last answered a request with its result. */
+  private resultAtMs = Number.NEGATIVE_INFINITY;
   private closed = false;
 
   constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads) {
     const { options, turns, view } = context;
     this.sessions = new ForwardingSessions(context);
+    this.ownResults = new OwnResults(context, this.sessions);
     this.options = options;
     this.view = view;
     this.turns = turns;
@@ -99,6 +102,7 @@ export class Forwarder {
 
   submit(request: Request): void {
     assert(request.route !== 'redirect', () => 'a request that is redirected was forwarded');
+    this.ownResults.submitted(request);
     if (this.waiting.length > 0 || !this.route(request)) this.waiting.push(request);
   }
 
@@ -124,9 +128,10 @@ export class Forwarder {
 
   /** When `run` has something to do next; Infinity while nothing waits. */
   get nextDeadlineMs(): number {
-    let atMs = this.waitingDeadlineMs;
-    for (const { request } of this.applying)
-      atMs = Math.min(atMs, this.outcomeDeadlineMs(request.arrivedMs));
+    let atMs = Math.min(
+      this.waitingDeadlineMs,
+      this.outcomeDeadlineMs(this.ownResults.waitsSinceMs),
+    );
     if (this.waiting.length > 0 && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
     if (this.link === null) return atMs;
     const { dialedAtMs, isOpen, owedSinceMs } = this.link;
@@ -144,7 +149,10 @@ export class Forwarder {
     const { electionWaitMs, outcomeWaitMs } = this.options.requestTiming;
     const notSentMs = isAtLeader || isStarting ? electionWaitMs : UNREACHABLE_MS;
     const waitMs = oldest.isDoubtful ? outcomeWaitMs : notSentMs;
-    return Math.min(Math.max(oldest.arrivedMs, this.stalledAtMs) + waitMs, hopefulUntilMs);
+    // A request that only waits for its turn isn't late while the requests before it make progress.
+    const movedAtMs = Math.max(this.resultAtMs, this.link?.partAtMs ?? this.resultAtMs);
+    const sinceMs = oldest.isDoubtful ? oldest.arrivedMs : Math.max(oldest.arrivedMs, movedAtMs);
+    return Math.min(Math.max(sinceMs, this.stalledAtMs) + waitMs, hopefulUntilMs);
   }
 
   /** When to stop waiting for the replies of a member that is no longer known to lead; Infinity while it
@@ -165,7 +173,8 @@ export class Forwarder {
     if (this.retryAtMs !== null && this.retryAtMs <= nowMs) this.retryAtMs = null;
     this.checkConnection(nowMs);
     this.expireWaiting(nowMs);
-    this.answerApplied(nowMs);
+    const { ownResults } = this;
+    while (this.outcomeDeadlineMs(ownResults.waitsSinceMs) <= nowMs) ownResults.expireOldest();
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
       if (!this.route(head)) return;
       this.waiting.shift();
@@ -178,27 +187,10 @@ export class Forwarder {
     this.turns.soon();
   }
 
-  /** This node has applied a command, perhaps one that it has forwarded. */
-  applied(record: Uint8Array, reply: Reply): void {
-    if (this.sessions.applied(record, reply)) this.answerApplied(this.options.clock.now());
-  }
-
-  /** Answers the forwarded writes that were waiting to be applied on this node, if they are applied by
-   *  now or have timed out. */
-  private answerApplied(nowMs: number): void {
-    if (this.applying.length === 0) return;
-    for (const one of this.applying.splice(0)) {
-      const { arrivedMs, sessionSlot } = one.request;
-      const mayWait = nowMs < this.outcomeDeadlineMs(arrivedMs);
-      if (sessionSlot!.result === null && mayWait) this.applying.push(one);
-      else one.request.answer(one.verdict);
-    }
-  }
-
   /** Refuses the requests that were not sent yet, because the node is stopping. */
   refuseWaiting(reason: string): void {
     for (let head = this.waiting.shift(); head !== undefined; head = this.waiting.shift()) {
-      head.answer(clusterDown(reason));
+      if (!head.isAnswered) head.answer(clusterDown(reason));
     }
   }
 
@@ -213,6 +205,7 @@ export class Forwarder {
    * @returns false if the request has to wait.
    */
   private route(request: Request): boolean {
+    if (request.isAnswered) return true;
     if (request.isWithdrawn) {
       const { isDoubtful } = request;
       request.answer(isDoubtful ? unknownOutcome('the connection to the leader was lost') : NULL);
@@ -230,7 +223,7 @@ export class Forwarder {
       }
       return this.proposals.propose(request);
     }
-    if (this.held.length > 0 || this.retryAtMs !== null) return false;
+    if (!this.held.isEmpty || this.retryAtMs !== null) return false;
     this.link ??= new LeaderConnection(
       this.options,
       leader,
@@ -238,7 +231,7 @@ export class Forwarder {
       this.view.clusterLevel >= LEVEL_WITH.users,
     );
     if (!this.link.isOpen || !this.fits(this.link, request)) return false;
-    if (this.needsSlot(request)) request.sessionSlot = this.sessions.slotFor(request.record);
+    if (this.needsSlot(request) && !this.sessions.place(request)) return false;
     this.link.send(request);
     return true;
   }
@@ -269,22 +262,36 @@ export class Forwarder {
   /** Called by the connection for each reply. */
   replied(request: Request, reply: Reply): void {
     const code = verdictCode(reply);
-    if (this.mustRepeat(request, code)) {
-      this.held.push(request);
+    if (code === '') this.resultAtMs = this.options.clock.now();
+    if (!request.isAnswered) this.settle(request, reply, code);
+    else if (!request.isRead) this.held.refuse(request.connection, code !== '');
+    if (!this.held.isEmpty && this.link!.unanswered === 0) this.requeueHeld();
+    this.progress();
+  }
+
+  private settle(request: Request, reply: Reply, code: string): void {
+    const { held } = this;
+    const { connection, isRead, sessionSlot } = request;
+    const lacksResult = sessionSlot !== null && (code === 'REPLYTOOLONG' || isDroppedReply(reply));
+    if (!lacksResult && this.mustRepeat(request, code)) {
+      held.add(request);
       if (!SESSION_REFUSED.has(code)) this.pause();
+    } else if (NOT_APPLIED_CODES.has(code)) {
+      request.answer(reply);
+    } else if (isRead && held.hasAnyOf(connection)) {
+      // The read has overtaken an earlier command, but has had no effect. So both are sent again.
+      held.add(request);
     } else {
-      if (!NOT_APPLIED_CODES.has(code)) {
-        this.refuseEarlier(request.connection);
-        request.connection.lastIndex = ELSEWHERE;
-      }
-      const willApply = code === 'REPLYTOOLONG' && request.sessionSlot !== null;
-      const mustCatchUp = request.isStale && reply.kind !== 'error';
-      if (willApply) this.applying.push({ request, verdict: reply });
-      else if (mustCatchUp) this.reads.answerOnceCaughtUp(request, reply);
+      const isInLog = lacksResult || (sessionSlot !== null && code === '');
+      const reads = isInLog ? request.unansweredReads() : [];
+      held.remove(reads);
+      held.refuse(connection);
+      connection.lastIndex = ELSEWHERE;
+      if (lacksResult || reads.length > 0) this.ownResults.await(request, reply, reads);
+      else if (request.isStale && reply.kind !== 'error')
+        this.reads.answerOnceCaughtUp(request, reply);
       else request.answer(reply);
     }
-    if (this.held.length > 0 && this.link!.unanswered === 0) this.requeueHeld();
-    this.progress();
   }
 
   /** Whether to retry the request after this error: it had no effect, or a retry can learn its
@@ -317,11 +324,13 @@ export class Forwarder {
     this.link = null;
     this.doubtedAtMs = Number.POSITIVE_INFINITY;
     for (const request of requests) {
-      if (!request.isSent || isRepeatable(request)) {
+      if (request.isAnswered) {
+        this.doubt(request);
+      } else if (!request.isSent || isRepeatable(request)) {
         if (request.isSent) this.doubt(request);
-        this.held.push(request);
+        this.held.add(request);
       } else {
-        this.refuseEarlier(request.connection);
+        this.held.refuse(request.connection);
         request.answer(unknownOutcome(reason));
       }
     }
@@ -352,9 +361,8 @@ export class Forwarder {
   private requeueHeld(): void {
     const { held, link, waiting } = this;
     assert((link?.unanswered ?? 0) === 0, () => 'a retry would overtake requests in flight');
-    this.held = [];
     this.waiting = new Queue();
-    for (const request of held) this.waiting.push(request);
+    for (const request of held.takeAll()) this.waiting.push(request);
     for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
       this.waiting.push(next);
     }
@@ -372,27 +380,13 @@ export class Forwarder {
   private doubt(request: Request): void {
     if (request.isRead) return;
     request.isDoubtful = true;
-    this.refuseEarlier(request.connection, true);
-  }
-
-  /**
-   * Fails the client's commands that await a retry. A later command may have had an effect, so they
-   * would come too late.
-   */
-  private refuseEarlier(connection: Requester, keepsDoubtful = false): void {
-    const isLate = (request: Request) =>
-      request.connection === connection && !(keepsDoubtful && request.isDoubtful);
-    const late = this.held.filter(isLate);
-    if (late.length === 0) return;
-    this.held = this.held.filter((request) => !isLate(request));
-    const reason = 'this had to be sent again, but later commands of this connection came first';
-    for (const request of late) request.answer(tryAgain(reason));
+    this.held.refuse(request.connection, true);
   }
 
   private expireWaiting(nowMs: number): void {
     while (this.waitingDeadlineMs <= nowMs) {
       const request = this.waiting.shift()!;
-      request.answer(this.refusalOf(request));
+      if (!request.isAnswered) request.answer(this.refusalOf(request));
     }
   }
 

@@ -20,6 +20,8 @@ export class LeaderConnection extends MemberConnection<Request> {
   unansweredBytes = 0;
   /** When the last bytes of a reply arrived. */
   private repliedAtMs = Number.NEGATIVE_INFINITY;
+  /** When bytes last arrived that completed no reply. */
+  partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
   /** @param hasUsers whether the cluster can have users. If so, this node proves to the leader that it is
@@ -41,8 +43,10 @@ export class LeaderConnection extends MemberConnection<Request> {
   }
 
   override onBytes(chunk: Uint8Array): void {
-    if (this.oldest !== undefined) this.repliedAtMs = this.clock.now();
+    const { oldest } = this;
+    if (oldest !== undefined) this.repliedAtMs = this.clock.now();
     super.onBytes(chunk);
+    if (oldest !== undefined && oldest === this.oldest) this.partAtMs = this.repliedAtMs;
   }
 
   /** Sends a request to the leader. Must be called only while the connection is open. */

@@ -1,5 +1,6 @@
 import { encodeCommand, newestOperation } from '../../kv/commands/command.ts';
 import { definitionOf, type ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { isSkippable } from '../../kv/skipped-reads.ts';
 import { hasKey } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
 import type { OuterCommand, RequestingClient, RequestParts, Services } from '../clients/client.ts';
@@ -32,7 +33,7 @@ export function newRequest(
     return fitsLater ? needsLargerLimits(command, view) : command;
   }
   const level = services.view.clusterLevel;
-  const { earlierForm, needsEntry } = definitionOf(command);
+  const { earlierForm, needsEntry, opcode } = definitionOf(command);
   // Commands above the cluster's feature level are refused, also inside a transaction, because an older
   // build stops at a command that it doesn't know.
   const { featureLevel, name } = newestOperation(command);
@@ -56,5 +57,6 @@ export function newRequest(
   const asked = outer?.level ?? null;
   request.level = readLevelOf(connection, services, asked);
   request.isStale = usualLevelOf(connection, services, asked) === 'stale';
+  request.isPlainRead = spec.isRead && outer === null && !request.isStale && isSkippable(opcode);
   return request;
 }

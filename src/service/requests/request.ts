@@ -71,6 +71,8 @@ export interface Requester {
   /** The number of the client's unanswered requests: those that go through the log, and reads without an
    *  entry. */
   readonly counts: { entries: number; reads: number };
+  /** The client's latest command on a forwarding route, if that is an unanswered plain read. */
+  lastRead?: Request | null;
   /** Only a client that has sent CLIENT CAPA ordered has one. */
   readonly refusalWindow?: RefusalWindow | null;
   /** The reply to a request while this node knows of no leader: a redirect to another voter if that may
@@ -116,6 +118,10 @@ export class Request implements PipelinedCommand {
   mayUseSession = true;
   /** The session and sequence number of a forwarded write, from when it is first sent; otherwise null. */
   sessionSlot: SessionSlot | null = null;
+  /** The command is a read that any node can answer from its state, with no command around it. */
+  isPlainRead = false;
+  /** The client's previous command, if that was a forwarded plain read without a reply. */
+  readBefore: Request | null = null;
   /** A copy of the command was sent, and its outcome is unknown. */
   isDoubtful = false;
   /** The client is gone, or may be, so the command must not be appended any more. */
@@ -136,9 +142,10 @@ export class Request implements PipelinedCommand {
   convert: ((reply: Reply) => Reply) | null = null;
   /** What `convert` keeps on the JavaScript heap (clients/heap-use.ts). */
   heapBytes = 0;
-  /** The reply; null until the request is answered. */
+  /** The reply; null until the request is answered, and again once a result has been written. */
   reply: Reply | null = null;
-  private isAnswered = false;
+  /** Set by `answer`. */
+  isAnswered = false;
 
   constructor(
     connection: Requester,
@@ -159,6 +166,14 @@ export class Request implements PipelinedCommand {
     this.bytes = record.length + (forwardedBytes?.length ?? 0);
   }
 
+  /** The plain reads directly before this command that have no reply yet, latest first. */
+  unansweredReads(): readonly Request[] {
+    const reads: Request[] = [];
+    for (let read = this.readBefore; read?.isAnswered === false; read = read.readBefore)
+      reads.push(read);
+    return reads;
+  }
+
   /** Ends the request with the reply to its latest copy. Must be called exactly once. */
   answer(given: Reply): void {
     if (this.isAnswered) {
@@ -167,6 +182,8 @@ export class Request implements PipelinedCommand {
     }
     this.isAnswered = true;
     this.sessionSlot?.end();
+    this.readBefore = null;
+    if (this.connection.lastRead === this) this.connection.lastRead = null;
     const outcome = this.outcomeOf(given);
     const told = this.isLeaderless(outcome) ? this.connection.detourOf(this, outcome) : outcome;
     const reply = this.convert === null ? told : this.convert(told);

@@ -1,10 +1,12 @@
 import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
-import { NULL, type Reply } from '../../base/reply.ts';
+import { NULL } from '../../base/reply.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
 import { clusterDown, type ErrorReply, moved, redirect, tryAgain } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { forwardsAll, type RequestTiming } from '../options.ts';
@@ -32,6 +34,7 @@ const isBehindRefusal = ({ connection, receivedMs }: Request): boolean =>
  */
 export class Router {
   private readonly limits: Limits;
+  private readonly clock: Clock;
   private readonly turns: Turns;
   private readonly traces: Traces;
   private readonly view: NodeView;
@@ -48,12 +51,15 @@ export class Router {
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
   private pendingRequests = 0;
   private pendingBytes = 0;
+  /** When a request last got its result while the node was crowded. */
+  resultAtMs = Number.NEGATIVE_INFINITY;
   /** When the last request arrived. */
   lastRequestMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ServiceContext, proposals: Proposals) {
     const { options, traces, turns, view } = context;
     this.limits = options.limits;
+    this.clock = options.clock;
     this.turns = turns;
     this.traces = traces;
     this.view = view;
@@ -68,12 +74,12 @@ export class Router {
   /** Takes a new request, which is answered later, or at once if too many are pending.
    *  @param args lent: valid only during this call */
   submit(request: Request, spec: CommandSpec, args: readonly Uint8Array[]): void {
-    const { pendingBytesMax, pendingRequestsMax } = this.limits;
+    const { isFull } = this;
     this.turns.soon();
     this.lastRequestMs = request.arrivedMs;
     this.pendingRequests++;
     this.pendingBytes += request.bytes;
-    if (this.pendingRequests > pendingRequestsMax || this.pendingBytes > pendingBytesMax) {
+    if (isFull) {
       request.connection.counts.entries++;
       request.level = 'log';
       request.answer(tryAgain('too many requests are pending on this node'));
@@ -129,22 +135,36 @@ export class Router {
     this.turns.soon();
   }
 
-  /** This node has applied a command. */
-  applied(record: Uint8Array, reply: Reply): void {
-    this.forwarder.applied(record, reply);
-  }
-
   /** Called by the client's connection when a request has been answered. */
   answered(request: Request): void {
     const { counts } = request.connection;
     if (request.level === 'log') counts.entries--;
     else counts.reads--;
+    if (this.isCrowded && verdictCode(request.reply!) === '') this.resultAtMs = this.clock.now();
     this.pendingRequests--;
     this.pendingBytes -= request.bytes;
     assert(this.pendingRequests >= 0, () => 'more requests were answered than submitted');
     if (counts.entries < 0 || counts.reads < 0) {
       request.connection.violated('more of its requests were answered than submitted');
     }
+  }
+
+  /** Whether the pending requests have used up the node's budget, so that another would be refused. */
+  get isFull(): boolean {
+    return this.usesShare(1);
+  }
+
+  /** Whether the rest of the budget is kept for clients that have no request pending. */
+  get isCrowded(): boolean {
+    return this.usesShare(0.5);
+  }
+
+  private usesShare(share: number): boolean {
+    const { pendingBytesMax, pendingRequestsMax } = this.limits;
+    return (
+      this.pendingRequests >= share * pendingRequestsMax ||
+      this.pendingBytes >= share * pendingBytesMax
+    );
   }
 
   /** The number of requests that are not answered yet. */

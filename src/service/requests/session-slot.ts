@@ -1,6 +1,6 @@
 import { bytesOf, concatBytes } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
 import {
   type CommandSession,
@@ -9,10 +9,16 @@ import {
   sessionOf,
   userOf,
 } from '../../kv/commands/command.ts';
-import { formatSessionId, newSessionId, parseSessionId } from '../../kv/sessions/session-id.ts';
+import { followerWritesMax } from '../../kv/sessions/follower-sessions.ts';
+import {
+  asFollowerId,
+  formatSessionId,
+  newSessionId,
+  parseSessionId,
+} from '../../kv/sessions/session-id.ts';
 import { NEW_ID_MS, Session } from '../../protocol/session.ts';
-import { verdictCode } from '../../protocol/verdict.ts';
 import type { ServiceContext } from '../service-context.ts';
+import type { Request } from './request.ts';
 
 /** If other sessions have used up the cluster's session memory (ONCEFULL), writes are forwarded without a
  *  session for this long. */
@@ -31,19 +37,22 @@ export class SessionSlot {
   /** The sequence number up to which the latest copy of this write has acknowledged replies, so that the
    *  cluster may forget them. */
   private acknowledged = 0;
-  /** The reply of the write, once this node has applied its entry. It is kept here because the session
-   *  stores only short replies. */
+  /** The reply of an earlier copy, if this node applies it after it has appended another as the leader.
+   *  The session may not have stored it. */
   result: Reply | null = null;
-  private readonly pending: Map<string, SessionSlot>;
+  /** Identifies the write among those of all sessions. */
+  readonly name: string;
+  private readonly pending: Map<string, Request>;
 
   /**
    * Takes the next sequence number.
-   * @param pending contains this slot until it ends
+   * @param pending loses the slot's name when the slot ends
    */
-  constructor(session: Session, pending = new Map<string, SessionSlot>()) {
+  constructor(session: Session, pending = new Map<string, Request>()) {
     this.session = session;
     this.sequence = session.begin();
-    this.pending = pending.set(nameOf(session.id, this.sequence), this);
+    this.name = nameOf(session.id, this.sequence);
+    this.pending = pending;
   }
 
   /** Whether a retry would acknowledge more replies than the latest copy, and so free room in the
@@ -61,7 +70,7 @@ export class SessionSlot {
   /** The write has its outcome, so the cluster may forget the reply. */
   end(): void {
     this.session.end(this.sequence);
-    this.pending.delete(nameOf(this.session.id, this.sequence));
+    this.pending.delete(this.name);
   }
 
   /**
@@ -127,8 +136,10 @@ export class ForwardingSessions {
    * permissions.
    */
   private readonly sessions = new Map<string, Session>();
-  /** The slots of the writes without an outcome, by session and sequence number. */
-  private readonly pending = new Map<string, SessionSlot>();
+  /** The writes without an outcome, by the names of their slots. */
+  private readonly pending = new Map<string, Request>();
+  /** Whether the current sessions have followers' ids (kv/sessions/follower-sessions.ts). */
+  private hasFollowerIds = false;
   private crowdedUntilMs = 0;
 
   constructor(context: ServiceContext) {
@@ -136,41 +147,53 @@ export class ForwardingSessions {
   }
 
   /**
-   * Returns a slot for a write, in the session of its user.
+   * Gives a write a slot in the session of its user, if there can be one.
+   * @returns false if the write has to wait until earlier ones are answered
+   */
+  place(request: Request): boolean {
+    const session = this.sessionOfUser(userOf(request.record, ENTRY_HEADER_BYTES)?.name ?? '');
+    if (session === null) return true;
+    if (session.unacknowledged >= followerWritesMax(this.context.options.limits.sessions))
+      return false;
+    request.sessionSlot = new SessionSlot(session, this.pending);
+    this.pending.set(request.sessionSlot.name, request);
+    return true;
+  }
+
+  /**
    * @returns null if other sessions have used up the cluster's session memory, or if this node is too far
    *   behind to open a session: the cluster would refuse its id as too old
    */
-  slotFor(record: Uint8Array): SessionSlot | null {
-    const nowMs = this.context.options.clock.now();
+  private sessionOfUser(user: string): Session | null {
+    const { options, view } = this.context;
+    const nowMs = options.clock.now();
     if (nowMs < this.crowdedUntilMs) return null;
-    const user = userOf(record, ENTRY_HEADER_BYTES)?.name ?? '';
+    const hasFollowerIds = view.clusterLevel >= LEVEL_WITH.followerSessionIds;
+    if (hasFollowerIds !== this.hasFollowerIds) this.sessions.clear();
+    this.hasFollowerIds = hasFollowerIds;
     let session = this.sessions.get(user);
     if (session?.isUsable(nowMs) !== true) {
-      const { stateAgeMs } = this.context.view;
+      const { stateAgeMs } = view;
       if (stateAgeMs === null || stateAgeMs > NEW_ID_MS) return null;
       session = new Session(this.newId(), nowMs);
       this.sessions.set(user, session);
     }
     session.usedAtMs = nowMs;
-    return new SessionSlot(session, this.pending);
+    return session;
   }
 
-  /**
-   * Called for each command that this node applies.
-   * @returns whether the command is a forwarded write that this node still waits for
-   */
-  applied(record: Uint8Array, reply: Reply): boolean {
-    if (this.pending.size === 0 || verdictCode(reply) !== '') return false;
-    const session = sessionOf(record, ENTRY_HEADER_BYTES);
-    const slot = session && this.pending.get(nameOf(formatSessionId(session.id), session.sequence));
-    if (slot) slot.result ??= reply;
-    return Boolean(slot);
+  /** The unanswered write of which this log record is a copy; null if there is none. */
+  requestOf(record: Uint8Array): Request | null {
+    const session = this.pending.size === 0 ? null : sessionOf(record, ENTRY_HEADER_BYTES);
+    if (session === null) return null;
+    return this.pending.get(nameOf(formatSessionId(session.id), session.sequence)) ?? null;
   }
 
   private newId(): string {
     const { machine, options } = this.context;
     const random = [options.random.u32(), options.random.u32()] as const;
-    return formatSessionId(newSessionId(machine.clockMs, machine.lastApplied, random));
+    const id = newSessionId(machine.clockMs, machine.lastApplied, random);
+    return formatSessionId(this.hasFollowerIds ? asFollowerId(id) : id);
   }
 
   /** Drops the slot's session, which the cluster doesn't know. */

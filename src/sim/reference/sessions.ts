@@ -64,7 +64,8 @@ export class Sessions {
       return Number.parseInt(pairs.reverse().join(''), 16);
     };
     const { freshEntries, freshSeconds } = this.limits;
-    const entries = index - number(4, 6);
+    // The highest bit of the index marks the session of a follower.
+    const entries = index - (number(4, 6) % 2 ** 47);
     const seconds = Math.floor(clockMs / 1000) - number(0, 4);
     return entries > 0 && seconds >= 0 && (entries <= freshEntries || seconds <= freshSeconds);
   }

@@ -77,12 +77,16 @@ describe('with --follower sentinel, a connection', () => {
   });
 
   test('gets the replies to earlier commands that were still pending', () => {
-    const { world, leader } = started(4, () => {}, { ...smallLimits, pendingRequestsMax: 2 });
+    const { world, leader } = started(4, () => {}, { ...smallLimits, uncommittedBytesMax: 1 });
     const client = clientAfter(world, leader);
+    // The log has room for one command, and the second gives up before the first is committed.
+    for (const node of world.nodes) node.diskDelayMs = 1100;
     client.raw(encoded(['INCR n', 'INCR n', 'INCR n', 'INCR n']));
+    world.run(20);
+    for (const node of world.nodes) node.diskDelayMs = 0;
     world.until(() => client.closed);
-    assert.deepEqual(shown(client), [':1', ':2']);
-    assert.equal(world.client(leader).ask('GET', 'n'), '$2');
+    assert.deepEqual(shown(client), [':1']);
+    assert.equal(world.client(leader).ask('GET', 'n'), '$1');
   });
 
   test('ends without a reset, even if the node had stopped reading it', () => {

@@ -1,0 +1,127 @@
+import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { INDEX_ZERO } from '../../base/ids.ts';
+import type { Reply } from '../../base/reply.ts';
+import { timeOf } from '../../kv/commands/command.ts';
+import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
+import { tryAgain } from '../../protocol/errors.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
+import type { ServiceContext } from '../service-context.ts';
+import { ELSEWHERE, type Request } from './request.ts';
+import type { ForwardingSessions } from './session-slot.ts';
+
+/** The reply to a command that can't be retried without changing the order of its client's commands. */
+export const overtaken = tryAgain(
+  'this had to be sent again, but later commands of this connection came first',
+);
+
+interface AwaitedWrite {
+  /** The leader's reply, for the case that this node doesn't apply the write in time. */
+  readonly verdict: Reply;
+  /** The client's reads before the write, which can't be sent again. */
+  readonly reads: readonly Request[];
+  readonly sinceMs: number;
+}
+
+/**
+ * Answers forwarded commands from this node's own state.
+ *
+ * The leader can't keep every reply for a follower: a session stores a few megabytes, and the connection
+ * buffers a few more. It doesn't have to, because the follower applies the same entries. So a write in a
+ * session of this node gets whichever comes first, the leader's reply or this node's own result.
+ *
+ * A read whose reply is missing is sent again, unless its client has pipelined a write after it. Such a
+ * read runs here, just before this node applies the write. That is linearizable: the write was committed
+ * after the read had arrived, and every earlier write of the client comes before it in the log.
+ */
+export class OwnResults {
+  private readonly context: ServiceContext;
+  private readonly sessions: ForwardingSessions;
+  /** The writes that the leader has applied, and that wait until this node has too. Oldest first. */
+  private readonly awaited = new Map<Request, AwaitedWrite>();
+  /** The forwarded write whose entry is being applied; null for any other entry. */
+  private current: Request | null = null;
+  /** The replies to the reads before `current`. They count only if that write takes effect. */
+  private readonly reads: { read: Request; reply: Reply }[] = [];
+  private appliedAtMs = Number.NEGATIVE_INFINITY;
+  private installedAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: ServiceContext, sessions: ForwardingSessions) {
+    this.context = context;
+    this.sessions = sessions;
+  }
+
+  /** Must be called for each request, in the order of its client. */
+  submitted(request: Request): void {
+    const { connection } = request;
+    request.readBefore = connection.lastRead ?? null;
+    connection.lastRead = request.isPlainRead ? request : null;
+  }
+
+  /** Called before this node applies a command. */
+  applying(record: Uint8Array): void {
+    const write = this.sessions.requestOf(record);
+    this.current = write;
+    if (write === null || write.readBefore === null) return;
+    // After a retry, an earlier copy of the write may be in the state already.
+    if (write.isDoubtful || write.index !== INDEX_ZERO) return;
+    const { machine, options } = this.context;
+    const timeMs = Math.max(machine.clockMs, timeOf(record, ENTRY_HEADER_BYTES));
+    // The latest reads come first, because the leader answers the others from an earlier state. More
+    // replies at once would disconnect the client.
+    let room = options.limits.clientOutputBytesMax / 2;
+    for (const read of write.unansweredReads()) {
+      const reply =
+        room > 0 && read.index === INDEX_ZERO ? machine.read(read.record, timeMs, false) : null;
+      if (reply === null) return;
+      room -= roughReplyBytes(reply);
+      this.reads.push({ read, reply });
+    }
+  }
+
+  /** Called with the reply to the command that `applying` has announced. */
+  applied(reply: Reply): void {
+    const write = this.current;
+    this.current = null;
+    if (this.awaited.size > 0) this.appliedAtMs = this.context.options.clock.now();
+    if (write === null) return;
+    const reads = this.reads.splice(0);
+    if (verdictCode(reply) !== '') return;
+    for (const one of reads) one.read.answer(one.reply);
+    if (write.index !== INDEX_ZERO) {
+      // This node has become the leader and appended a copy, so `Proposals` answers the request.
+      write.sessionSlot!.result ??= reply;
+      return;
+    }
+    write.connection.lastIndex = ELSEWHERE;
+    this.end(write, reply);
+  }
+
+  /** Called when a snapshot has replaced the state, and may have skipped pending writes. */
+  installed(): void {
+    this.installedAtMs = this.context.options.clock.now();
+  }
+
+  /** Takes over a write that the leader has applied. */
+  await(write: Request, verdict: Reply, reads: readonly Request[]): void {
+    this.awaited.set(write, { verdict, reads, sinceMs: this.context.options.clock.now() });
+  }
+
+  /** Since when the oldest write has waited without progress; Infinity if none waits. */
+  get waitsSinceMs(): number {
+    if (this.awaited.size === 0) return Number.POSITIVE_INFINITY;
+    const [write, { sinceMs }] = this.awaited.entries().next().value!;
+    return write.arrivedMs <= this.installedAtMs ? sinceMs : Math.max(sinceMs, this.appliedAtMs);
+  }
+
+  expireOldest(): void {
+    const [write, { verdict }] = this.awaited.entries().next().value!;
+    this.end(write, verdict);
+  }
+
+  private end(write: Request, reply: Reply): void {
+    for (const read of this.awaited.get(write)?.reads ?? [])
+      if (!read.isAnswered) read.answer(overtaken);
+    this.awaited.delete(write);
+    write.answer(reply);
+  }
+}
