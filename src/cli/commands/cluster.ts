@@ -31,6 +31,7 @@ import {
   openLocalPage,
 } from '../local/local-page.ts';
 import { checkPorts, localMembers } from '../local/local-ports.ts';
+import { askedSize, sizeToStart } from '../local/local-size.ts';
 import {
   exitText,
   type NodeExit,
@@ -45,15 +46,14 @@ import { LivePanel } from '../output/live-panel.ts';
 import { ownCommand } from '../own-command.ts';
 
 const HOST = '127.0.0.1';
-const SIZES = [1, 3, 5, 7];
 /** How often each node is asked for its status, and how long it has to answer. */
 const LOOK_MS = 500;
 /** The greeting waits at most this long for the first leader. */
-const FIRST_LEADER_MS = 5000;
+const FIRST_LEADER_MS = 10_000;
 const FIRST_LEADER_LOOK_MS = 50;
 
 export const clusterOptions: readonly OptionSpec[] = [
-  option('nodes 1|3|5|7', 'number of nodes', '3'),
+  option('nodes 1|3|5|7', 'number of nodes; a later start finds it in the data directory', '3'),
   option(
     'port PORT',
     'client port of the first node; the others use the next ports; peer ports are 10000 higher',
@@ -91,8 +91,9 @@ const clusterCommand: CliCommand = {
     if (positionals.length > 0) throw takesNoArgument(positionals);
     // Only a login given by flags is used, because one in the environment may be for another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
+    const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     return await runCluster({
-      members: clusterMembers(settings),
+      members: clusterMembers(settings, size),
       directory: settings.text('data'),
       flags: [
         `--${followerOption.name}=${followerModeOf(settings)}`,
@@ -149,14 +150,10 @@ export async function runCluster(options: LocalClusterOptions): Promise<number> 
   return await cluster.run();
 }
 
-export function clusterMembers(settings: Settings): readonly MemberAddress[] {
-  const size = settings.count('nodes', 1, 7);
-  if (!SIZES.includes(size)) {
-    throw usageError(
-      `--nodes ${size}: a cluster of ${size} tolerates no more failures than one of ${size - 1}`,
-      `choose ${SIZES.join(', ')}`,
-    );
-  }
+export function clusterMembers(
+  settings: Settings,
+  size = askedSize(settings),
+): readonly MemberAddress[] {
   return localMembers(settings.count('port', 1, 65_535), size);
 }
 
@@ -208,7 +205,13 @@ class LocalCluster {
 
   /** Starts serving the live page. @throws CliError if the port is in use */
   async openPage(port: HttpPort): Promise<void> {
-    this.page = await openLocalPage(port, this.supervisor, this.tls.client, this.client);
+    this.page = await openLocalPage(
+      port,
+      this.directory,
+      this.supervisor,
+      this.tls.client,
+      this.client,
+    );
   }
 
   /** Runs until Ctrl-C, or until all nodes have ended. @returns the exit code. */
@@ -244,16 +247,27 @@ class LocalCluster {
     return this.failed.size === this.supervisor.members.length;
   }
 
-  /** Waits for a leader. Returns null if there is none in time, or if the nodes demand a login. */
+  /**
+   * Waits for a leader, and has it hand over to n1, so that clients that can't follow a redirect work on
+   * the first port. Returns null if there is no leader in time, or if the nodes demand a login.
+   */
   private async firstLeader(): Promise<MemberAddress | null> {
     const { members, addresses } = this.supervisor;
     const endMs = performance.now() + FIRST_LEADER_MS;
+    let isSettled = false;
     while (!this.isStopping && performance.now() < endMs) {
       const replies = await Promise.all(addresses.map((one) => ask(this.client, one, LOOK_MS)));
       const at = replies.findIndex(
         (one) => typeof one !== 'string' && one.status.role === 'leader',
       );
-      if (at >= 0) return members[at]!;
+      if (at === 0 || (at > 0 && isSettled)) return members[at]!;
+      if (at > 0) {
+        // Only a missing permission is final. A transfer also fails while n1 is still connecting.
+        isSettled = await this.client.command(['TRANSFER', members[0]!.name]).then(
+          () => true,
+          (error: Error) => isAccessError(error.message),
+        );
+      }
       if (replies.some((one) => typeof one === 'string' && isAccessError(one))) break;
       await sleep(FIRST_LEADER_LOOK_MS);
     }

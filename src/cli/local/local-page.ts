@@ -1,10 +1,12 @@
-import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { majorityOf } from '../../base/majority.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { nodeTransport, transportWithTls } from '../../host/client-transport.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
+import { createSecret } from '../../host/tls/local-certificates.ts';
 import type { ClientTls } from '../../host/tls/settings.ts';
 import type { NodeAction } from '../../page/live-cluster.ts';
 import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
@@ -22,7 +24,6 @@ import { portProblem } from './local-ports.ts';
 import type { Supervisor } from './supervisor.ts';
 
 const HOST = '127.0.0.1';
-const TOKEN_BYTES = 18;
 /** The default port of the page is this much higher than the first client port: 7100. */
 const PORT_OFFSET = 99;
 /** The flag that turns HTTP off on the nodes of a local cluster. They could otherwise inherit an HTTP
@@ -71,9 +72,21 @@ const methods = {
   connect: 'reconnect',
 } as const satisfies Record<NodeAction, keyof Supervisor>;
 
+/**
+ * The token of the page's link. It is kept with the data, so that an open tab works after a restart.
+ * @throws CliError if its file holds something else
+ */
+function tokenIn(directory: string): string {
+  const file = join(directory, 'page-token');
+  createSecret(file);
+  const token = readFileSync(file, 'utf8').trim();
+  if (/^[\w-]{24,}$/.test(token)) return token;
+  throw new CliError(ExitCode.Other, `${file} holds no valid token`, 'delete it to get a new one');
+}
+
 /** Gives the live page control over the nodes of a local cluster. */
-const localNodes = (supervisor: Supervisor): LocalCluster => ({
-  token: randomBytes(TOKEN_BYTES).toString('base64url'),
+const localNodes = (supervisor: Supervisor, token: string): LocalCluster => ({
+  token,
   conditionOf: (name) => supervisor.conditionOf(name),
   async act(name, action) {
     const isRunning = supervisor.isRunning(name);
@@ -92,11 +105,12 @@ const localNodes = (supervisor: Supervisor): LocalCluster => ({
  */
 export async function openLocalPage(
   { isChosen, port }: HttpPort,
+  directory: string,
   supervisor: Supervisor,
   tls: ClientTls | false,
   client: Client,
 ): Promise<LocalPage> {
-  const local = localNodes(supervisor);
+  const local = localNodes(supervisor, tokenIn(directory));
   const site: Site = {
     transport: tls === false ? nodeTransport : transportWithTls(tls),
     nodes: supervisor.members.map((member) => ({

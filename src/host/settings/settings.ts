@@ -15,6 +15,8 @@ export const commonOptions: readonly OptionSpec[] = [
   flag('help', 'print this help'),
 ];
 
+const defaultSource = (name: string): string => `the default of --${name}`;
+
 export class Settings {
   private readonly values: ReadonlyMap<string, Value>;
   private readonly specs: readonly OptionSpec[];
@@ -27,6 +29,11 @@ export class Settings {
 
   has(name: string): boolean {
     return this.values.has(name);
+  }
+
+  /** Whether no flag, variable or file has set the value. */
+  isDefault(name: string): boolean {
+    return this.values.get(name)?.source === defaultSource(name);
   }
 
   /** Whether the value comes from the command line. */
@@ -176,7 +183,7 @@ export function resolveSettings(
       [repeats ? listItems(inEnvironment ?? '') : listOf(inEnvironment), environmentName(name)],
       // In the configuration file, a comma-separated list can also be given as an array.
       [repeats ? inConfig : listOf(inConfig?.join(',')), `${JSON.stringify(name)} in ${file}`],
-      [listOf(fallback), `the default of --${name}`],
+      [listOf(fallback), defaultSource(name)],
     ];
     const found = sources.find(([texts]) => texts !== undefined && texts.length > 0);
     if (found === undefined) continue;
