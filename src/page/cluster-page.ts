@@ -1,8 +1,7 @@
-import type { LiveCluster, NodeAction } from './live-cluster.ts';
-import { Server } from './server.ts';
+import type { CommandReply, LiveCluster, NodeAction } from './live-cluster.ts';
+import { reloadOnNewToken, Server } from './server.ts';
 import { EventDetector } from './state/events.ts';
 import { RecentSamples } from './state/recent-samples.ts';
-import { leaderOf } from './state/roles.ts';
 import { Tour } from './state/tour.ts';
 import { showCharts } from './views/charts.ts';
 import { byId, setText } from './views/dom.ts';
@@ -11,6 +10,7 @@ import { showHeadline } from './views/headline.ts';
 import { NodeList } from './views/node-list.ts';
 import { openPrompt, showHint } from './views/prompt.ts';
 import { showSlowCommands } from './views/slow-commands.ts';
+import { offerTraffic, showTraffic } from './views/traffic-panel.ts';
 
 /** The interval between updates of the figures. Faster changes would be hard to read. */
 const FIGURES_MS = 250;
@@ -35,8 +35,9 @@ function show(cluster: LiveCluster): void {
   nodes.update(cluster, nowMs);
   minute.add(cluster, nowMs);
   showEvents(events.compare(cluster, nowMs));
-  byId('try').hidden = !cluster.canAct;
-  if (cluster.canAct) showHint(tour.hint(cluster), act);
+  for (const id of ['try', 'traffic']) byId(id).hidden = !cluster.canAct;
+  byId('outdated').hidden = cluster.canAct || location.hash === '';
+  if (cluster.canAct) showHint(tour.follow(cluster), act);
   if (!isFirst) return;
   showFigures(cluster);
   showPast(cluster);
@@ -70,22 +71,16 @@ function showRefusal(): void {
   for (const part of document.querySelectorAll('main > :not(p)')) part.remove();
 }
 
-async function run(line: string): Promise<string> {
-  try {
-    const text = await server.command(line);
-    tour.ran(line);
-    if (latest !== null) showHint(tour.hint(latest), act);
-    return text;
-  } catch {
-    return "The page's server does not answer. The command may have been carried out.";
-  }
+async function run(line: string): Promise<CommandReply> {
+  const reply = await server.command(line);
+  tour.replied(reply);
+  if (latest !== null) showHint(tour.follow(latest), act);
+  return reply;
 }
 
 async function act(node: string, action: NodeAction): Promise<void> {
-  const wasLeader = latest !== null && leaderOf(latest)?.name === node;
   try {
     await server.act(node, action);
-    if (action === 'kill') tour.stopped(node, wasLeader);
   } catch (error) {
     const text = `${node}: ${error instanceof Error ? error.message : error}`;
     showEvents([{ at: new Date(), kind: 'trouble', text }]);
@@ -107,6 +102,7 @@ async function showSlowest(): Promise<void> {
 
 // The charts keep scrolling even if the cluster doesn't change.
 setInterval(() => {
+  showTraffic();
   if (latest === null || !isConnected) return;
   const nowMs = performance.now();
   minute.add(latest, nowMs);
@@ -114,6 +110,8 @@ setInterval(() => {
 }, FIGURES_MS);
 
 for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
+reloadOnNewToken();
 openPrompt(run);
+offerTraffic(server);
 server.follow(show, () => setConnected(false)).then(showRefusal);
 showSlowest();

@@ -51,6 +51,7 @@ const modules = [
   'state/roles',
   'state/summary',
   'state/tour',
+  'state/traffic',
   'views/canvas',
   'views/charts',
   'views/dom',
@@ -63,6 +64,7 @@ const modules = [
   'views/slow-commands',
   'views/tape',
   'views/tapes',
+  'views/traffic-panel',
   'views/waterfall',
 ];
 

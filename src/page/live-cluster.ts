@@ -55,6 +55,14 @@ export interface PastEvent {
 export interface CommandReply {
   /** The reply as the command line prints it. For EXPLAIN, the JSON text. */
   readonly text: string;
+  /** `error` is the command's own fault. With `unavailable` it wasn't applied, and may be sent again. */
+  readonly outcome: 'ok' | 'error' | 'unavailable' | 'unknown';
+  /** The words of the command, each quoted as it must be typed. */
+  readonly words: readonly string[];
+  /** The strings in the reply, quoted in the same way. */
+  readonly strings: readonly string[];
+  /** Whether the command is one that can change data. */
+  readonly isWrite: boolean;
 }
 
 /** What the page can do to a node: `POST /nodes/NAME/ACTION`. An error is answered as plain text. */

@@ -17,6 +17,9 @@ export const tokenHeader: typeof TOKEN_HEADER = 'dkvs-token';
  */
 export const at = (path: string): URL => new URL(path, location.href);
 
+/** A browser doesn't load a link that differs only in its token, so the page has to. */
+export const reloadOnNewToken = (): void => addEventListener('hashchange', () => location.reload());
+
 /** The page's client for the HTTP server that delivered it. */
 export class Server {
   private readonly headers: Readonly<Record<string, string>>;
@@ -86,12 +89,21 @@ export class Server {
     return response.json();
   }
 
-  /** Runs a command. @returns the reply, or why there is none */
-  async command(line: string): Promise<string> {
-    const response = await this.post('command', line);
-    if (!response.ok) return errorOf(response);
-    const { text }: CommandReply = await response.json();
-    return text;
+  /**
+   * Runs a command. The promise never rejects.
+   * @param keepalive whether the request outlives the page
+   */
+  async command(line: string, keepalive = false): Promise<CommandReply> {
+    const unparsed = { words: [], strings: [], isWrite: true };
+    try {
+      const response = await this.post('command', line, keepalive);
+      if (response.ok) return await response.json();
+      const outcome = response.status < 500 ? 'error' : 'unknown';
+      return { ...unparsed, outcome, text: await errorOf(response) };
+    } catch {
+      const text = 'The server of this page doesn’t answer. The command may have been applied.';
+      return { ...unparsed, outcome: 'unknown', text };
+    }
   }
 
   /**
@@ -103,8 +115,8 @@ export class Server {
     if (!response.ok) throw new Error(await errorOf(response));
   }
 
-  private post(path: string, body: string): Promise<Response> {
-    return fetch(at(path), { method: 'POST', headers: this.headers, body });
+  private post(path: string, body: string, keepalive = false): Promise<Response> {
+    return fetch(at(path), { method: 'POST', headers: this.headers, body, keepalive });
   }
 }
 

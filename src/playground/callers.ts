@@ -4,6 +4,7 @@ import { Client } from '../client/client.ts';
 import { UsageError } from '../client/errors.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { resolveCommand } from '../protocol/commands/command-table.ts';
+import { pageHelp } from '../protocol/commands/help.ts';
 import { splitInline } from '../protocol/resp/typed-line.ts';
 import { SimClientTransport } from '../sim/clients/client-transport.ts';
 import { judgedOutcome } from '../sim/clients/judged-outcome.ts';
@@ -43,6 +44,11 @@ export class Callers {
     const args = splitInline(utf8Encode(line))?.map((arg) => byteString(arg)) ?? [];
     if (line.trim() === '') return null;
     const recorded = this.recording.call(name, line);
+    const help = pageHelp(line);
+    if (help !== null) {
+      this.recording.answer(recorded, { kind: 'reply' }, help);
+      return recorded;
+    }
     const refusal = args.length === 0 ? 'a quote is not closed' : refusalOf(this.world, args);
     if (refusal !== null) {
       const outcome: Outcome = { kind: 'refused', text: `ERR ${refusal}` };

@@ -168,7 +168,7 @@ export class Recording extends Observer implements MessageFilter {
     this.answer(call, outcome, answerText(outcome, false));
   }
 
-  answer(call: RecordedCall, { kind }: Outcome, text: string): void {
+  answer(call: RecordedCall, { kind }: Pick<Outcome, 'kind'>, text: string): void {
     call.answeredAtMs = this.nowMs;
     call.outcome = kind;
     call.answer = text;

@@ -1,6 +1,16 @@
-import type { LiveCluster, LiveLog, LiveNode } from '../../src/page/live-cluster.ts';
+import type { CommandReply, LiveCluster, LiveLog, LiveNode } from '../../src/page/live-cluster.ts';
 import type { Explanation } from '../../src/protocol/explain.ts';
 import { unknownNode } from '../../src/server/http/node-status.ts';
+
+/** The server's reply to a line without quotes. */
+export const replyTo = (line: string, changes: Partial<CommandReply> = {}): CommandReply => ({
+  text: 'OK',
+  outcome: 'ok',
+  words: line.split(' '),
+  strings: [],
+  isWrite: !/^get /i.test(line),
+  ...changes,
+});
 
 export const logAt = (index: number, first = 1): LiveLog => ({
   first,

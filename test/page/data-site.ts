@@ -8,6 +8,7 @@ import {
 import { type Client, connect } from '../../src/api/client.ts';
 import { argumentsOf, type Plain, plainOf } from '../../src/server/http/data/node-reader.ts';
 import { Operator } from '../real/operator.ts';
+import type { Program } from '../real/program.ts';
 import { pathOfTool } from '../tools.ts';
 import { PATIENCE_MS, until } from '../until.ts';
 
@@ -20,7 +21,7 @@ export async function clickAtOnce(target: Locator): Promise<void> {
   await target.dispatchEvent('click');
 }
 
-/** A real local cluster of one node with its live page, and a browser. */
+/** A real local cluster with its live page, and a browser. */
 export class DataSite {
   /** The window that `open` has opened last. */
   page!: Page;
@@ -28,28 +29,39 @@ export class DataSite {
   readonly offences: string[] = [];
   readonly address: string;
   readonly origin: string;
-  readonly token: string;
+  /** The token in the link that was printed last. */
+  token = '';
   readonly client: Client;
   private readonly operator: Operator;
+  private cluster!: Program;
+  private readonly port: number;
   private readonly browser: Browser;
 
-  private constructor(operator: Operator, browser: Browser, link: URL) {
+  private constructor(operator: Operator, browser: Browser) {
     this.operator = operator;
     this.browser = browser;
-    this.origin = link.origin;
-    this.token = link.hash.slice(1);
     this.address = operator.address(0);
+    this.port = Number(this.address.split(':')[1]);
+    this.origin = `http://${operator.address(5)}`;
     this.client = connect([this.address], { deadlineMs: PATIENCE_MS });
   }
 
-  static async start(): Promise<DataSite> {
-    const operator = await Operator.create();
-    const port = Number(operator.address(0).split(':')[1]);
-    const cluster = operator.type(`dkvs cluster --nodes 1 --port ${port} --http=${port + 5}`);
+  static async start(nodes = 1): Promise<DataSite> {
     const options = { executablePath: pathOfTool('chromium')!, timeout: PATIENCE_MS };
-    const browser = await chromium.launch(options);
-    await cluster.prints(/Ctrl-C stops/);
-    return new DataSite(operator, browser, new URL(/http:\S+#\S+/.exec(cluster.output)![0]));
+    const site = new DataSite(await Operator.create(), await chromium.launch(options));
+    await site.startCluster(`--nodes ${nodes}`);
+    return site;
+  }
+
+  async startCluster(flags = ''): Promise<void> {
+    const { operator, port } = this;
+    this.cluster = operator.type(`dkvs cluster --port ${port} --http=${port + 5} ${flags}`);
+    await this.cluster.prints(/Ctrl-C stops/);
+    this.token = /http:\S+#(\S+)/.exec(this.cluster.output)![1]!;
+  }
+
+  async stopCluster(): Promise<void> {
+    await this.cluster.end('SIGINT');
   }
 
   async close(): Promise<void> {

@@ -2,9 +2,24 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { bytesOfHex, hexOf, patternOf, piecesOf, textOf } from '../../src/page/data/bytes.ts';
-import { formatJson, pagesOf } from '../../src/page/data/formats.ts';
+import { brokenJson, formatJson, pagesOf } from '../../src/page/data/formats.ts';
 import { KeyScan } from '../../src/page/data/key-scan.ts';
 import { KeyTree } from '../../src/page/data/key-tree.ts';
+
+describe('an edited value', () => {
+  it('is broken JSON only if it is meant to be JSON', () => {
+    for (const [before, after, isBroken] of [
+      ['{"a":1}', '{"a":1,}', true],
+      ['"Ada"', 'Ada', true],
+      ['', '{a:1}', true],
+      ['{"a":1}', 'null', false],
+      ['1', 'one', false],
+      ['[info] started', '[info] ended', false],
+    ] as const) {
+      assert.equal(brokenJson(before, after) !== null, isBroken, after);
+    }
+  });
+});
 
 describe('bytes on the data page', () => {
   it('are text only if they are UTF-8 without control characters', () => {

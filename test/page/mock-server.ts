@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { CONTENT_SECURITY_POLICY, pageFiles, TOKEN_HEADER } from '../../src/page/delivery.ts';
 import type { LiveCluster } from '../../src/page/live-cluster.ts';
 import type { Explanation } from '../../src/protocol/explain.ts';
+import { replyTo } from './clusters.ts';
 
 const ROOT = new URL('../../../', import.meta.url);
 
@@ -98,7 +99,7 @@ export class MockServer {
   }
 
   private answer(url: string, body: string): string {
-    if (url === '/command') return JSON.stringify({ text: this.onCommand(body) });
+    if (url === '/command') return JSON.stringify(replyTo(body, { text: this.onCommand(body) }));
     const [, , node = '', action = ''] = url.split('/');
     this.onAction(decodeURIComponent(node), action);
     return '{}';

@@ -7,7 +7,6 @@ import { EventDetector } from '../../src/page/state/events.ts';
 import { MINUTE_MS, RecentSamples } from '../../src/page/state/recent-samples.ts';
 import { entriesBehind, leaderOf, roleOf } from '../../src/page/state/roles.ts';
 import { summaryOf } from '../../src/page/state/summary.ts';
-import { Tour } from '../../src/page/state/tour.ts';
 import { calm, down, elected, election, fullDisk, logAt, node } from './clusters.ts';
 
 const clusterOf = (...nodes: LiveCluster['nodes']): LiveCluster => ({ canAct: true, nodes });
@@ -165,21 +164,6 @@ describe('the last minute', () => {
       minute.samples.slice(-3).map((sample) => sample.leader),
       ['n2', null, 'n3'],
     );
-  });
-});
-
-describe('the tour', () => {
-  it('leads through a failover', () => {
-    const tour = new Tour();
-    assert.equal(tour.hint(calm).offer, 'SET greeting hello');
-    tour.ran('set greeting hello');
-    assert.deepEqual(tour.hint(calm).offer, { node: 'n2', action: 'kill' });
-    tour.stopped('n2', true);
-    assert.equal(tour.hint(election).offer, null);
-    assert.equal(tour.hint(elected).offer, 'GET greeting');
-    tour.ran('GET greeting');
-    assert.deepEqual(tour.hint(elected).offer, { node: 'n2', action: 'start' });
-    assert.equal(tour.hint(calm).offer, 'EXPLAIN SET greeting again');
   });
 });
 

@@ -46,7 +46,7 @@ describe('the server of the data page', () => {
         token: TOKEN,
         conditionOf: () => null,
         act: async () => {},
-        command: async () => '',
+        command: () => assert.fail('the data page has no prompt'),
       },
     });
     nodeUrl = `http://${http}`;

@@ -1,20 +1,31 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
-import { CliError, usageError } from '../../host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { textOf } from '../../host/quoting.ts';
+import type { CommandReply } from '../../page/live-cluster.ts';
+import { resolveCommand } from '../../protocol/commands/command-table.ts';
+import { pageHelp } from '../../protocol/commands/help.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { formatAnswer } from '../output/reply-format.ts';
 import { failureText, isDotCommand } from './dot-commands.ts';
-import { wordsOf } from './quoting.ts';
+import { typedWord, wordsOf } from './quoting.ts';
 import { withSuggestion } from './session.ts';
 
-/** Runs a line that was typed in the live page. @returns what the prompt would print, without the line
- *  end. The reply to EXPLAIN is JSON text. */
-export async function runTypedLine(client: Client, line: string): Promise<string> {
+const OUTCOMES: ReadonlyMap<number, CommandReply['outcome']> = new Map([
+  [ExitCode.Unavailable, 'unavailable'],
+  [ExitCode.Unknown, 'unknown'],
+]);
+
+/** Runs a line that was typed in the live page. */
+export async function runTypedLine(client: Client, line: string): Promise<CommandReply> {
   const words = wordsOf(line);
   const name = utf8Decode(words?.[0] ?? new Uint8Array(0));
+  const typed = { words: words?.map(typedWord) ?? [], isWrite: isWrite(words ?? []), strings: [] };
+  const help = pageHelp(line);
+  if (help !== null) return { ...typed, outcome: 'ok', text: help };
   try {
     if (words === null) throw usageError('unbalanced quotes');
-    if (words.length === 0) return '';
+    if (words.length === 0) return { ...typed, outcome: 'ok', text: '' };
     if (isDotCommand(name)) {
       throw usageError(
         `${name} is not a command of the cluster`,
@@ -23,11 +34,24 @@ export async function runTypedLine(client: Client, line: string): Promise<string
     }
     const reply = await client.command([name, ...words.slice(1)]);
     const isExplanation = name.toLowerCase() === 'explain' && 'bytes' in reply;
-    const text = isExplanation ? textOf(reply.bytes) : null;
-    return text ?? utf8Decode(formatAnswer(words, reply, 'human')).trimEnd();
+    const json = isExplanation ? textOf(reply.bytes) : null;
+    const text = json ?? utf8Decode(formatAnswer(words, reply, 'human')).trimEnd();
+    return { ...typed, outcome: 'ok', text, strings: stringsIn(reply) };
   } catch (error) {
     const known = withSuggestion(error, name);
-    if (known instanceof CliError) return failureText(known);
-    throw known;
+    if (!(known instanceof CliError)) throw known;
+    return { ...typed, outcome: OUTCOMES.get(known.exitCode) ?? 'error', text: failureText(known) };
   }
+}
+
+function isWrite(words: readonly Uint8Array[]): boolean {
+  const command = words.slice(words[0] && /^explain$/i.test(utf8Decode(words[0])) ? 1 : 0);
+  if (command.length === 0) return false;
+  const spec = resolveCommand(command);
+  return !('kind' in spec) && spec.where === 'replicated' && !spec.isRead;
+}
+
+function stringsIn(reply: RespValue): readonly string[] {
+  if ('items' in reply) return reply.items.flatMap(stringsIn);
+  return 'bytes' in reply ? [typedWord(reply.bytes)] : [];
 }

@@ -6,18 +6,32 @@ export const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 /** The longest JSON text that is indented. Indentation can make deeply nested JSON much longer. */
 const FORMATTED_MAX = 8_000_000;
 
+function jsonErrorIn(text: string): string | null {
+  try {
+    JSON.parse(text);
+    return null;
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/**
+ * The syntax error in an edited value that is meant to be JSON: it replaces JSON, or begins as JSON
+ * does. Null if there is none, or if the old value only looked like JSON too.
+ */
+export function brokenJson(before: string, after: string): string | null {
+  const start = /^\s*[{["]/;
+  const isMeant = start.test(before) ? jsonErrorIn(before) === null : start.test(after);
+  return isMeant ? jsonErrorIn(after) : null;
+}
+
 /**
  * Indents a JSON object or array. It copies each token, because `JSON.stringify` would round long
  * numbers, reorder fields and drop repeated ones.
  * @returns null for any other text
  */
 export function formatJson(text: string): string | null {
-  if (!/^\s*[{[]/.test(text)) return null;
-  try {
-    JSON.parse(text);
-  } catch {
-    return null;
-  }
+  if (!/^\s*[{[]/.test(text) || jsonErrorIn(text) !== null) return null;
   let formatted = '';
   let depth = 0;
   let last = '';

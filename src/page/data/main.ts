@@ -1,3 +1,4 @@
+import { reloadOnNewToken } from '../server.ts';
 import { byId, element, setText } from '../views/dom.ts';
 import { askAccess, DataError } from './data-server.ts';
 import { ADDITIONS, addKey } from './edit-forms.ts';
@@ -72,6 +73,7 @@ class DataPage {
     byId('new-key').addEventListener('click', () => this.newKey());
     byId('back').addEventListener('click', () => {
       document.body.classList.remove('has-detail');
+      tree.focus();
       this.pollers.facts.now();
     });
     // The selected key is kept in the history state, which survives a reload. In the URL it could reach
@@ -108,6 +110,8 @@ class DataPage {
     byId('opened').replaceChildren(this.detail.element);
     byId('detail').scrollTop = 0;
     document.body.classList.add('has-detail');
+    // On a narrow screen, the value replaces the tree that had the focus.
+    if (byId('keys').offsetParent === null) byId('detail').focus();
     history.replaceState(selection, '');
     this.tree.mark(selection, isNew);
     this.pollers.detail.now();
@@ -155,4 +159,5 @@ byId('log-in').addEventListener('click', () =>
     (error) => console.info('No login:', error),
   ),
 );
+reloadOnNewToken();
 start();

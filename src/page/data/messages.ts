@@ -131,21 +131,24 @@ export interface PendingEntry {
 
 export interface QueueQuery {
   readonly name: Bytes;
-  /** The number of failed jobs on earlier pages. */
+  /** A page of version 0.8 sends none, and expects `failed` in the reply. */
+  readonly stage?: JobStage;
+  /** The number of jobs on earlier pages. */
   readonly from: number;
 }
 
 export interface QueuePage {
-  readonly counts: QueueCounts;
-  readonly failed: readonly FailedJob[];
+  readonly counts: Readonly<Record<JobStage, number>>;
+  readonly jobs: readonly Job[];
+  readonly failed?: readonly (Job & { readonly failedAtMs: number })[];
 }
 
-export type QueueCounts = Readonly<Record<'waiting' | 'delayed' | 'running' | 'failed', number>>;
+export type JobStage = 'waiting' | 'delayed' | 'running' | 'failed';
 
-export interface FailedJob {
+export interface Job {
   readonly id: Bytes;
-  /** When the job failed, in ms since 1970. */
-  readonly failedAtMs: number;
+  /** When the job is due, its lease ends or it has failed, in ms since 1970. An interrupted job has 0. */
+  readonly atMs: number;
   readonly attempts: number | null;
   readonly error: Bytes;
   readonly payload: Bytes;

@@ -34,6 +34,13 @@ export function defectOf(node: LiveNode): string | null {
   return null;
 }
 
+/** How many nodes have a vote, how many of them a write needs, and how many can help to store it. */
+export function quorumOf({ nodes }: LiveCluster): Record<'voters' | 'needed' | 'working', number> {
+  const voters = nodes.filter(({ vote }) => vote !== false);
+  const working = voters.filter((node) => defectOf(node) === null).length;
+  return { voters: voters.length, needed: Math.floor(voters.length / 2) + 1, working };
+}
+
 export interface NodeRole {
   /** The node's role as the page shows it. `idle` means healthy but without a leader, and `down` that it
    *  can't help to store a write. */

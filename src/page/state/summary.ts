@@ -1,6 +1,6 @@
 import { formatList } from '../format.ts';
 import type { LiveCluster, LiveNode } from '../live-cluster.ts';
-import { defectOf, leaderOf } from './roles.ts';
+import { defectOf, leaderOf, quorumOf } from './roles.ts';
 
 export interface Summary {
   /** The name of the leader; null if there is none. */
@@ -22,15 +22,13 @@ export function summaryOf(cluster: LiveCluster): Summary {
 }
 
 function workOf(cluster: LiveCluster): Summary {
-  const voters = cluster.nodes.filter(({ vote }) => vote !== false);
-  const needed = Math.floor(voters.length / 2) + 1;
-  const working = voters.filter((node) => defectOf(node) === null).length;
+  const { needed, voters, working } = quorumOf(cluster);
   const defects = defectsOf(cluster.nodes);
   const leader = leaderOf(cluster)?.name ?? null;
   if (working < needed) {
     const count =
       working === 0 ? 'none works' : `only ${working} ${working === 1 ? 'works' : 'work'}`;
-    const text = `${defects} Writes need ${needed} of ${voters.length} nodes, and ${count}.`;
+    const text = `${defects} Writes need ${needed} of ${voters} nodes, and ${count}.`;
     return { leader, text, tone: 'down' };
   }
   if (leader === null) {
@@ -43,7 +41,7 @@ function workOf(cluster: LiveCluster): Summary {
     return { leader, text: `${defects} Writes go on, but ${more}.`, tone: 'reduced' };
   if (spare === 0)
     return { leader, text: 'Every node works, and every one is needed.', tone: 'good' };
-  const text = `All ${voters.length} nodes work. Any ${spare === 1 ? 'one' : spare} of them may fail.`;
+  const text = `All ${voters} nodes work. Any ${spare === 1 ? 'one' : spare} of them may fail.`;
   return { leader, text, tone: 'good' };
 }
 

@@ -1,5 +1,5 @@
-import type { LiveCluster, NodeAction } from '../live-cluster.ts';
-import { leaderOf } from './roles.ts';
+import type { CommandReply, LiveCluster, LiveCondition, NodeAction } from '../live-cluster.ts';
+import { leaderOf, quorumOf } from './roles.ts';
 
 /** What a visitor may try next. */
 export interface Hint {
@@ -8,40 +8,113 @@ export interface Hint {
   readonly offer: string | { readonly node: string; readonly action: NodeAction } | null;
 }
 
-/** Leads a visitor through a failover: write, kill the leader, read, restart the node. */
+const FIRST_WRITE = 'SET greeting hello';
+
+/** The action that undoes each failure that a visitor can cause. */
+const REMEDIES: Partial<Record<LiveCondition, NodeAction>> = {
+  stopped: 'start',
+  frozen: 'continue',
+  'cut-off': 'connect',
+};
+
+/** An acknowledged SET, and how far the tour has got with it. */
+interface Write {
+  readonly key: string;
+  readonly value: string;
+  /** The latest leader since the write. */
+  leader: string | null;
+  stage: 'written' | 'leader-failed' | 'read-back';
+}
+
+/**
+ * Leads a visitor through a failover: write, kill the leader, read, restart the node. It advances only
+ * on replies and on states of the cluster, never on what was typed or clicked.
+ */
 export class Tour {
-  private written: string | null = null;
-  private killed: string | null = null;
-  private hasRead = false;
+  private write: Write | null = null;
+  /** Why the last command hasn't advanced the tour. */
+  private setback: Hint | null = null;
 
-  ran(line: string): void {
-    const [command = '', key = ''] = line.trim().split(/\s+/);
-    if (/^set$/i.test(command) && key !== '') this.written = key;
-    if (/^get$/i.test(command) && this.killed !== null) this.hasRead = true;
+  replied(reply: CommandReply): void {
+    const { isWrite, outcome, strings, words } = reply;
+    const [name = '', key = '', value = ''] = words;
+    const { write } = this;
+    const isSet = /^set$/i.test(name);
+    this.setback = null;
+    if (outcome === 'error' || outcome === 'unavailable') {
+      if (isSet) this.setback = afterRefusedSet(reply);
+    } else if (isSet && outcome === 'unknown') {
+      this.restart('That write may or may not have been applied. Send it again:', words.join(' '));
+    } else if (isSet && words.length === 3) {
+      this.write = { key, value, leader: null, stage: 'written' };
+    } else if (write === null) {
+      // With options, a SET may store nothing, or a key that expires during the tour.
+      if (isWrite) this.restart('The tour follows a plain SET, such as:');
+    } else if (write.stage === 'read-back') {
+      return;
+    } else if (isWrite && (words.includes(write.key, 1) || /^flush/i.test(name))) {
+      this.restart(`That may have changed ${write.key}. Write a new value:`);
+    } else if (outcome === 'ok' && /^get$/i.test(name) && key === write.key) {
+      if (strings[0] !== write.value) {
+        this.restart('That isn’t what you wrote. Has another client changed it? Start again:');
+      } else if (write.stage === 'leader-failed') write.stage = 'read-back';
+    }
   }
 
-  stopped(node: string, wasLeader: boolean): void {
-    if (wasLeader && this.written !== null) this.killed = node;
+  private restart(text: string, offer = FIRST_WRITE): void {
+    this.write = null;
+    this.setback = { text, offer };
   }
 
-  hint(cluster: LiveCluster): Hint {
-    const leader = leaderOf(cluster);
-    if (this.written === null) {
-      return { text: 'Write something, then kill the leader:', offer: 'SET greeting hello' };
+  /** Takes note of a state of the cluster. @returns what to try in that state */
+  follow(cluster: LiveCluster): Hint {
+    const { write } = this;
+    const leader = leaderOf(cluster)?.name ?? null;
+    const remedies = cluster.nodes.flatMap(({ condition, name }) => {
+      const action = REMEDIES[condition];
+      return action === undefined ? [] : [{ node: name, action }];
+    });
+    if (write?.stage === 'written') {
+      if (remedies.some(({ node }) => node === write.leader)) {
+        write.stage = 'leader-failed';
+        this.setback = null;
+      }
+      write.leader = leader ?? write.leader;
+    }
+
+    const [remedy = null] = remedies;
+    const { needed, voters, working } = quorumOf(cluster);
+    if (working < needed) {
+      return {
+        text: 'Without a majority, the cluster accepts no writes.',
+        offer: remedy,
+      };
     }
     if (leader === null) return { text: 'The nodes are electing a leader …', offer: null };
-    if (this.killed === null) {
-      const text = 'A majority has it on disk. So nothing is lost if you do this:';
-      return { text, offer: { node: leader.name, action: 'kill' } };
+    if (this.setback !== null) return this.setback;
+    if (write === null)
+      return { text: 'Write something, then kill the leader:', offer: FIRST_WRITE };
+    if (write.stage === 'leader-failed') {
+      return { text: `${leader} leads now. Read your value back:`, offer: `GET ${write.key}` };
     }
-    if (!this.hasRead) {
-      return { text: `${leader.name} leads now, and has your data:`, offer: `GET ${this.written}` };
+    if (write.stage === 'read-back') {
+      return remedy === null
+        ? { text: 'See where a write spends its time:', offer: 'EXPLAIN SET greeting again' }
+        : { text: `Your value has survived. Let ${remedy.node} catch up:`, offer: remedy };
     }
-    const killed = cluster.nodes.find(({ name }) => name === this.killed);
-    if (killed?.condition === 'stopped') {
-      const text = `${killed.name} catches up by itself:`;
-      return { text, offer: { node: killed.name, action: 'start' } };
-    }
-    return { text: 'See where a write spends its time:', offer: 'EXPLAIN SET greeting again' };
+    const stored = `${voters === 1 ? leader : 'A majority'} has “${write.key}” on disk`;
+    return working === needed && remedy !== null
+      ? { text: `${stored}. A failover needs one more node:`, offer: remedy }
+      : { text: `${stored}, so it survives this:`, offer: { node: leader, action: 'kill' } };
   }
+}
+
+function afterRefusedSet({ outcome, text, words }: CommandReply): Hint {
+  const nothing = 'Nothing was written.';
+  if (outcome === 'unavailable')
+    return { text: `${nothing} Send it again:`, offer: words.join(' ') };
+  const value = words.slice(2).join(' ');
+  return text.startsWith('ERR syntax') && !/["'\\]/.test(value)
+    ? { text: `${nothing} A value with spaces needs quotes:`, offer: `SET ${words[1]} "${value}"` }
+    : { text: `${nothing} Try:`, offer: FIRST_WRITE };
 }

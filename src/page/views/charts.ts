@@ -92,7 +92,7 @@ function niceMax(values: readonly number[]): number {
 }
 
 const commands = new Chart('Commands per second', ['commandsPerSecond']);
-const latency = new Chart('Time until the reply', ['p50Ms', 'p99Ms']);
+const latency = new Chart('Latency', ['p50Ms', 'p99Ms']);
 const disk = new Chart('Time to sync a write', ['fsyncMs']);
 
 /** Shows throughput, latency and disk. */

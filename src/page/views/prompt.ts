@@ -1,9 +1,12 @@
+import type { CommandReply } from '../live-cluster.ts';
 import type { Hint } from '../state/tour.ts';
 import { button, byId, element } from './dom.ts';
 import { type Act, actionTexts } from './node-row.ts';
 import { explanationIn, waterfall } from './waterfall.ts';
 
 const SHOWN_MAX = 100;
+/** The transcript grows while its newest reply has more lines than this. */
+const SHORT_LINES = 5;
 
 const input = byId<HTMLInputElement>('line');
 const history: string[] = [];
@@ -12,7 +15,7 @@ let place = 0;
 let shownHint = '';
 
 /** Attaches the event handlers of the page's command line. @param run returns the reply */
-export function openPrompt(run: (line: string) => Promise<string>): void {
+export function openPrompt(run: (line: string) => Promise<CommandReply>): void {
   const submit = (line: string) => {
     if (line !== '') show(line, run(line));
   };
@@ -38,6 +41,7 @@ export function showHint(hint: Hint, act: Act): void {
   const { offer, text } = hint;
   if (JSON.stringify(hint) === shownHint) return;
   shownHint = JSON.stringify(hint);
+  if (byId('hint').contains(document.activeElement)) input.focus();
   byId('hint').replaceChildren(text);
   if (offer === null) return;
   const isCommand = typeof offer === 'string';
@@ -52,7 +56,7 @@ export function showHint(hint: Hint, act: Act): void {
 }
 
 /** Shows a command, and the reply once it is there. */
-async function show(line: string, answer: Promise<string>): Promise<void> {
+async function show(line: string, answer: Promise<CommandReply>): Promise<void> {
   if (history.at(-1) !== line) history.push(line);
   place = history.length;
   input.value = '';
@@ -60,8 +64,10 @@ async function show(line: string, answer: Promise<string>): Promise<void> {
   const transcript = byId('transcript');
   transcript.prepend(element('div', 'exchange', element('div', 'typed', line), reply));
   while (transcript.children.length > SHOWN_MAX) transcript.lastElementChild!.remove();
-  const text = await answer;
+  transcript.scrollTop = 0;
+  const { outcome, text } = await answer;
   const explanation = explanationIn(text);
-  reply.className = 'reply';
+  reply.className = outcome === 'ok' ? 'reply' : 'reply failure';
+  reply.classList.toggle('long', explanation !== null || text.split('\n').length > SHORT_LINES);
   reply.replaceChildren(explanation === null ? text : waterfall(explanation));
 }

@@ -93,7 +93,7 @@ export class Tape {
   }
 }
 
-/** Each state has its own shape, not only its own colour: outline, half, full, and full and dark. */
+/** Draws the stages as the playground does: dashed outline, solid outline, pale and dark. */
 function drawCell(
   canvas: Canvas,
   context: CanvasRenderingContext2D,
@@ -102,14 +102,13 @@ function drawCell(
 ): void {
   const top = 2;
   const height = canvas.height - 5;
-  if (widths.appended > widths.committed) {
-    context.strokeStyle = canvas.color('--applied');
-    context.strokeRect(x + 0.5, top + 0.5, Math.max(widths.appended - 1, 0), height - 1);
-  }
-  context.fillStyle = canvas.color('--applied');
-  context.fillRect(x, top + height / 2, widths.onDisk, height / 2);
   context.fillStyle = canvas.color('--committed');
   context.fillRect(x, top, widths.committed, height);
   context.fillStyle = canvas.color('--applied');
   context.fillRect(x, top, widths.applied, height);
+  if (widths.applied >= widths.appended) return;
+  const isInMemory = Math.max(widths.onDisk, widths.committed) < widths.appended / 2;
+  context.setLineDash(isInMemory ? [3, 2] : []);
+  context.strokeStyle = canvas.color('--applied');
+  context.strokeRect(x + 0.5, top + 0.5, Math.max(widths.appended - 1, 0), height - 1);
 }

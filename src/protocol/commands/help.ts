@@ -50,6 +50,15 @@ export function helpText(words: readonly string[]): string | null {
   return parts.length === 0 ? null : parts.join('\n\n');
 }
 
+/** The pages' answer to a typed line; null if the line doesn't ask for help. */
+export function pageHelp(line: string): string | null {
+  const [first = '', ...words] = line.trim().split(/\s+/);
+  if (!/^(\.?help|\?)$/i.test(first)) return null;
+  return (
+    helpText(words) ?? `There is no command or topic ${words.join(' ')}. "help" lists the topics.`
+  );
+}
+
 function overview(): string {
   const rows = topicNames.map((topic) => {
     const names = commandsOf(topic).map(({ name }) => name);

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Client } from '../../client/client.ts';
 import { PLAYGROUND_POLICY, TOKEN_HEADER } from '../../page/delivery.ts';
-import type { CommandReply, NodeAction } from '../../page/live-cluster.ts';
+import type { NodeAction } from '../../page/live-cluster.ts';
 import { DataRoutes } from './data/data-routes.ts';
 import { httpLimits } from './limits.ts';
 import { LiveFeed } from './live-feed.ts';
@@ -276,8 +276,8 @@ export class Routes {
     if (path === '/command') {
       return post(async (request, response) => {
         const line = await bodyOf(request);
-        const text = await this.withClient(request, (client) => local.command(client, line));
-        sendJson(response, { text } satisfies CommandReply);
+        const reply = await this.withClient(request, (client) => local.command(client, line));
+        sendJson(response, reply);
       });
     }
     const [, name, action = ''] = /^\/nodes\/([\w.-]+)\/([\w-]+)$/.exec(path) ?? [];

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { Transport } from '../../client/transport.ts';
-import type { LiveCondition, NodeAction } from '../../page/live-cluster.ts';
+import type { CommandReply, LiveCondition, NodeAction } from '../../page/live-cluster.ts';
 
 /** What an HTTP server shows: one node and its cluster, or a local cluster. */
 export interface Site {
@@ -35,8 +35,8 @@ export interface LocalCluster {
    * @throws Error with a reason for the visitor
    */
   act(name: string, action: NodeAction): Promise<void>;
-  /** Runs a typed line, and returns what the prompt would print. */
-  command(client: Client, line: string): Promise<string>;
+  /** Runs a typed line. */
+  command(client: Client, line: string): Promise<CommandReply>;
 }
 
 export type LocalCondition = Extract<LiveCondition, 'frozen' | 'cut-off' | 'stopped'>;

@@ -3,6 +3,7 @@ import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
 import { missingTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
+import { checkAccessibility } from '../accessibility.ts';
 import { clickAtOnce, DataSite } from '../data-site.ts';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -72,6 +73,31 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.save();
     assert.equal(await run('GET config'), '\xc3\xa4\r\nc');
     await hasTtl('config');
+  });
+
+  it('warns before it saves broken JSON', async () => {
+    await opened('SET json {"a":1}');
+    await site.click('Edit');
+    for (const Value of ['{"a":', '{"a":2']) {
+      await site.send({ Value });
+      await site.shows(BUTTONS, ['Cancel', 'Save anyway']);
+    }
+    assert.match((await site.page.textContent(PROBLEM))!, /^Value isn’t valid JSON/);
+    assert.equal(await run('GET json'), '{"a":1}');
+    await checkAccessibility(site.page);
+    await site.save();
+    assert.equal(await run('GET json'), '{"a":2');
+  });
+
+  it('has a value one Tab from its key', async () => {
+    const { keyboard } = site.page;
+    await run('MSET a 1 b 2 c 3 d 4');
+    await site.shows(LABELS, ['a', 'b', 'c', 'd']);
+    await site.page.focus('#new-key');
+    for (const key of ['Tab', 'ArrowDown', 'Enter', 'Tab']) await keyboard.press(key);
+    await site.shows('#detail:focus pre', ['2']);
+    await keyboard.press('Shift+Tab');
+    await site.shows('#tree :focus .bytes', ['b']);
   });
 
   it('creates, renames and deletes a key, and sets its TTL', async () => {
@@ -244,6 +270,7 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.click('billing');
     await run('XREADGROUP GROUP billing worker STREAMS orders >');
     await site.shows('.pending tbody td:nth-child(-n+2)', ['1-1', 'worker']);
+    await checkAccessibility(site.page);
     await site.click('Acknowledge');
     await site.save();
     await site.shows('.consumers tbody td:nth-child(-n+2)', ['worker', '0']);
@@ -264,18 +291,36 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await mails.add({ to: 'bob' }, { id: 'second' });
     await mails.add({ to: 'eve' }, { delay: '1h' });
     await site.choose('mäils');
-    await site.shows('.counts dd', ['2', '1', '0', '0']);
+    await site.shows('.count', ['2', '1', '0', '0']);
+    await site.shows('.jobs .bytes', ['first', '{"to":"ann"}', 'second', '{"to":"bob"}']);
+    await site.page.click('.counts .delayed');
+    await site.shows('.jobs td:nth-child(4)', ['{"to":"eve"}']);
+    await site.page.click('.counts .failed');
     const worker = mails.work(() => Promise.reject(new Error(`${MARKUP} ✗`)));
-    await site.shows('.counts dd', ['0', '1', '0', '2']);
+    await site.shows('.count', ['0', '1', '0', '2']);
     await worker.close();
-    await site.shows('.jobs .bytes', ['second', `${MARKUP} ✗`, 'first', `${MARKUP} ✗`]);
+    await site.shows('.jobs .bytes', [
+      'second',
+      '{"to":"bob"}',
+      `${MARKUP} ✗`,
+      'first',
+      '{"to":"ann"}',
+      `${MARKUP} ✗`,
+    ]);
+    // A tab of version 0.8 may stay open through an upgrade.
+    const old = await site.page.request.post(`${site.origin}/data/queue`, {
+      headers: { 'dkvs-token': site.token },
+      data: { name: 'm\xc3\xa4ils', from: 0 },
+    });
+    assert.ok((await old.json()).failed[1].failedAtMs > 0);
     await site.click('first');
     await site.shows('pre', ['{\n  "to": "ann"\n}']);
+    await checkAccessibility(site.page);
     await site.click('Retry', 'first');
     await site.save();
     await site.click('Delete', 'second');
     await site.save();
-    await site.shows('.counts dd', ['1', '1', '0', '0']);
+    await site.shows('.count', ['1', '1', '0', '0']);
     assert.deepEqual(await mails.counts(), { waiting: 1, delayed: 1, running: 0, failed: 0 });
   });
 

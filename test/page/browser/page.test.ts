@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import { missingTool } from '../../tools.ts';
+import { checkAccessibility } from '../accessibility.ts';
 import { Visitor } from '../browser.ts';
 import { calm, elected, election, explanation, fullDisk, markupInNames } from '../clusters.ts';
 
@@ -128,6 +129,10 @@ describe('the live page in a browser', { skip: missingTool('chromium') }, () => 
     assert.equal(await focused(), 'Data');
     await page.keyboard.press('Tab');
     assert.equal(await focused(), 'Playground');
+    for (const name of ['SET greeting hello', '', 'Run', 'Explain', 'Replies']) {
+      await page.keyboard.press('Tab');
+      assert.equal(await focused(), name);
+    }
     await page.keyboard.press('Tab');
     assert.equal(await focused(), 'n1');
     await page.keyboard.press('Enter');
@@ -247,6 +252,9 @@ describe('the live page in a browser', { skip: missingTool('chromium') }, () => 
     await page.getByText('n1 is out of disk space.').first().waitFor();
     assert.equal(await page.locator('.action').count(), 0);
     assert.ok(await page.locator('#try').isHidden());
+    assert.ok(await page.locator('#traffic').isHidden());
+    await page.locator('.opener').first().click();
+    await checkAccessibility(page);
   });
 });
 

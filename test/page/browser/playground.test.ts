@@ -11,6 +11,7 @@ import { RULES, type RuleName } from '../../../src/playground/rules.ts';
 import { SCENE_NAMES, sceneOf } from '../../../src/playground/scenes/scenes.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
+import { checkAccessibility } from '../accessibility.ts';
 
 const FOLDER = fileURLToPath(new URL('../../../playground/', import.meta.url));
 const TYPES: Readonly<Record<string, string>> = {
@@ -208,6 +209,22 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     await page.getByRole('button', { name: 'Open n9' }).waitFor();
     await page.locator('.exchange .hint', { hasText: 'allocated in advance' }).waitFor();
     assert.equal(await page.locator('.node .trouble', { hasText: 'disk full' }).count(), 3);
+  });
+
+  it('answers help, and passes the checks of axe-core', async () => {
+    await open('scene=free&do=1500~kill~n1&do=2500~ask~you~EXPLAIN%20SET%20a%201&at=7000');
+    await page.locator('.waterfall').waitFor();
+    for (const [line, hasText] of [
+      ['help', 'sorted sets'],
+      ['HELP get', 'GET key'],
+      ['help nonsense', 'no command or topic'],
+    ] as const) {
+      await page.fill('#line', line);
+      await page.press('#line', 'Enter');
+      await page.locator('.reply', { hasText }).waitFor();
+    }
+    await pause();
+    await checkAccessibility(page);
   });
 
   it('shows no reply from the future', async () => {

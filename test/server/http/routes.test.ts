@@ -187,6 +187,7 @@ describe('a proxy with a login of its own', () => {
 
 describe('the HTTP server of a local cluster', () => {
   const done: string[] = [];
+  const reply = { outcome: 'ok', words: [], strings: [], isWrite: false } as const;
   const local: LocalCluster = {
     token: TOKEN,
     conditionOf: () => null,
@@ -194,7 +195,7 @@ describe('the HTTP server of a local cluster', () => {
       if (action === 'start') throw new Error('n1 runs already.');
       done.push(`${action} ${name}`);
     },
-    command: async (_, line) => `ran ${line}`,
+    command: async (_, line) => ({ ...reply, text: `ran ${line}` }),
   };
   let site: TestSite;
   before(async () => {
@@ -210,6 +211,7 @@ describe('the HTTP server of a local cluster', () => {
     assert.equal((await post('/nodes/n1/cut-off', headers)).status, 204);
     assert.deepEqual(done.splice(0), ['cut-off n1']);
     assert.deepEqual(JSON.parse((await post('/command', headers, 'GET a')).text), {
+      ...reply,
       text: 'ran GET a',
     });
     const refused = await post('/nodes/n1/start', headers);

@@ -2,6 +2,7 @@ import { button, element } from '../../views/dom.ts';
 import { bytesOfHex, bytesOfText, hexOf, textOf } from '../bytes.ts';
 import { ask, DataError } from '../data-server.ts';
 import { CHANGED, type Field, type Form, type Setback } from '../edit-forms.ts';
+import { brokenJson } from '../formats.ts';
 import type { Bytes } from '../messages.ts';
 import { bytesLine } from './parts.ts';
 
@@ -61,6 +62,14 @@ class FieldInput {
     return bytes;
   }
 
+  /** A warning about input that can be stored, but is probably a mistake; null if there is none. */
+  get warning(): string | null {
+    const { kind, label, value } = this.field;
+    if (kind !== 'value' || this.isHex) return null;
+    const error = brokenJson(textOf(value) ?? '', this.input.value);
+    return error === null ? null : `${label} isn’t valid JSON: ${error}`;
+  }
+
   private switchFormat(): void {
     const bytes = this.isHex ? bytesOfHex(this.input.value) : this.bytes;
     if (bytes !== null) this.fill(bytes, !this.isHex);
@@ -89,6 +98,8 @@ export class Editor {
   private readonly more = button('link', 'Another field', () => this.add(this.form.repeated!));
   private form: Form;
   private inputs: FieldInput[] = [];
+  /** Whether the visitor has seen the warnings about the present input. */
+  private isWarned = false;
 
   /** @param choice a control shown above the fields, which may switch to another form by calling `use` */
   constructor(form: Form, onSaved: (values: readonly Bytes[]) => void, choice: Node | '' = '') {
@@ -107,7 +118,13 @@ export class Editor {
     const body = element('form', '', title, subject, choice, this.fields, this.problem, buttons);
     body.addEventListener('submit', (event) => {
       event.preventDefault();
-      if (!this.submit.hidden) void this.save();
+      if (!this.submit.hidden && !this.warn()) void this.save();
+    });
+    body.addEventListener('input', () => {
+      if (!this.isWarned) return;
+      this.isWarned = false;
+      this.problem.replaceChildren();
+      this.submit.textContent = this.form.verb;
     });
     this.problem.setAttribute('role', 'alert');
     this.dialog.setAttribute('aria-label', form.title);
@@ -133,6 +150,16 @@ export class Editor {
     const inputs = fields.map((field) => new FieldInput(field));
     this.inputs.push(...inputs);
     this.fields.append(...inputs.map((input) => input.element));
+  }
+
+  /** Shows the warnings about the input, once. @returns whether it has shown any */
+  private warn(): boolean {
+    const warnings = this.inputs.flatMap(({ warning }) => warning ?? []);
+    if (this.isWarned || warnings.length === 0) return false;
+    this.isWarned = true;
+    this.problem.replaceChildren(...warnings.map((text) => element('p', '', text)));
+    this.submit.textContent = `${this.form.verb} anyway`;
+    return true;
   }
 
   private async save(): Promise<void> {

@@ -34,7 +34,12 @@ export const counted = (count: number, one: string, many = `${one}s`): string =>
 
 /** A table with a head. @returns the table, and its body for the rows */
 export function table(className: string, titles: readonly string[]): [HTMLElement, HTMLElement] {
-  const head = element('tr', '', ...titles.map((title) => element('th', '', title)));
+  const cells = titles.map((title) =>
+    title === ''
+      ? element('th', 'of-actions', element('span', 'unseen', 'Actions'))
+      : element('th', '', title),
+  );
+  const head = element('tr', '', ...cells);
   const body = element('tbody');
   return [element('table', className, element('thead', '', head), body), body];
 }

@@ -39,6 +39,7 @@ export class TreeView {
   private facts = new Map<Bytes, KeyFacts | null>();
   private selection: Selection | null = null;
   private arrangedAtMs = 0;
+  private tabStop: HTMLElement | null = null;
 
   /** @param wake makes the page call `scanStep` or `readFacts` soon */
   constructor(select: (selection: Selection) => void, wake: (what: 'scan' | 'facts') => void) {
@@ -57,6 +58,23 @@ export class TreeView {
     });
     this.list.addEventListener('scroll', () => this.askForMissingFacts());
     this.list.addEventListener('keydown', (event) => this.onKey(event));
+    this.list.addEventListener('focusin', () => this.placeTabStop());
+  }
+
+  focus(): void {
+    this.tabStop?.focus();
+  }
+
+  /** Only one row is a stop of the Tab key, so that Tab leads from a key to its value. */
+  private placeTabStop(): void {
+    const { activeElement } = document;
+    const { list } = this;
+    this.tabStop?.setAttribute('tabindex', '-1');
+    this.tabStop =
+      activeElement instanceof HTMLButtonElement && list.contains(activeElement)
+        ? activeElement
+        : (list.querySelector<HTMLElement>('[aria-current]') ?? list.querySelector('button'));
+    this.tabStop?.setAttribute('tabindex', '0');
   }
 
   private newScan(): KeyScan {
@@ -173,10 +191,12 @@ export class TreeView {
         return { id: `${row.kind} ${name}`, shows, make: () => this.rowOf(row, isSelected, texts) };
       }),
     );
+    this.placeTabStop();
   }
 
   private rowOf(row: TreeRow, isSelected: boolean, [type, size, ttl]: FactTexts): HTMLElement {
     const line = button(row.kind, '', () => this.onClick(row));
+    line.tabIndex = -1;
     line.style.setProperty('--depth', String(row.depth));
     if (isSelected) line.setAttribute('aria-current', 'true');
     if (row.kind === 'key') {

@@ -6,7 +6,7 @@ export const dataLimits = {
   factsMax: 100,
   /** The number of elements on one page of a collection. */
   pageRows: 50,
-  /** The number of failed jobs on one page of a queue. */
+  /** The number of jobs on one page of a queue. */
   pageJobs: 20,
   /** A page ends early when its elements have this many bytes in total. */
   pageBytes: 256 * 1024,

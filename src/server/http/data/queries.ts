@@ -41,7 +41,11 @@ const FORMS: Record<keyof DataCalls, Test> = {
     group: orNull(bytes),
     revision: orNull(Number.isSafeInteger),
   }),
-  queue: object({ name: bytes, from: (from) => Number.isSafeInteger(from) && Number(from) >= 0 }),
+  queue: object({
+    name: bytes,
+    stage: (stage) => stage === undefined || matching(/^(waiting|delayed|running|failed)$/)(stage),
+    from: (from) => Number.isSafeInteger(from) && Number(from) >= 0,
+  }),
   job: object({ queue: bytes, id: bytes, action: matching(/^(retry|remove)$/) }),
   edit: object({
     checks: list(object({ command, expected: orNull(bytes) }), 0, 8),

@@ -4,7 +4,7 @@ import { REMOVE, RETRY } from '../../../client/jobs/queue-scripts.ts';
 import type {
   Bytes,
   Conflict,
-  FailedJob,
+  Job,
   JobEdit,
   QueuePage,
   QueueQuery,
@@ -12,31 +12,37 @@ import type {
 import { dataLimits } from './limits.ts';
 import { argumentsOf, type NodeReader, pairsOf, plainOf } from './node-reader.ts';
 
-/** The counts of a queue of `db.queue`, and one page of its failed jobs, the latest failure first. */
+/** The counts of a queue of `db.queue`, and one page of the jobs in one stage. */
 export async function readQueue(
   reader: NodeReader,
-  { name, from }: QueueQuery,
+  { name, stage, from }: QueueQuery,
 ): Promise<QueuePage> {
   const key = (part: QueuePart) => queueKey(name, part);
   const nowUs = Date.now() * 1000;
-  const range = [String(from), String(from + dataLimits.pageJobs - 1)];
-  const [waiting, delayed, running, failedCount, ids] = await Promise.all([
-    reader.read('ZCOUNT', key('waiting'), '-inf', String(nowUs)),
-    reader.read('ZCOUNT', key('waiting'), `(${nowUs}`, '+inf'),
+  // The latest failure comes first, and otherwise the job that is due first.
+  const range = {
+    waiting: [key('waiting'), '-inf', String(nowUs)],
+    delayed: [key('waiting'), `(${nowUs}`, '+inf'],
+    running: [key('running'), '-inf', '+inf'],
+    failed: [key('failed'), '+inf', '-inf', 'REV'],
+  };
+  const page = ['LIMIT', String(from), String(dataLimits.pageJobs)];
+  const [waiting, delayed, running, failed, ids] = await Promise.all([
+    reader.read('ZCOUNT', ...range.waiting),
+    reader.read('ZCOUNT', ...range.delayed),
     reader.read('ZCARD', key('running')),
     reader.read('ZCARD', key('failed')),
-    reader.read<Bytes[]>('ZRANGE', key('failed'), ...range, 'REV', 'WITHSCORES'),
+    reader.read<Bytes[]>('ZRANGE', ...range[stage ?? 'failed'], 'BYSCORE', ...page, 'WITHSCORES'),
   ]);
-  const failed: FailedJob[] = [];
+  const jobs: Job[] = [];
   let bytes = 0;
   // A payload may be long, so the jobs are read one by one.
-  for (const [id, failedAtUs] of pairsOf(ids)) {
+  for (const [id, atUs] of pairsOf(ids)) {
     const [payload, state] = await Promise.all([
       reader.read<Bytes | null>('HGET', key('jobs'), id),
       reader.read<Bytes | null>('HGET', key('state'), id),
     ]);
-    const failedAtMs = Number(failedAtUs) / 1000;
-    failed.push({ id, failedAtMs, payload: payload ?? '', ...failureIn(state ?? '') });
+    jobs.push({ id, atMs: Number(atUs) / 1000, payload: payload ?? '', ...attemptsIn(state) });
     bytes += (payload?.length ?? 0) + (state?.length ?? 0);
     if (bytes >= dataLimits.pageBytes) break;
   }
@@ -44,14 +50,16 @@ export async function readQueue(
     waiting: Number(waiting),
     delayed: Number(delayed),
     running: Number(running),
-    failed: Number(failedCount),
+    failed: Number(failed),
   };
-  return { counts, failed };
+  if (stage !== undefined) return { counts, jobs };
+  return { counts, jobs: [], failed: jobs.map((job) => ({ ...job, failedAtMs: job.atMs })) };
 }
 
-/** Extracts the attempts and the error from a failed job's stored state. Any client may have written that
+/** Extracts the attempts and the error from a job's stored state. Any client may have written that
  *  state, so one of another form is shown as the error. */
-function failureIn(state: Bytes): Pick<FailedJob, 'attempts' | 'error'> {
+function attemptsIn(state: Bytes | null): Pick<Job, 'attempts' | 'error'> {
+  if (state === null) return { attempts: 0, error: '' };
   try {
     const { attempts, error = '' }: JobState = JSON.parse(Buffer.from(state, 'latin1').toString());
     return { attempts: Number(attempts), error: Buffer.from(String(error)).toString('latin1') };
