@@ -7,6 +7,7 @@ import type {
   Stream,
   StreamHandlers,
 } from '../../platform/network.ts';
+import { Link, type LinkShape } from './link.ts';
 import type { PipeOptions } from './pipe.ts';
 import type { SimProcess } from './process.ts';
 import type { Scheduler } from './scheduler.ts';
@@ -41,6 +42,8 @@ export class SimNetwork {
   private readonly cuts = new Map<string, Set<string>>();
   /** For each pair of hosts, until when the link between them delays all packets. */
   private readonly clogs = new Map<string, Map<string, number>>();
+  /** The links with distance and limited bandwidth, by sender and receiver. */
+  private readonly links = new Map<string, Map<string, Link>>();
 
   constructor(scheduler: Scheduler, options: PipeOptions = defaultPipeOptions) {
     this.scheduler = scheduler;
@@ -56,9 +59,32 @@ export class SimNetwork {
     this.drawnOptions.delayMaxMs = this.usualOptions.delayMaxMs + byMs;
   }
 
+  /** Gives the way from one host to these others a distance, and a bandwidth that they share. */
+  shape(from: string, to: readonly string[], shape: LinkShape): void {
+    const link = new Link(shape);
+    const links = this.links.get(from) ?? new Map<string, Link>();
+    for (const host of to) links.set(host, link);
+    this.links.set(from, links);
+  }
+
+  /** Connects each pair of these hosts by a link of its own. */
+  shapeAll(hosts: readonly string[], shape: LinkShape): void {
+    for (const from of hosts) for (const to of hosts) this.shape(from, [to], shape);
+  }
+
+  /** Undoes `shape` for all links. */
+  unshape(): void {
+    this.links.clear();
+  }
+
+  link(from: string, to: string): Link | null {
+    return this.links.size === 0 ? null : (this.links.get(from)?.get(to) ?? null);
+  }
+
   /** From now on, no packet has a long delay. */
   calm(): void {
     this.slowDown(0);
+    this.unshape();
     this.drawnOptions.longChance = 0;
   }
 
@@ -145,9 +171,10 @@ export class SimNetwork {
     return this.hosts.get(name);
   }
 
-  delayMs(): number {
+  delayMs(from: string, to: string): number {
     const { delayMinMs, delayMaxMs } = this.options;
-    return delayMinMs + this.random.float() * (delayMaxMs - delayMinMs);
+    const distanceMs = this.link(from, to)?.oneWayMs ?? 0;
+    return distanceMs + delayMinMs + this.random.float() * (delayMaxMs - delayMinMs);
   }
 }
 

@@ -1,6 +1,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Queue } from '../../base/queue.ts';
+import type { Flow } from './link.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
 
 /** How the simulated network behaves without faults. */
@@ -32,6 +33,8 @@ export interface PipeEnds {
   passesBack(): boolean;
   /** Until when the link delays all packets; 0 if it doesn't. */
   cloggedUntilMs(): number;
+  /** The sender's share of a link with limited bandwidth; null if the link has no limit. */
+  flow(): Flow | null;
   /** Whether the receiving end is closed, so that the receiver's host answers with a reset. */
   receiverGone(): boolean;
   /** The sender's host has received a reset. */
@@ -90,6 +93,8 @@ export class Pipe {
   private needsDrain = false;
   private ending: 'no' | 'asked' | 'sent' = 'no';
   private isOpen = false;
+  /** Whether sending continues when the last packet has left a link with limited bandwidth. */
+  private awaitsLink = false;
 
   /** The packets in flight, in order. */
   private readonly transit = new Queue<Flight>();
@@ -164,7 +169,8 @@ export class Pipe {
 
   /** When data that is sent now will arrive. Later data never arrives earlier. */
   arrivalMs(): number {
-    const atMs = Math.max(this.scheduler.nowMs + this.delayMs(), this.ends.cloggedUntilMs());
+    const leavesMs = Math.max(this.scheduler.nowMs, this.ends.flow()?.readyAtMs ?? 0);
+    const atMs = Math.max(leavesMs + this.delayMs(), this.ends.cloggedUntilMs());
     this.lastArrivalMs = Math.max(this.lastArrivalMs, atMs);
     return this.lastArrivalMs;
   }
@@ -208,7 +214,9 @@ export class Pipe {
    */
   private pump(): void {
     const { splitChance, chunkBytesMax } = this.options;
-    while (this.bufferedTotal > 0 && this.windowLeft() > 0) {
+    const flow = this.ends.flow();
+    if (flow !== null) this.sendPacket(flow);
+    while (flow === null && this.bufferedTotal > 0 && this.windowLeft() > 0) {
       const max = Math.min(this.bufferedTotal, this.windowLeft(), chunkBytesMax);
       const isCut = splitChance > 0 && this.random.chance(splitChance);
       const few = isCut && this.random.chance(0.5) ? Math.min(max, 64) : max;
@@ -227,6 +235,19 @@ export class Pipe {
     }
   }
 
+  private sendPacket(flow: Flow): void {
+    const { nowMs } = this.scheduler;
+    const bytes = Math.min(this.bufferedTotal, flow.room(nowMs), this.options.chunkBytesMax);
+    if (this.awaitsLink || bytes === 0) return;
+    flow.send(nowMs, bytes);
+    this.send(this.take(bytes));
+    this.awaitsLink = true;
+    this.scheduler.at(flow.readyAtMs, () => {
+      this.awaitsLink = false;
+      this.pump();
+    });
+  }
+
   private windowLeft(): number {
     return this.options.windowBytes - (this.sentBytes - this.acknowledgedBytes);
   }
@@ -234,7 +255,8 @@ export class Pipe {
   private delayMs(): number {
     const { delayMinMs, delayMaxMs, longChance, delayLongMs } = this.options;
     const maxMs = longChance > 0 && this.random.chance(longChance) ? delayLongMs : delayMaxMs;
-    return delayMinMs + this.random.float() * (maxMs - delayMinMs);
+    const distanceMs = this.ends.flow()?.link.oneWayMs ?? 0;
+    return distanceMs + delayMinMs + this.random.float() * (maxMs - delayMinMs);
   }
 
   /** Takes bytes from the send buffer. Written bytes never change, so a whole piece needs no copy. */
@@ -327,7 +349,7 @@ export class Pipe {
    */
   private acknowledge(bytes: number): void {
     this.readBytes += bytes;
-    if (this.bufferedTotal === 0 && this.ends.passesBack()) {
+    if (this.bufferedTotal === 0 && this.ends.passesBack() && this.ends.flow() === null) {
       this.acknowledgedBytes = this.readBytes;
       return;
     }
@@ -340,6 +362,7 @@ export class Pipe {
 
   private acknowledged(upTo: number): void {
     if (upTo <= this.acknowledgedBytes) return;
+    this.ends.flow()?.acknowledged(upTo - this.acknowledgedBytes);
     this.acknowledgedBytes = upTo;
     this.pump();
   }

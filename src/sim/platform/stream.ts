@@ -5,6 +5,7 @@ import {
   type Stream,
   type StreamHandlers,
 } from '../../platform/network.ts';
+import { Flow } from './link.ts';
 import type { SimHost, SimListener } from './network.ts';
 import { Pipe, type PipeEnds } from './pipe.ts';
 import type { Scheduled } from './scheduler.ts';
@@ -22,6 +23,7 @@ export class SimStream implements Stream, PipeEnds {
    * The pipe to the other end. It is created on the first send, so failed attempts to connect need none.
    */
   private pipe: Pipe | null = null;
+  private lastFlow: Flow | null = null;
   private paused = false;
   private reading = false;
   private endRead = false;
@@ -88,6 +90,13 @@ export class SimStream implements Stream, PipeEnds {
     return this.host.world.cloggedUntilMs(this.host.name, this.peerHost);
   }
 
+  flow(): Flow | null {
+    const link = this.host.world.link(this.host.name, this.peerHost);
+    if (link === null) return null;
+    if (this.lastFlow?.link !== link) this.lastFlow = new Flow(link);
+    return this.lastFlow;
+  }
+
   receiverGone(): boolean {
     return this.peer === null || this.peer.state === 'closed';
   }
@@ -122,7 +131,7 @@ export class SimStream implements Stream, PipeEnds {
   connect(port: number, local: Address): void {
     const { world } = this.host;
     this.connectTimeout = world.scheduler.after(CONNECT_TIMEOUT_MS, () => this.destroy());
-    world.scheduler.after(world.delayMs(), () => {
+    world.scheduler.after(world.delayMs(this.host.name, this.peerHost), () => {
       if (this.state !== 'connecting') return;
       if (!world.passes(this.host.name, this.peerHost)) return;
       const target = world.host(this.peerHost);
@@ -148,7 +157,7 @@ export class SimStream implements Stream, PipeEnds {
   /** Delivers the accepting host's answer in the handshake, if the connecting end still waits. */
   private answer(arrive: () => void): void {
     const { world, name } = this.host;
-    world.scheduler.after(world.delayMs(), () => {
+    world.scheduler.after(world.delayMs(this.peerHost, name), () => {
       if (this.state === 'connecting' && world.passes(this.peerHost, name)) arrive();
     });
   }
