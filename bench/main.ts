@@ -24,6 +24,7 @@ import { large } from './memory/large.ts';
 import { neighbours } from './neighbours/collections.ts';
 import { expiry } from './neighbours/expiry.ts';
 import { peers } from './peers/peers.ts';
+import { regions } from './regions/regions.ts';
 import { replication } from './replication.ts';
 import { start } from './restart/empty.ts';
 import { plannedRestart } from './restart/rolling.ts';
@@ -42,6 +43,7 @@ const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 /** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
   peers,
+  regions,
   throughput,
   latency,
   cost,

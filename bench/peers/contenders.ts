@@ -168,7 +168,7 @@ export async function missingPeers(): Promise<{
   };
 }
 
-async function versionOf(program: string, pattern: RegExp): Promise<string> {
+export async function versionOf(program: string, pattern: RegExp): Promise<string> {
   const { stdout } = await promisify(execFile)(program, ['--version']);
   return pattern.exec(stdout)?.[1] ?? '';
 }

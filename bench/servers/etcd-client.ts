@@ -16,6 +16,9 @@ import {
 } from '../load/etcd/requests.ts';
 
 const STATUS_PATH = '/etcdserverpb.Maintenance/Status';
+const SNAPSHOT_PATH = '/etcdserverpb.Maintenance/Snapshot';
+/** The flow-control window of HTTP/2, so large that only TCP limits a transfer. */
+const WINDOW_BYTES = 16 * 1024 * 1024;
 const GRPC_PREFIX_BYTES = 5;
 
 export interface EtcdStatus {
@@ -70,12 +73,21 @@ export class EtcdClient {
     };
   }
 
+  /** Fetches a backup. @returns its size */
+  async snapshotBytes(): Promise<number> {
+    return (await this.request(SNAPSHOT_PATH, new Uint8Array(0))).length;
+  }
+
   close(): void {
     this.session?.destroy();
   }
 
+  private async call(path: string, message: Uint8Array): Promise<Fields> {
+    return decodeFields((await this.request(path, message)).subarray(GRPC_PREFIX_BYTES));
+  }
+
   /** @throws if the server doesn't answer, or with an error. */
-  private call(path: string, message: Uint8Array): Promise<Fields> {
+  private request(path: string, message: Uint8Array): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const request = this.open().request({
         ':method': 'POST',
@@ -92,7 +104,7 @@ export class EtcdClient {
       request.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', reject);
       request.on('close', () => {
         if (status !== '0') return reject(new Error(`etcd: gRPC status ${status}`));
-        resolve(decodeFields(Buffer.concat(chunks).subarray(GRPC_PREFIX_BYTES)));
+        resolve(Buffer.concat(chunks));
       });
       request.end(grpcMessage(message));
     });
@@ -102,7 +114,10 @@ export class EtcdClient {
     if (this.session !== null && !this.session.closed && !this.session.destroyed) {
       return this.session;
     }
-    const session = connect(`http://127.0.0.1:${this.port}`);
+    const session = connect(`http://127.0.0.1:${this.port}`, {
+      settings: { initialWindowSize: WINDOW_BYTES },
+    });
+    session.on('connect', () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));
     // Each call reports the failure, too.
     session.on('error', () => {});
     this.session = session;

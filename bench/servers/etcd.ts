@@ -15,6 +15,12 @@ const PATIENCE_MS = 60_000;
 
 type Place = Pick<BenchContext, 'directory' | 'port' | 'onEnd'>;
 
+interface EtcdOptions {
+  /** Members listen this far above the ports that they announce to each other. */
+  readonly listenOffset?: number;
+  readonly flags?: readonly string[];
+}
+
 interface Member {
   readonly name: string;
   readonly port: number;
@@ -33,20 +39,25 @@ export class EtcdCluster implements Target {
   private readonly start: (name: string, port: number) => ChildProcess;
   private nextMember = 0;
 
-  private constructor({ directory, port, onEnd }: Place) {
+  private constructor(
+    { directory, port, onEnd }: Place,
+    { listenOffset = 0, flags = [] }: EtcdOptions,
+  ) {
     const places = Array.from({ length: MEMBERS }, (_, i) => ({
       name: `e${i + 1}`,
-      port: port + i,
+      port: port + i + listenOffset,
     }));
-    const peers = places.map((one) => `${one.name}=${url(one.port + PEER_PORTS)}`).join(',');
+    const announced = (at: number) => url(at - listenOffset + PEER_PORTS);
+    const peers = places.map((one) => `${one.name}=${announced(one.port)}`).join(',');
     this.start = (name, at) => {
       const client = url(at);
       const peer = url(at + PEER_PORTS);
       const args = [
         ...['--name', name, '--data-dir', join(directory, name)],
         ...['--listen-client-urls', client, '--advertise-client-urls', client],
-        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+        ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', announced(at)],
         ...['--initial-cluster', peers],
+        ...flags,
       ];
       return spawn('etcd', args, { stdio: 'ignore' });
     };
@@ -62,8 +73,8 @@ export class EtcdCluster implements Target {
   }
 
   /** Starts the members. They stop when the run ends. */
-  static async start(context: Place): Promise<EtcdCluster> {
-    const cluster = new EtcdCluster(context);
+  static async start(context: Place, options: EtcdOptions = {}): Promise<EtcdCluster> {
+    const cluster = new EtcdCluster(context, options);
     await cluster.steady();
     return cluster;
   }

@@ -11,8 +11,8 @@ import type { BenchCluster } from './cluster.ts';
 export class NewNode {
   private readonly context: BenchContext;
   private readonly cluster: BenchCluster;
-  private readonly name: string;
-  private readonly port: number;
+  readonly name: string;
+  readonly port: number;
   private child: ChildProcess | null = null;
 
   constructor(context: BenchContext, cluster: BenchCluster, number: number) {
@@ -23,7 +23,7 @@ export class NewNode {
   }
 
   /** Resolves when it serves clients, before it has the data. */
-  async start(): Promise<void> {
+  async start(flags: readonly string[] = []): Promise<void> {
     const child = spawn(process.execPath, [
       here.dkvs,
       'serve',
@@ -31,6 +31,7 @@ export class NewNode {
       `--address=127.0.0.1:${this.port}`,
       `--join=${this.cluster.supervisor.addresses.join(',')}`,
       `--data=${join(this.context.directory, this.name)}`,
+      ...flags,
     ]);
     this.child = child;
     this.context.onEnd(() => this.end());

@@ -53,6 +53,10 @@ export const LEVEL_WITH = {
   slowElections: 8,
   /** The id of a session can say that it is a follower's (kv/sessions/follower-sessions.ts). */
   followerSessionIds: 9,
+  /** Members tell each other that a long message or command makes progress. */
+  progressReports: 9,
+  /** A leader answers several pending requests of one follower for a read index. */
+  overlappingReads: 9,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** The payload of a FeatureLevel entry: u32, little-endian. */

@@ -68,9 +68,10 @@ export interface Limits extends CommandLimits {
   /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
    *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). */
   readonly catchUpBytesPerSecond: number;
-  /** The most unanswered AppendEntries messages to one follower. */
+  /** The most unanswered AppendEntries messages to one follower. Each turn sends one, so it must exceed
+   *  the turns in a round trip. */
   readonly inflightMessagesMax: number;
-  /** The size of the entries in the unanswered messages to one follower. */
+  /** The size of the entries or snapshot pieces in the unanswered messages to one follower. */
   readonly inflightBytesMax: number;
   /** The total size of a leader's uncommitted entries. Above this, clients have to wait, and then get
    *  TRYAGAIN. */
@@ -183,7 +184,7 @@ export const defaultLimits: Limits = {
   appendEntriesBytesMax: 512 * KIB,
   readBackBytesMax: 64 * KIB,
   catchUpBytesPerSecond: 20 * MIB,
-  inflightMessagesMax: 64,
+  inflightMessagesMax: 4096,
   inflightBytesMax: 8 * MIB,
   uncommittedBytesMax: 16 * MIB,
   logWindowBytesMax: 2 * MIB,

@@ -58,6 +58,7 @@ export function fieldsOf(message: Message, sender: string): MessageFields {
       return { term, round: message.round };
     case 'ReadIndexResponse':
       return { term, round: message.round, readIndex: message.index };
+    case 'ReceiveProgress':
     case 'TimeoutNow':
     case 'Reinstate':
       return { term };
@@ -87,6 +88,8 @@ export function sayMessage(message: Message): string {
       return sayEntries(message.entries);
     case 'AppendEntriesResponse':
       return message.success ? `I have entry ${message.matchIndex}` : 'Refused';
+    case 'ReceiveProgress':
+      return 'Still receiving';
     case 'ReadRound':
       return 'Do I still lead?';
     case 'ReadRoundResponse':

@@ -69,7 +69,11 @@ export function leaderTick(state: RaftState, nowMs: number, judges: boolean): vo
   }
   // L9: the transfer has failed, so the leader accepts proposals again.
   if (state.transfer !== null && nowMs >= state.transfer.deadlineMs) state.transfer = null;
-  for (const progress of state.peers) progress.readFailed = false;
+  state.receiving.commitLag.sample(nowMs, state.commitIndex, state.log.lastIndex);
+  for (const progress of state.peers) {
+    progress.readFailed = false;
+    progress.lag.sample(nowMs, progress.matchIndex, state.commitIndex);
+  }
   state.heartbeatDue = true;
   state.heartbeatDeadlineMs = nowMs + state.timing.heartbeatMs;
 }

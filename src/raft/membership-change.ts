@@ -74,8 +74,8 @@ function hasCaughtUp(
   nowMs: number,
   learner: Progress,
 ): boolean {
-  const { isCatchingUp, isLoading, lastHeardMs, matchIndex, standing, state } = learner;
-  const isThere = standing === 'sound' && nowMs - lastHeardMs < timing.electionTimeoutMinMs;
+  const { isCatchingUp, isLoading, lastAnswerMs, matchIndex, standing, state } = learner;
+  const isThere = standing === 'sound' && nowMs - lastAnswerMs < timing.electionTimeoutMinMs;
   const isClose = state === 'replicate' && !isCatchingUp && matchIndex > 0;
   return isThere && !isLoading && isClose && matchIndex + LAG_MAX >= commitIndex;
 }

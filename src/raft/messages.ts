@@ -15,6 +15,7 @@ export type Message =
   | Reinstate
   | InstallSnapshot
   | InstallSnapshotResponse
+  | ReceiveProgress
   | ReadRound
   | ReadRoundResponse
   | ReadIndex
@@ -142,6 +143,22 @@ export interface InstallSnapshotResponse extends Addressed<'InstallSnapshotRespo
   readonly offset: number;
   /** The end offset of the piece that this message answers, so that a late answer is recognized. */
   readonly sentOffset: number;
+}
+
+/** What is known of an AppendEntries or InstallSnapshot whose last bytes haven't arrived yet. */
+export interface PartialMessage {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly term: Term;
+  /** The message continues the log after this entry; 0 for a snapshot. */
+  readonly prevLogIndex: Index;
+}
+
+/** Tells the leader that bytes of a `PartialMessage` keep arriving (replication/receiving.ts). It
+ *  acknowledges nothing. */
+export interface ReceiveProgress extends Addressed<'ReceiveProgress'> {
+  readonly incarnation: Incarnation;
+  readonly prevLogIndex: Index;
 }
 
 /** The leader asks whether the receiver is still in its term (reads.ts). No state changes. */

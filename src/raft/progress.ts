@@ -7,11 +7,13 @@ import {
   NO_INCARNATION,
   type NodeId,
 } from '../base/ids.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import { Queue } from '../base/queue.ts';
 import type { ReadEntries } from './effects.ts';
 import type { AskedIndex } from './reads.ts';
 import { Pace } from './replication/catch-up.ts';
 import { Inflights } from './replication/inflights.ts';
+import { Lag } from './replication/lag.ts';
+import type { SnapshotSending } from './snapshots/snapshot-sending.ts';
 
 /**
  * `probe`: the leader doesn't know where the two logs agree. It sends one AppendEntries at a time,
@@ -29,35 +31,6 @@ export type ProgressState = 'probe' | 'replicate' | 'snapshot';
  * (docs/internals/suspect-mode.md).
  */
 export type Standing = 'unheard' | 'suspect' | 'sound';
-
-/** A snapshot that is being sent to a follower, one piece at a time. */
-export class SnapshotSending {
-  readonly snapshot: SnapshotInfo;
-  /** The follower has reported that it has every byte of the snapshot before this offset. */
-  offset = 0;
-  /** The end offset of the last piece that was sent. Answers to other pieces are ignored. */
-  sentOffset = 0;
-  /** The last piece has not been answered. */
-  isWaiting = false;
-  /** Whether sending pauses until the next heartbeat, because the follower didn't store the last piece. A
-   *  follower with a full disk drops every piece, so the leader doesn't resend at once. */
-  isPaused = false;
-  /** Whether the follower has reported how much of the snapshot it already has. Until then, no bytes are
-   *  sent. */
-  isStarted = false;
-
-  constructor(snapshot: SnapshotInfo) {
-    this.snapshot = snapshot;
-  }
-
-  /** The connection was lost, and with it the piece in flight. The follower keeps what it has. */
-  interrupted(): void {
-    this.sentOffset = this.offset;
-    this.isWaiting = false;
-    this.isPaused = false;
-    this.isStarted = false;
-  }
-}
 
 /** What a leader knows about one follower (Figure 2: nextIndex[] and matchIndex[]). */
 export class Progress {
@@ -82,9 +55,15 @@ export class Progress {
   /** A suspect is repaired once it has everything up to here: the leader's last index when it
    *  learned that the follower is a suspect. */
   wholeIndex: Index = INDEX_ZERO;
-  /** When the follower last answered in this term. A leader that doesn't hear a majority steps
-   *  down. */
+  /** When the follower last answered or reported progress in this term. A leader that doesn't hear a
+   *  majority steps down. */
   lastHeardMs = 0;
+  /** When the follower last answered a whole message. Only this shows that the leader's state is fresh. */
+  lastAnswerMs = 0;
+  /** When the follower last reported bytes that the next commit needs (replication/receiving.ts). */
+  receivingMs = Number.NEGATIVE_INFINITY;
+  /** How long committed entries take to reach the follower. */
+  readonly lag = new Lag();
   /** Whether the last AppendEntries is still unanswered. Used only in the state `probe`. */
   probeInFlight = false;
   /** The AppendEntries that the follower has not answered yet. Empty except in the state `replicate`. */
@@ -106,8 +85,8 @@ export class Progress {
   confirmedRound = 0;
   /** The last round of reads that the follower answered before a majority had. */
   quickRound = 0;
-  /** The follower's pending request for a read index; null if there is none. */
-  asked: AskedIndex | null = null;
+  /** The follower's pending requests for a read index, oldest first. */
+  readonly asked = new Queue<AskedIndex>();
 
   constructor(peer: NodeId, inflightMessagesMax: number) {
     this.peer = peer;
@@ -122,8 +101,13 @@ export class Progress {
     this.isLoading = false;
     this.wholeIndex = INDEX_ZERO;
     this.sending = null;
-    this.asked = null;
+    this.asked.clear();
     this.becomeProbe(indexPlus(lastIndex, 1));
+  }
+
+  answered(nowMs: number): void {
+    this.lastHeardMs = nowMs;
+    this.lastAnswerMs = nowMs;
   }
 
   /** The follower's acknowledgements count towards a commit up to here. */

@@ -27,9 +27,10 @@ import {
   changeRefusal,
   followUpChange,
 } from './membership-change.ts';
-import type { Message } from './messages.ts';
+import type { Message, PartialMessage } from './messages.ts';
 import { mayRunReadRounds, runReadRounds } from './reads.ts';
 import { stillFollowing } from './replication/append-entries.ts';
+import { handlePartialMessage } from './replication/receiving.ts';
 import { entriesRead, heartbeats, mayReplicate, replicate } from './replication/replicate.ts';
 import {
   chunkTaken,
@@ -88,8 +89,8 @@ export class Raft {
   /** When to call `tick` next. Calling it earlier does no harm. */
   get nextTickMs(): number {
     const { state } = this;
-    if (state.role !== 'leader') return state.electionDeadlineMs;
-    return Math.min(state.heartbeatDeadlineMs, state.feedDueMs, state.reads.othersDueMs);
+    if (state.role !== 'leader') return Math.min(state.electionDeadlineMs, state.reads.dueMs);
+    return Math.min(state.heartbeatDeadlineMs, state.feedDueMs, state.reads.dueMs);
   }
 
   /**
@@ -126,6 +127,12 @@ export class Raft {
   step(nowMs: number, message: Message): void {
     this.search.hear(message);
     step(this.changing, nowMs, message);
+    this.search.update(nowMs);
+  }
+
+  /** More bytes of a peer's long message have arrived. `step` follows once it is complete. */
+  receiving(nowMs: number, partial: PartialMessage): void {
+    handlePartialMessage(this.changing, nowMs, partial);
     this.search.update(nowMs);
   }
 

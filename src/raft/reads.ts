@@ -1,3 +1,4 @@
+import { LEVEL_WITH } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Incarnation, type Index, NOBODY } from '../base/ids.ts';
 import { mayReinstate } from './leader.ts';
 import type { ReadIndex, ReadIndexResponse, ReadRound, ReadRoundResponse } from './messages.ts';
@@ -13,11 +14,17 @@ import type { RaftState } from './state.ts';
 //
 // A round needs only a majority's answers, so the leader first asks only the voters that were quickest in
 // the previous round. It asks the others if the round isn't confirmed soon.
+//
+// Between nearby nodes, the next round starts when the last one is confirmed, so many reads share it.
+// Between distant ones, that would cost up to a second round trip. So a round that isn't confirmed soon
+// lets the next one start, and the answer to a round confirms all earlier ones too.
 
-/** How long a round waits for the quickest voters, before the others are asked too. */
+/** How long a round waits for the quickest voters, before the others are asked or the next starts. */
 export const QUICKEST_WAIT_MS = 2;
 /** One of this many rounds asks all voters at once, to find out whether others have become quicker. */
 export const ROUNDS_PER_RACE = 32;
+/** The most pending requests of one follower. It repeats a request that the leader has dropped. */
+const ASKED_MAX = 1024;
 
 /**
  * The rounds in which one node confirms its reads. A leader asks the voters, and a follower its leader.
@@ -26,14 +33,15 @@ export class ReadRounds {
   /** The number of the last read round that was started. A process never reuses a number, so a late
    *  answer can't confirm a later round. */
   last = 0;
-  /** The last round is not confirmed yet. Only one round is open at a time. */
-  isOpen = false;
-  /** The messages of the open round must be sent, for the first time or again. */
+  /** The rounds up to this one are confirmed or given up. The later ones are open. */
+  private closed = 0;
+  /** The messages of the last round must be sent, for the first time or again. */
   isDue = false;
-  /** When the leader asks the voters that it has left out of the open round; Infinity if there are
-   *  none. */
-  othersDueMs = Number.POSITIVE_INFINITY;
-  /** An answer has arrived that may confirm the open round. */
+  /** When the last round has been open for `QUICKEST_WAIT_MS`; Infinity after that, and if it is closed. */
+  slowAtMs = Number.POSITIVE_INFINITY;
+  /** Whether the leader has left out some voters from the last round. */
+  hasUnasked = false;
+  /** An answer has arrived that may confirm an open round. */
   hasAnswer = false;
   /** Whether reads are waiting for the next round to start. */
   isWanted = false;
@@ -42,13 +50,26 @@ export class ReadRounds {
   confirmed = 0;
   index: Index = INDEX_ZERO;
 
+  get isOpen(): boolean {
+    return this.last > this.closed;
+  }
+
+  /** When `runReadRounds` has something to do, unless an answer arrives first. */
+  get dueMs(): number {
+    return this.isWanted || this.hasUnasked ? this.slowAtMs : Number.POSITIVE_INFINITY;
+  }
+
+  awaits(round: number): boolean {
+    return round > this.closed && round <= this.last;
+  }
+
   /** @returns the round that confirms a read which begins now */
   want(): number {
     this.isWanted = true;
     return this.last + 1;
   }
 
-  /** Sends the open round's messages again, because they or their answers may have been lost. */
+  /** Sends the last round's messages again, because they or their answers may have been lost. */
   repeat(): void {
     this.isDue = this.isOpen;
   }
@@ -56,26 +77,28 @@ export class ReadRounds {
   /** Called when this node's role changes. Its pending reads then wait for a new round. */
   restart(): void {
     this.isWanted ||= this.isOpen;
-    this.close();
+    this.close(this.last);
   }
 
-  open(): void {
+  open(nowMs: number): void {
     this.last++;
-    this.isOpen = true;
     this.isDue = true;
     this.isWanted = false;
+    this.slowAtMs = nowMs + QUICKEST_WAIT_MS;
   }
 
-  confirm(index: Index): void {
-    this.confirmed = this.last;
+  confirm(round: number, index: Index): void {
+    this.confirmed = round;
     this.index = index;
-    this.close();
+    this.close(round);
   }
 
-  private close(): void {
-    this.isOpen = false;
+  private close(round: number): void {
+    this.closed = round;
+    if (this.isOpen) return;
     this.isDue = false;
-    this.othersDueMs = Number.POSITIVE_INFINITY;
+    this.hasUnasked = false;
+    this.slowAtMs = Number.POSITIVE_INFINITY;
   }
 }
 
@@ -88,21 +111,25 @@ export interface AskedIndex {
   readonly confirmedBy: number;
 }
 
-/** Starts a round that confirms waiting reads, and ends the open round once it is confirmed. Runs in each
+/** Starts a round that confirms waiting reads, and ends the open rounds that are confirmed. Runs in each
  *  turn. */
 export function runReadRounds(state: RaftState, nowMs: number): void {
   const { reads, role } = state;
+  if (reads.slowAtMs <= nowMs) {
+    reads.slowAtMs = Number.POSITIVE_INFINITY;
+    if (reads.hasUnasked) reads.repeat();
+  }
   if (role !== 'leader') {
-    if (reads.isWanted && !reads.isOpen) reads.open();
+    if (mayOpen(state)) reads.open(nowMs);
     if (reads.isDue && mayAskLeader(state)) askLeader(state);
     return;
   }
-  if (state.heartbeatDue || reads.othersDueMs <= nowMs) reads.repeat();
+  if (state.heartbeatDue) reads.repeat();
   confirmRound(state);
-  if (reads.isWanted && !reads.isOpen) {
-    reads.open();
+  if (mayOpen(state)) {
+    reads.open(nowMs);
     confirmRound(state); // a single voter needs no messages
-    if (reads.isDue && mayAskQuickest(state)) askQuickest(state, nowMs);
+    if (reads.isDue && mayAskQuickest(state)) askQuickest(state);
   }
   if (reads.isDue) askVoters(state);
 }
@@ -110,8 +137,17 @@ export function runReadRounds(state: RaftState, nowMs: number): void {
 /** Whether `runReadRounds` may have something to do. */
 export function mayRunReadRounds(state: RaftState): boolean {
   const { reads, role } = state;
-  if (!reads.isOpen) return reads.isWanted;
+  if (mayOpen(state)) return true;
+  if (!reads.isOpen) return false;
   return role === 'leader' ? reads.hasAnswer : reads.isDue && mayAskLeader(state);
+}
+
+function mayOpen(state: RaftState): boolean {
+  const { leaderId, reads, role } = state;
+  if (!reads.isWanted || reads.slowAtMs < Number.POSITIVE_INFINITY) return false;
+  if (!reads.isOpen || role === 'leader') return true;
+  // An older leader keeps only a follower's latest request, so a stream of them would get no answer.
+  return (state.peer(leaderId)?.featureLevel ?? 0) >= LEVEL_WITH.overlappingReads;
 }
 
 const mayAskLeader = ({ currentTerm, durability, leaderId }: RaftState): boolean =>
@@ -121,19 +157,19 @@ function confirmRound(state: RaftState): void {
   const { commitIndex, peers, reads } = state;
   reads.hasAnswer = false;
   if (!reads.isOpen || !mayGiveIndex(state)) return;
-  if (!hasMajority(state)) return;
-  reads.confirm(commitIndex);
-  for (const progress of peers) {
-    const { asked, peer } = progress;
-    if (asked === null || asked.confirmedBy > reads.confirmed) continue;
-    progress.asked = null;
-    giveIndex(state, peer, asked);
+  const round = answeredRound(state);
+  if (!reads.awaits(round)) return;
+  reads.confirm(round, commitIndex);
+  for (const { asked, peer } of peers) {
+    while (asked.length > 0 && asked.peek()!.confirmedBy <= round) {
+      giveIndex(state, peer, asked.shift()!);
+    }
   }
 }
 
-/** Whether a majority has answered the last round. */
-function hasMajority({ quorum, reads }: RaftState): boolean {
-  return quorum.reached(reads.last, (progress) => progress.confirmedRound) >= reads.last;
+/** The last round that a majority has answered. */
+function answeredRound({ quorum, reads }: RaftState): number {
+  return quorum.reached(reads.last, (progress) => progress.confirmedRound);
 }
 
 /** §8: a new leader doesn't know what its predecessors have committed until it has committed an entry of
@@ -148,17 +184,17 @@ function mayAskQuickest({ quorum, reads }: RaftState): boolean {
   return quorum.reached(previous, (progress) => progress.quickRound) >= previous;
 }
 
-function askQuickest(state: RaftState, nowMs: number): void {
+function askQuickest(state: RaftState): void {
   const { peers, reads } = state;
   reads.isDue = false;
-  reads.othersDueMs = nowMs + QUICKEST_WAIT_MS;
+  reads.hasUnasked = true;
   for (const progress of peers) if (progress.quickRound === reads.last - 1) ask(state, progress);
 }
 
 function askVoters(state: RaftState): void {
   const { peers, reads } = state;
   reads.isDue = false;
-  reads.othersDueMs = Number.POSITIVE_INFINITY;
+  reads.hasUnasked = false;
   for (const progress of peers) ask(state, progress);
 }
 
@@ -189,9 +225,8 @@ export function handleReadRound(state: RaftState, { from: to, round }: ReadRound
 export function handleReadRoundResponse(state: RaftState, response: ReadRoundResponse): void {
   const progress = state.peer(response.from)!;
   if (response.round <= progress.confirmedRound) return;
-  // An answer to an earlier round changes nothing: other voters have already confirmed that one.
-  if (response.round === state.reads.last) {
-    if (!hasMajority(state)) progress.quickRound = response.round;
+  if (state.reads.awaits(response.round)) {
+    if (answeredRound(state) < response.round) progress.quickRound = response.round;
     state.reads.hasAnswer = true;
   }
   progress.confirmedRound = response.round;
@@ -205,12 +240,13 @@ export function handleReadRoundResponse(state: RaftState, response: ReadRoundRes
 export function handleReadIndex(state: RaftState, { from, incarnation, round }: ReadIndex): void {
   const progress = state.peer(from);
   if (state.role !== 'leader' || progress === null) return;
-  // A repeated request must not delay the answer to the first one.
-  if (progress.asked?.round === round && progress.asked.incarnation === incarnation) return;
+  const { asked } = progress;
+  const latest = asked.length === 0 ? null : asked.at(asked.length - 1);
+  if (latest?.round === round && latest.incarnation === incarnation) return;
   if (mayGiveIndex(state) && state.quorum.hasAll(new Set([state.id, from]))) {
     giveIndex(state, from, { incarnation, round });
-  } else {
-    progress.asked = { incarnation, round, confirmedBy: state.reads.want() };
+  } else if (asked.length < ASKED_MAX) {
+    asked.push({ incarnation, round, confirmedBy: state.reads.want() });
   }
 }
 
@@ -225,7 +261,7 @@ function giveIndex(
 
 export function handleReadIndexResponse(state: RaftState, response: ReadIndexResponse): void {
   const { incarnation, reads, role } = state;
-  const isAwaited = reads.isOpen && response.round === reads.last;
+  const isAwaited = reads.awaits(response.round);
   if (role === 'leader' || !isAwaited || response.incarnation !== incarnation) return;
-  reads.confirm(response.index);
+  reads.confirm(response.round, response.index);
 }

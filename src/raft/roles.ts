@@ -81,12 +81,14 @@ export function becomeLeader(state: RaftState, nowMs: number): void {
   state.heartbeatDue = false;
   state.feedDueMs = Number.POSITIVE_INFINITY;
   state.patience.won(nowMs);
+  state.receiving.commitLag.reset();
   for (const progress of state.peers) {
     progress.startAnew(state.log.lastIndex);
     progress.readFailed = false;
     // A quorum has just voted for this leader, so each follower gets a full election timeout before it
     // counts as silent.
-    progress.lastHeardMs = nowMs;
+    progress.answered(nowMs);
+    progress.lag.reset();
   }
 }
 

@@ -26,6 +26,7 @@ import { Outbox } from './outbox.ts';
 import { Progress } from './progress.ts';
 import { Quorum, VoterSet } from './quorum.ts';
 import { ReadRounds } from './reads.ts';
+import { ReceivingState } from './replication/receiving-state.ts';
 import { checkTiming, type RaftTiming } from './timing.ts';
 import type { Role, Trace } from './trace.ts';
 
@@ -129,6 +130,7 @@ export class RaftState {
   readonly patience: Patience = new Patience(this);
   readonly outbox = new Outbox();
   readonly reads = new ReadRounds();
+  readonly receiving = new ReceivingState();
 
   // Volatile state on candidates.
   /**
@@ -226,7 +228,7 @@ export class RaftState {
         const progress = new Progress(member, limits.inflightMessagesMax);
         progress.startAnew(log.lastIndex);
         // A new member has a full election timeout to answer.
-        progress.lastHeardMs = this.heartbeatDeadlineMs;
+        progress.answered(this.heartbeatDeadlineMs);
         return progress;
       });
     const sets = [voters, outgoing].filter((set) => set.length > 0);

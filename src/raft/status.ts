@@ -4,6 +4,7 @@ import type { RaftLog } from './log.ts';
 import type { ConfigurationHistory } from './membership.ts';
 import type { Progress } from './progress.ts';
 import type { ReadRounds } from './reads.ts';
+import type { ReceivingState } from './replication/receiving-state.ts';
 import type { RaftState } from './state.ts';
 
 type Readable =
@@ -36,7 +37,10 @@ type ReadableInLog =
 
 /** What a leader knows about a follower, for status commands. The values change with later inputs. */
 type ProgressView = Readonly<
-  Pick<Progress, 'lastHeardMs' | 'matchIndex' | 'nextIndex' | 'standing' | 'state'>
+  Pick<
+    Progress,
+    'lag' | 'lastHeardMs' | 'sending' | 'matchIndex' | 'nextIndex' | 'standing' | 'state'
+  >
 >;
 
 /**
@@ -51,6 +55,7 @@ export interface RaftStatus extends Readonly<Pick<RaftState, Readable>> {
   };
   readonly patience: Readonly<Pick<Patience, 'votesTookMs'>>;
   readonly reads: Readonly<Pick<ReadRounds, 'confirmed' | 'index'>>;
+  readonly receiving: Readonly<Pick<ReceivingState, 'majorityMs'>>;
   progressOf(peer: NodeId): ProgressView | null;
   peer(peer: NodeId): Readonly<Pick<Progress, 'incarnation' | 'isLoading' | 'matchIndex'>> | null;
 }

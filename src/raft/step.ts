@@ -16,6 +16,7 @@ import {
   handleReadRoundResponse,
 } from './reads.ts';
 import { handleAppendEntries, refuse } from './replication/append-entries.ts';
+import { handleReceiveProgress } from './replication/receiving.ts';
 import {
   handleAppendEntriesResponse,
   handleInstallSnapshotResponse,
@@ -111,6 +112,9 @@ function dispatch(state: RaftState, nowMs: number, message: Message): void {
       return;
     case 'InstallSnapshotResponse':
       handleInstallSnapshotResponse(state, nowMs, message);
+      return;
+    case 'ReceiveProgress':
+      handleReceiveProgress(state, nowMs, message);
       return;
     case 'ReadRound':
       handleReadRound(state, message);

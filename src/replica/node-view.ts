@@ -24,6 +24,9 @@ export interface NodeView {
   /** Requests wait for a leader until this time, because there may soon be one. Infinity while one
    *  is known. */
   readonly hopefulUntilMs: number;
+  /** The last proof that requests are late because of work, not a fault. Their deadlines count from this
+   *  time at the earliest (deadline-pause.ts). */
+  readonly progressAtMs: number;
   /** When this node last stopped leading; Infinity while it leads, or if it never has. */
   readonly deposedAtMs: number;
   /** When a leader became known after there had been none. */
@@ -98,6 +101,10 @@ export interface FollowerView {
   /** Milliseconds since the follower's last reply; null if it has never replied to this leader. */
   readonly lastHeardMs: number | null;
   readonly state: string;
+  /** Whether the follower lacks entries that were committed a second or megabytes ago. */
+  readonly isBehind: boolean;
+  /** The snapshot that the follower is receiving; null if there is none. */
+  readonly snapshot: { readonly bytes: number; readonly sentBytes: number } | null;
   /** Whether the follower's log is intact. "suspect" means that it was corrupt, so the follower's
    *  acknowledgements don't count. */
   readonly standing: string;

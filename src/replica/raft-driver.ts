@@ -22,6 +22,7 @@ import { slowMsOf } from '../raft/timing.ts';
 import { Applier, type CommittedLog } from './applier.ts';
 import { DiskCheck } from './checks/disk-check.ts';
 import { StateChecks } from './checks/state-checks.ts';
+import { DeadlinePause, LONG_WORK_MS } from './deadline-pause.ts';
 import { unreadable } from './failure.ts';
 import { ConnectedMembers } from './peers/connected-members.ts';
 import type { Peers } from './peers/peers.ts';
@@ -57,6 +58,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   readonly snapshots: SnapshotSchedule;
   readonly growth: GrowthLimit;
   readonly currentState: CurrentState;
+  readonly deadlinePause: DeadlinePause;
   private readonly context: ReplicaContext;
   private readonly clock: Clock;
   private readonly probe: Probe | null;
@@ -76,6 +78,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private entriesHeardMs = 0;
   /** When the last heartbeat was sent during a script. */
   private busyHeartbeatMs = Number.NEGATIVE_INFINITY;
+  /** When the last turn began to apply entries. */
+  private workingSinceMs = 0;
   private closed = false;
 
   constructor(context: ReplicaContext, peers: Peers, service: Service) {
@@ -90,6 +94,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.raft = recoveredRaft(options, view.self, storage, levelRises, trace);
     context.syncs.onSynced = (isInOrder) => this.synced(isInOrder);
     this.currentState = new CurrentState(this.raft);
+    this.deadlinePause = new DeadlinePause(this.raft.status, peers);
     this.knownLevel = this.raft.status.log.clusterLevel;
     this.knownConfiguration = this.raft.status.configuration;
     this.promises = new PromisedMessages((message, sinceMs) => {
@@ -107,6 +112,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     machine.whileBusy = () => {
       context.fatalEntries?.busy();
       this.showLife();
+      const nowMs = this.clock.now();
+      if (nowMs > this.workingSinceMs + LONG_WORK_MS) this.deadlinePause.worked(nowMs);
     };
   }
 
@@ -154,6 +161,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (message.kind === 'AppendEntriesResponse') {
       this.growth.heard(message.from, message.report.diskBytes, nowMs);
       this.checks.heard(message.from, message.report, nowMs);
+    }
+    if (message.kind === 'ReceiveProgress') {
+      this.deadlinePause.worked(this.raft.status.receiving.majorityMs);
     }
     if (message.kind !== 'AppendEntries') return;
     if (message.entries.length > 0) this.entriesHeardMs = nowMs;
@@ -227,7 +237,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const { leaderId } = this.raft.status;
     if (leaderId === this.knownLeader) return;
     const hasLed = this.knownLeader === this.context.view.self.id;
-    if (hasLed) this.currentState.leadFreshness(this.clock.now());
+    if (hasLed) {
+      this.currentState.leadFreshness(this.clock.now());
+      this.peers.dropBacklogs();
+    }
     this.knownLeader = leaderId;
     const { slowVotesMs } = this;
     if (slowVotesMs !== null) this.context.operatorLog.slowVotes(slowVotesMs);
@@ -315,6 +328,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** Does this turn's share of the work that may take many turns: snapshots, and applying committed
    *  entries. */
   work(nowMs: number): void {
+    this.workingSinceMs = nowMs;
     this.snapshots.run(nowMs);
     this.service.applying();
     const { commitIndex, stableIndex } = this.raft.status;

@@ -7,7 +7,6 @@ import { StateMachine } from '../kv/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { DiskError } from '../platform/disk.ts';
 import type { Address } from '../platform/network.ts';
-import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
@@ -278,7 +277,15 @@ export class Replica {
       members: others,
       given: options.members,
       events: {
-        onMessage: (message) => this.onMessage(message),
+        onMessage: (message) => {
+          this.driver?.step(message);
+          this.answerPeer();
+        },
+        onPartialMessage: (partial) => {
+          this.driver?.raft.receiving(clock.now(), partial);
+          this.answerPeer();
+        },
+        onBusy: (peer) => this.driver?.deadlinePause.heardBusy(peer, clock.now()),
         onConnected: (peer, incarnation, featureLevel) => {
           operatorLog.peerConnected(peer);
           this.driver?.raft.peerSupports(peer, featureLevel);
@@ -312,9 +319,8 @@ export class Replica {
 
   // The main loop.
 
-  private onMessage(message: ReceivedMessage): void {
+  private answerPeer(): void {
     if (this.driver !== null) {
-      this.driver.step(message);
       if (!this.ownsDirectory()) return;
       this.driver.answer();
     }

@@ -171,7 +171,11 @@ describe('dkvs backup', () => {
       assert.match(err, why);
       assert.equal(JSON.parse(out).id, 102);
       assert.deepEqual(Buffer.compare(readFileSync(path), files[1]!), 0);
-      assert.equal(reads.indexOf('102 0'), 4, 'the second node was read from the first byte');
+      assert.equal(
+        reads.find((one) => one.startsWith('102 ')),
+        '102 0',
+        'the second node was read from the first byte',
+      );
     });
   }
 
@@ -197,12 +201,12 @@ describe('dkvs backup', () => {
   });
 
   it('leaves no file after Ctrl-C', async () => {
-    const silent = { ...first, read: (at: number, piece: Buffer) => (at === 5 ? null : piece) };
+    const silent = { ...first, read: (at: number, piece: Buffer) => (at >= 5 ? null : piece) };
     const io = new FakeIo();
     const path = newPath();
     const running = main(['backup', path, await cluster(silent)], io);
     await until(
-      () => reads.length === 6,
+      () => reads.length >= 6,
       () => 'six reads',
     );
     assert.equal(leftovers().length, 1);

@@ -9,6 +9,7 @@ import { type Command, decodeCommand, encodeCommand } from '../../src/kv/command
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import {
+  BUSY,
   encodeChallenge,
   encodeDeny,
   encodeHandshake,
@@ -261,6 +262,8 @@ function encodedAgain(frame: Frame): Uint8Array | null {
       return PING;
     case 'Pong':
       return PONG;
+    case 'Busy':
+      return BUSY;
     case 'Challenge':
       return encodeChallenge(frame.nonce);
     case 'Deny':

@@ -130,6 +130,7 @@ const messages: readonly ReceivedMessage[] = [
   },
   { kind: 'ReadRound', ...head, round: 2 ** 53 - 1 },
   { kind: 'ReadRoundResponse', ...head, round: 7 },
+  { kind: 'ReceiveProgress', ...head, incarnation: incarnation(3), prevLogIndex: index(9) },
   { kind: 'ReadIndex', ...head, incarnation: incarnation(4), round: 8 },
   { kind: 'ReadIndexResponse', ...head, incarnation: incarnation(4), round: 8, index: index(12) },
 ];
@@ -529,7 +530,7 @@ describe('frames: invalid ones', () => {
     for (const length of [0, 11, HANDSHAKE_FRAME_BYTES_MAX + 1, 2 ** 32 - 1]) {
       assert.match(defectOf(claim(1, length)), /Hello frame of/);
     }
-    for (const type of [0, 8, 15, 31, 255]) assert.match(defectOf(claim(type, 64)), /unknown type/);
+    for (const type of [0, 9, 15, 32, 255]) assert.match(defectOf(claim(type, 64)), /unknown type/);
   });
 
   it('use no memory before their bytes arrive', () => {

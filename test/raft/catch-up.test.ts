@@ -179,12 +179,13 @@ describe('a follower that is far behind', () => {
         harness.snapshots.answerRead(1);
         harness.deliverAll();
         for (const chunk of harness.node(3).chunks.splice(0)) {
-          if (chunk.bytes.length > 0) pieces++;
+          // The first window is sent before the leader knows of the trouble.
+          if (chunk.bytes.length > 0 && heartbeat > 0) pieces++;
           harness.act(3, (raft) => raft.chunkTaken(chunk, 0));
         }
       }
     }
-    assert.ok(pieces >= 5 && pieces <= 10, `${pieces} pieces`);
+    assert.ok(pieces >= 5 && pieces <= 9, `${pieces} pieces`);
   });
 });
 

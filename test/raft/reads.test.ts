@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes.ts';
 import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
+import { LEVEL_WITH } from '../../src/base/feature-level.ts';
+import { nodeId } from '../../src/base/ids.ts';
 import { QUICKEST_WAIT_MS, ROUNDS_PER_RACE } from '../../src/raft/reads.ts';
 import { Harness } from './harness.ts';
 import { describe as say } from './say.ts';
@@ -221,4 +223,33 @@ test('an answer to an earlier process of a follower confirms nothing', () => {
   harness.messages.push(...late);
   harness.deliverAll();
   assert.equal(isConfirmed(), false);
+});
+
+for (const [role, id] of [
+  ['leader', 1],
+  ['follower', 2],
+] as const) {
+  test(`the slow rounds of a ${role} overlap, and an answer confirms no later one`, () => {
+    const harness = withLeader();
+    harness.raft(2).peerSupports(nodeId(1), LEVEL_WITH.overlappingReads);
+    const reads = [begin(harness, id), begin(harness, id)];
+    harness.timeout(id);
+    for (const number of [1, 2]) {
+      for (let way = 0; way < 2; way++)
+        harness.deliverAll((one) => 'round' in one && one.round === number);
+      assert.deepEqual(
+        reads.map((isConfirmed) => isConfirmed()),
+        [true, number === 2],
+      );
+    }
+  });
+}
+
+test('a follower has one question at a time for an older leader, which keeps only the last', () => {
+  const harness = withLeader(5);
+  harness.raft(2).peerSupports(nodeId(1), LEVEL_WITH.overlappingReads - 1);
+  begin(harness, 2);
+  begin(harness, 2);
+  harness.timeout(2);
+  assert.deepEqual(sent(harness), ['2->1 ReadIndex term=1 life=1 round=1']);
 });

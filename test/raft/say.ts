@@ -199,6 +199,8 @@ export function describe(message: Message): string {
       const which = sayWhich(message.snapshotIndex, message.snapshotId);
       return `${head} ${which} has=${message.offset} of=${message.sentOffset}`;
     }
+    case 'ReceiveProgress':
+      return `${head} prev=${message.prevLogIndex}`;
     case 'ReadRound':
     case 'ReadRoundResponse':
       return `${head} round=${message.round}`;

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { SlowRelay } from '../../bench/servers/slow-relay.ts';
 import { type ClientTls, connect } from '../../src/api/client.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
 import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
@@ -23,6 +24,8 @@ export interface ClusterOptions {
   readonly size?: number;
   /** Connects the nodes through a LinkProxy. */
   readonly proxied?: boolean;
+  /** Members and clients reach the nodes through this relay. The cluster closes it. */
+  readonly relay?: SlowRelay;
   /** STEADY_MS by default. */
   readonly electionTimeoutMs?: (name: string) => number;
   /** Additional flags of a node's `serve`. */
@@ -72,7 +75,7 @@ export const SMALL_DKVS: Command = [
 /** For tests of what the usual timeout achieves. The leader may change at any moment. */
 export const USUAL_TIMING: ClusterOptions = { electionTimeoutMs: () => USUAL_MS };
 
-/** With a proxy, nodes listen this far above the peer ports that the others know. */
+/** With a proxy or relay, nodes listen this far above the ports that the others know. */
 const BEHIND_PROXY = 10;
 /** Of clients that shouldn't give up on a busy machine. */
 const PATIENCE_MS = 120_000;
@@ -97,6 +100,7 @@ export class Cluster extends Supervisor {
   /** Loads must stop now. */
   isClosed = false;
   private readonly loads: Writers[] = [];
+  private readonly relay: SlowRelay | null;
   private readonly ports: PortBlock;
   private readonly tls: ClientTls | false;
   private readonly isOver: () => void;
@@ -121,11 +125,15 @@ export class Cluster extends Supervisor {
     const ports = await reservePorts();
     const { size = 3 } = options;
     const proxy = options.proxied === true ? await listenProxy(ports.first, size) : null;
+    for (let port = ports.first; port < ports.first + size; port++) {
+      for (const at of [port, port + PEER_PORT_OFFSET])
+        await options.relay?.forward(at, at + BEHIND_PROXY);
+    }
     return new Cluster(options, ports, proxy);
   }
 
   private constructor(options: ClusterOptions, ports: PortBlock, proxy: LinkProxy | null) {
-    const { prepare, size = 3, tls = false } = options;
+    const { prepare, relay = null, size = 3, tls = false } = options;
     const directory = mkdtempSync(join(tmpdir(), 'dkvs-real-'));
     prepare?.(directory);
     const places = Array.from({ length: size }, (_, i) => `n${i + 1}=127.0.0.1:${ports.first + i}`);
@@ -137,6 +145,7 @@ export class Cluster extends Supervisor {
       directory,
       flags: ({ name, port, peerPort }) => [
         ...(proxy === null ? [] : [`--listen=127.0.0.1:${port}@${peerPort + BEHIND_PROXY}`]),
+        ...(relay === null ? [] : [`--listen=127.0.0.1:${port + BEHIND_PROXY}`]),
         `--election-timeout=${options.electionTimeoutMs?.(name) ?? STEADY_MS}ms`,
         ...(options.flags?.(name) ?? []),
       ],
@@ -147,6 +156,7 @@ export class Cluster extends Supervisor {
     this.directory = directory;
     this.ports = ports;
     this.proxy = proxy;
+    this.relay = relay;
     this.tls = tls;
     this.logs = logs;
     this.exits = exits;
@@ -191,6 +201,11 @@ export class Cluster extends Supervisor {
 
   address(name: string): string {
     return formatAddress(this.member(name));
+  }
+
+  /** Where a client reaches the node without the relay. */
+  addressBehindRelay(name: string): string {
+    return `127.0.0.1:${this.member(name).port + BEHIND_PROXY}`;
   }
 
   /** The id of a node in peer messages. */
@@ -283,6 +298,7 @@ export class Cluster extends Supervisor {
     this.client.close();
     await this.killAll();
     this.proxy?.close();
+    this.relay?.close();
     this.ports.release();
     rmSync(this.directory, { recursive: true, force: true });
   }

@@ -69,6 +69,7 @@ class Asker {
   readonly waits: { readonly sentMs: number; readonly ms: number }[] = [];
   readonly answers: string[] = [];
   private sentMs = 0;
+  private sent = 0;
   private readonly world: World;
   private readonly client: SimClient;
 
@@ -88,7 +89,10 @@ class Asker {
     return { sentMs: this.sentMs, ms: this.world.scheduler.nowMs - this.sentMs };
   }
 
-  private ask(): void {
+  /** Sends the next commands, unless some are pending. */
+  ask(): void {
+    if (this.sent > this.client.replies.length) return;
+    this.sent += 3;
     this.sentMs = this.world.scheduler.nowMs;
     this.client.send('SET', 'key', 'value');
     this.client.send('GET', 'key');
@@ -111,6 +115,8 @@ describe('a leader that is cut off', () => {
           const [first, second] = world.followers as [Node, Node];
           const askers = new Map(world.nodes.map((node) => [node, new Asker(world, node)]));
           world.run(100);
+          // Every node has commands pending at the cut, whose outcome it may have to find out.
+          for (const asker of askers.values()) asker.ask();
           const cutMs = world.scheduler.nowMs;
           cut({ world, leader, first, second });
           world.run(2000);

@@ -118,6 +118,10 @@ export class EventLog implements PeerEvents {
   unreached: string[] = [];
   messages: Message[] = [];
 
+  onPartialMessage(): void {}
+
+  onBusy(): void {}
+
   onMessage(message: Message): void {
     this.messages.push(message);
   }

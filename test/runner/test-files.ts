@@ -30,6 +30,7 @@ const ALONE = [
   'real/long-script',
   'real/redis/sentinel/clients',
   'real/redis/tools',
+  'real/slow-links',
 ];
 
 /** Whether this file runs after the others, with the machine to itself. */

@@ -59,6 +59,7 @@ class Stage {
       get clusterLevel() {
         return self.clusterLevel;
       },
+      progressAtMs: Number.NEGATIVE_INFINITY,
       get hopefulUntilMs() {
         return self.hopefulUntilMs;
       },

@@ -22,6 +22,7 @@ let view: {
   log: object | null;
   latencies: object;
   deposedAtMs: number;
+  progressAtMs: number;
   hopefulUntilMs: number;
   leaderFoundAtMs: number;
   leader: Member | null;
@@ -43,6 +44,7 @@ beforeEach(() => {
     log: null,
     latencies: { answered() {} },
     deposedAtMs: Number.POSITIVE_INFINITY,
+    progressAtMs: Number.NEGATIVE_INFINITY,
     hopefulUntilMs: Number.POSITIVE_INFINITY,
     leaderFoundAtMs: 0,
     leader: null,

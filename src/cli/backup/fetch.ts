@@ -17,6 +17,7 @@ import {
 import type { Interruption } from '../output/interruption.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
 import { NodeGone, NodeSession } from './node-session.ts';
+import { PieceRequests, READ_MS } from './piece-requests.ts';
 import type { FetchProgress } from './progress.ts';
 import { CorruptSnapshot, SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
 
@@ -26,8 +27,6 @@ const BEGIN_MS = 600_000;
  *  unanswered. */
 const LOOK_MS = 500;
 const SILENT_LOOKS_MAX = 3;
-/** Time limit for one piece of the snapshot. */
-const READ_MS = 10_000;
 /** How often a waiting backup reads from the snapshot, because a node deletes one that wasn't read for a
  *  minute (service/backups/backups.ts). */
 const KEEP_MS = 20_000;
@@ -140,10 +139,10 @@ export class BackupFetcher {
     try {
       const announced = await this.begin(session, reachedAt(node), point);
       const stream = new SnapshotStream({ onItem: (item) => sink.item?.(item) });
+      const pieces = new PieceRequests(session, announced.id, announced.bytes);
       while (!stream.isWhole) {
         this.checkStopped();
-        const read = ['BACKUP', 'READ', `${announced.id}`, `${stream.offset}`];
-        const bytes = pieceIn(await session.ask(read, READ_MS));
+        const bytes = pieceIn(await pieces.next(stream.offset));
         if (stream.take(bytes) !== bytes.length) throw new NodeFailed('it sent half a piece');
         sink.write(bytes);
         progress.received(stream.offset, announced.bytes);

@@ -21,18 +21,24 @@ export class NodeSession {
     this.connection = new Connection(transport, address, () => {});
   }
 
+  get roundTripMs(): number {
+    return this.connection.roundTripMs;
+  }
+
   /**
    * Sends a command. @returns its reply, which may be an error.
-   * @param deadlineMs after this time the connection is closed, so that no late reply is taken for
-   *   the next.
+   * @param silentMsMax if the node sends nothing for this long, the connection is closed, so that no
+   *   late reply is taken for the next.
    * @throws NodeGone; ReplyError if the node refuses the login
    */
-  ask(args: readonly string[], deadlineMs: number): Promise<RespValue> {
+  ask(args: readonly string[], silentMsMax: number): Promise<RespValue> {
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(
-        () => this.connection.destroy("it didn't answer in time"),
-        deadlineMs,
-      );
+      const check = () => {
+        const leftMs = this.connection.isOpen ? silentMsMax - this.connection.silentMs() : 0;
+        if (leftMs > 0) timer = setTimeout(check, leftMs);
+        else this.connection.destroy("it didn't answer in time");
+      };
+      let timer = setTimeout(check, silentMsMax);
       this.connection.send(encodeRequest(args), (outcome) => {
         clearTimeout(timer);
         if (outcome.kind === 'reply') resolve(outcome.value);

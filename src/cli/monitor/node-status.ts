@@ -48,6 +48,10 @@ export interface MemberStatus {
   readonly version: string | null;
   /** Where the member has answered, if it doesn't answer at `address`; otherwise null. */
   readonly answersAt: string | null;
+  /** Whether the member lacks entries that were committed a second or megabytes ago. */
+  readonly behind: boolean | null;
+  /** How much of a snapshot the member has received, from 0 to 100; null unless it is receiving one. */
+  readonly snapshotPercent: number | null;
 }
 
 /** More facts about a member. Unknown values are null. */
@@ -63,6 +67,8 @@ export interface MemberFacts {
   readonly peerPort: number | null;
   /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
+  /** What a leader says about its followers. */
+  readonly followers?: readonly NodeStatus[];
 }
 
 export interface StatusReply {
@@ -142,7 +148,20 @@ export async function askAll(
   // A distant node needs about as long again as it has needed for its first answer.
   const checkMs = Math.max(ASK_MS, timeoutMs / 2, 2 * (performance.now() - startMs));
   await checkAddresses(client, asked, Math.ceil(Math.min(timeoutMs, checkMs)));
-  return orderly(asked, latestMembers(asked) ?? members);
+  return withProgress(orderly(asked, latestMembers(asked) ?? members));
+}
+
+/** Adds what only the leader knows about each member: how its replication progresses. */
+function withProgress(reports: readonly MemberReport[]): readonly MemberReport[] {
+  const leader = leaderAmong(reports);
+  const followers = reports.find(({ status }) => status === leader)?.facts?.followers ?? [];
+  return reports.map((report) => {
+    const its = followers.find((follower) => follower.text('name') === report.status.name);
+    if (its === undefined || report.facts === null) return report;
+    const [sent, bytes] = [its.count('snapshotSentBytes') ?? 0, its.count('snapshotBytes')];
+    const snapshotPercent = bytes === null ? null : Math.floor((100 * sent) / bytes);
+    return { ...report, status: { ...report.status, behind: its.flag('behind'), snapshotPercent } };
+  });
 }
 
 /**
@@ -336,6 +355,8 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       diskCheckedAtMs: count('diskCheckedAtMs'),
       version: fields.text('version') ?? `0.${count('featureLevel') ?? 1}.0`,
       answersAt: null,
+      behind: null,
+      snapshotPercent: null,
     },
     facts: {
       keys: count('keys'),
@@ -346,6 +367,7 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       slowVotesMs: count('slowVotesMs'),
       peerPort: count('peerPort'),
       startsAlone: fields.flag('startsAlone') === true,
+      followers: fields.list('followers'),
     },
     members: membersIn(fields),
   };

@@ -111,9 +111,11 @@ function healthOf({ facts, status, trouble }: MemberReport): string {
   if (storage === 'full') return 'disk full';
   if (diskSpeed === 'stalled') return 'disk stalled';
   if (isDiskLow(status, facts)) return 'disk low';
+  if (status.snapshotPercent !== null) return `snapshot ${status.snapshotPercent}%`;
   if (vote === false) return 'no vote yet';
   if (phase !== null && phase !== 'running') return phase;
-  return diskSpeed === 'slow' ? 'disk slow' : 'ok';
+  if (diskSpeed === 'slow') return 'disk slow';
+  return status.behind === true ? 'behind' : 'ok';
 }
 
 /** Whether the disk has so little space that the data can grow by less than a quarter. */

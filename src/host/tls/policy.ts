@@ -4,6 +4,10 @@ import type { Address, TlsTrouble } from '../../platform/network.ts';
 import { TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
 import { tlsDetail, tlsTroubleOf } from './trouble.ts';
 
+/** The receiver sees no byte of a record before its end. A full one of 16 KiB exceeds TCP's first window,
+ *  and would look like silence on a narrow link. */
+const RECORD_BYTES_MAX = 4096;
+
 /** How a `NodeNetwork` uses TLS, for the connections that it accepts and those that it dials. */
 export class TlsPolicy {
   private readonly options: TlsPolicyOptions;
@@ -41,6 +45,7 @@ export class TlsPolicy {
     let isOpen = false;
     secured.once('secureConnect', () => {
       isOpen = true;
+      secured.setMaxSendFragment(RECORD_BYTES_MAX);
     });
     secured.once('error', (error) => {
       if (isOpen) return;

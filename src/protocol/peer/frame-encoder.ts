@@ -44,6 +44,7 @@ export const encodeDeny = (code: DenyCode): Uint8Array => encodeSmall({ kind: 'D
 
 export const PING: Uint8Array = encodeSmall({ kind: 'Ping' });
 export const PONG: Uint8Array = encodeSmall({ kind: 'Pong' });
+export const BUSY: Uint8Array = encodeSmall({ kind: 'Busy' });
 
 function encodeSmall(frame: Exclude<FixedFrame, Message>): Uint8Array {
   const fields = new FieldStream();

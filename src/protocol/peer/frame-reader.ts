@@ -1,10 +1,10 @@
 import { Arena } from '../../base/arena.ts';
 import { ByteReader, EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
 import { decodeEntry, type Entry } from '../../base/entry.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index, indexPlus, type NodeId, type Term } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import { native } from '../../base/native.ts';
-import type { AppendEntries, InstallSnapshot } from '../../raft/messages.ts';
+import type { AppendEntries, InstallSnapshot, PartialMessage } from '../../raft/messages.ts';
 import { FieldStream } from './field-stream.ts';
 import {
   type Defect,
@@ -71,6 +71,24 @@ export class FrameReader {
     const frame = this.partialBytes === 0 ? this.nextWithin() : this.nextSpanning();
     if (frame?.kind === 'Defect' || frame?.kind === 'Unproven') this.failed = true;
     return frame;
+  }
+
+  /** Once `next` has returned null: the message whose entries or piece of a snapshot are incomplete. Null
+   *  if there is none, or its fields haven't passed their checksum yet. */
+  get partialMessage(): PartialMessage | null {
+    const { partial, partialBytes } = this;
+    if (this.failed || partialBytes < FRAME_HEADER_BYTES) return null;
+    const type = partial[8]!;
+    if (type !== FrameType.AppendEntries && type !== FrameType.InstallSnapshot) return null;
+    if (partialBytes < FRAME_HEADER_BYTES + fieldBytes.get(type)! + partial[10]!) return null;
+    const read = new ByteReader(partial, FRAME_HEADER_BYTES, partialBytes);
+    const message = {
+      from: read.u32() as NodeId,
+      to: read.u32() as NodeId,
+      term: read.u64() as Term,
+      prevLogIndex: type === FrameType.AppendEntries ? (read.u64() as Index) : INDEX_ZERO,
+    };
+    return read.ok ? message : null;
   }
 
   private nextWithin(): Frame | null {

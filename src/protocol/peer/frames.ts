@@ -47,6 +47,7 @@ export const FrameType = {
   Pong: 5,
   Challenge: 6,
   Deny: 7,
+  Busy: 8,
   PreVote: 16,
   PreVoteResponse: 17,
   RequestVote: 18,
@@ -62,6 +63,7 @@ export const FrameType = {
   ReadRoundResponse: 28,
   ReadIndex: 29,
   ReadIndexResponse: 30,
+  ReceiveProgress: 31,
 } as const;
 export const frameNames: ReadonlyMap<number, keyof typeof FrameType> = new Map(
   Object.entries(FrameType).map(([name, type]) => [type, name as keyof typeof FrameType]),
@@ -135,6 +137,12 @@ export interface Pong {
   readonly kind: 'Pong';
 }
 
+/** A leader's sign that requests are late because of work, not a fault (replica/deadline-pause.ts). Like
+ *  a Pong, it travels from the acceptor to the dialer, where no entries queue. */
+export interface Busy {
+  readonly kind: 'Busy';
+}
+
 /** The first message of both nodes if peers share a secret. Each then proves that it knows the
  *  secret. */
 export interface Challenge {
@@ -179,6 +187,7 @@ export type Frame =
   | Handshake
   | Ping
   | Pong
+  | Busy
   | Challenge
   | Deny
   | Unproven

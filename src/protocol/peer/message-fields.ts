@@ -11,12 +11,20 @@ import type {
   SuspectResponse,
 } from '../../raft/messages.ts';
 import { FieldStream } from './field-stream.ts';
-import { type Challenge, type Deny, DenyCode, FrameType, type Ping, type Pong } from './frames.ts';
+import {
+  type Busy,
+  type Challenge,
+  type Deny,
+  DenyCode,
+  FrameType,
+  type Ping,
+  type Pong,
+} from './frames.ts';
 import { type MemberReport, NO_REPORT, type ReceivedMessage } from './member-report.ts';
 import { NONCE_BYTES } from './peer-proof.ts';
 
 /** All frames but handshakes. Their fields have a fixed length. */
-export type FixedFrame = Ping | Pong | Challenge | Deny | Message;
+export type FixedFrame = Ping | Pong | Busy | Challenge | Deny | Message;
 type ReceivedFrame = Exclude<FixedFrame, Message> | ReceivedMessage;
 type Kind = FixedFrame['kind'];
 
@@ -37,6 +45,7 @@ const fieldsOf: {
 } = {
   Ping: (_, { kind }) => ({ kind }),
   Pong: (_, { kind }) => ({ kind }),
+  Busy: (_, { kind }) => ({ kind }),
   Challenge: (fields, { kind, nonce }) => ({ kind, nonce: fields.bytes(nonce, NONCE_BYTES) }),
   Deny: (fields, { kind, code }) => ({ kind, code: denyCode(fields, code) }),
   PreVote: (fields, message) =>
@@ -118,6 +127,11 @@ const fieldsOf: {
       snapshotId: fields.u64(message.snapshotId),
       offset: fields.u64(message.offset),
       sentOffset: fields.u64(message.sentOffset),
+    }),
+  ReceiveProgress: (fields, message) =>
+    Object.assign(addressed(fields, message), {
+      incarnation: fields.u64(message.incarnation),
+      prevLogIndex: fields.u64(message.prevLogIndex),
     }),
   ReadRound: round,
   ReadRoundResponse: round,

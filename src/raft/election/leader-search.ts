@@ -20,6 +20,7 @@ const IS_ANSWER: Record<Message['kind'], boolean> = {
   Reinstate: false,
   InstallSnapshot: false,
   InstallSnapshotResponse: true,
+  ReceiveProgress: true,
   ReadRound: false,
   ReadRoundResponse: true,
   ReadIndex: false,

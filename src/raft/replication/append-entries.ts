@@ -11,7 +11,8 @@ import {
   type Term,
 } from '../../base/ids.ts';
 import { commitTo } from '../commit.ts';
-import type { AppendEntries, Message } from '../messages.ts';
+import type { FreeMessage } from '../effects.ts';
+import type { AppendEntries } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';
 import type { RaftState } from '../state.ts';
 import { appendEntriesResponse } from '../suspects/suspect.ts';
@@ -70,6 +71,13 @@ function truncate(state: RaftState, from: Index): void {
 
 /** §5.2: a message from the leader of this term restarts the election timer, and ends a campaign. */
 export function hearLeader(state: RaftState, nowMs: number, leader: NodeId): void {
+  followLeader(state, nowMs, leader);
+  state.followLoading(nowMs);
+  state.reads.repeat();
+}
+
+/** Recognizes the leader of the current term, and postpones the next election. */
+export function followLeader(state: RaftState, nowMs: number, leader: NodeId): void {
   assert(
     state.role !== 'leader' && (state.leaderOfTerm === leader || state.leaderOfTerm === NOBODY),
     () => `S1: two leaders in term ${state.currentTerm}: ${state.leaderOfTerm} and ${leader}`,
@@ -85,8 +93,6 @@ export function hearLeader(state: RaftState, nowMs: number, leader: NodeId): voi
   state.leaderProcessGone = false;
   state.loyalUntilMs = nowMs + state.timing.electionTimeoutMinMs;
   state.armElectionTimer(nowMs);
-  state.followLoading(nowMs);
-  state.reads.repeat();
 }
 
 /**
@@ -149,7 +155,7 @@ function assertContiguous(state: RaftState, request: AppendEntries, lastNewIndex
 
 /** The message that a follower sends while it is too busy to read heartbeats, so that the leader keeps
  *  its quorum. It acknowledges no entry, so only its term must be durable (S3). */
-export function stillFollowing(state: RaftState): readonly Message[] {
+export function stillFollowing(state: RaftState): readonly FreeMessage[] {
   const { currentTerm, durability, leaderId } = state;
   if (leaderId === NOBODY || !durability.isTermDurable(currentTerm)) return [];
   return [appendEntriesResponse(state, leaderId, true, INDEX_ZERO, INDEX_ZERO, TERM_ZERO)];

@@ -1,6 +1,13 @@
 import { assert } from '../../base/assert.ts';
 import type { Entry } from '../../base/entry.ts';
-import { type Index, indexPlus, NO_INCARNATION, type NodeId, type Term } from '../../base/ids.ts';
+import {
+  type Incarnation,
+  type Index,
+  indexPlus,
+  NO_INCARNATION,
+  type NodeId,
+  type Term,
+} from '../../base/ids.ts';
 import { advanceCommit } from '../commit.ts';
 import type { ReadEntries } from '../effects.ts';
 import { continueTransfer } from '../election/leadership-transfer.ts';
@@ -41,7 +48,7 @@ export function replicate(state: RaftState, nowMs: number): void {
     // §7: "when the leader has already discarded the next log entry that it needs to send". The
     // term of the base is known, so the first entry after it can be sent.
     if (progress.nextIndex <= state.log.base.index) progress.becomeSnapshot();
-    if (progress.state === 'snapshot') sendSnapshot(state, progress);
+    if (progress.state === 'snapshot') sendSnapshot(state, nowMs, progress);
     else if (progress.state === 'probe') sendProbe(state, progress, batches);
     else sendPipelined(state, nowMs, progress, batches);
   }
@@ -78,7 +85,7 @@ export function handleAppendEntriesResponse(
   if (state.role !== 'leader') return;
   const progress = state.peer(response.from)!;
   if (!isOfThisLife(state, progress, response)) return;
-  progress.lastHeardMs = nowMs;
+  progress.answered(nowMs);
   const grew = followResponse(state, progress, response);
   const reinstated = progress.standing === 'suspect';
   progress.standing = 'sound';
@@ -118,10 +125,14 @@ function sendHeartbeat(state: RaftState, progress: Progress): void {
 
 function sendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
   sendAppendEntries(state, progress, entries);
+  if (progress.isCatchingUp) for (const entry of entries) progress.pace.spend(feedCost(entry));
+  progress.sent(indexPlus(progress.nextIndex, entries.length - 1), sizeOf(entries));
+}
+
+function sizeOf(entries: readonly Entry[]): number {
   let bytes = 0;
   for (let i = 0; i < entries.length; i++) bytes += entries[i]!.record.length;
-  if (progress.isCatchingUp) for (const entry of entries) progress.pace.spend(feedCost(entry));
-  progress.sent(indexPlus(progress.nextIndex, entries.length - 1), bytes);
+  return bytes;
 }
 
 function sendAppendEntries(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
@@ -138,14 +149,12 @@ function sendProbe(state: RaftState, progress: Progress, batches: Batches): void
     if (state.heartbeatDue) sendHeartbeat(state, progress);
     return;
   }
-  // Entries are read from disk only once it is known where the logs agree.
-  const { appendEntriesBytesMax } = state.limits;
+  // Entries are read from disk only once it is known where the logs agree. Long ones wait for that too,
+  // because a probe is often sent in vain.
+  const { appendEntriesBytesMax, readBackBytesMax } = state.limits;
   const inMemory = progress.nextIndex >= state.log.firstIndexInMemory;
-  sendEntries(
-    state,
-    progress,
-    inMemory ? batches.from(progress.nextIndex, appendEntriesBytesMax) : NO_ENTRIES,
-  );
+  const entries = inMemory ? batches.from(progress.nextIndex, appendEntriesBytesMax) : NO_ENTRIES;
+  sendEntries(state, progress, sizeOf(entries) > readBackBytesMax ? NO_ENTRIES : entries);
 }
 
 function sendPipelined(
@@ -287,8 +296,8 @@ export function handleInstallSnapshotResponse(
   if (state.role !== 'leader') return;
   const progress = state.peer(response.from)!;
   if (!isOfThisLife(state, progress, response)) return;
-  progress.lastHeardMs = nowMs;
-  snapshotAnswered(progress, response);
+  progress.answered(nowMs);
+  snapshotAnswered(state, nowMs, progress, response);
 }
 
 /**
@@ -298,7 +307,7 @@ export function handleInstallSnapshotResponse(
 export function isOfThisLife(
   state: RaftState,
   progress: Progress,
-  { incarnation }: AppendEntriesResponse | SuspectResponse | InstallSnapshotResponse,
+  { incarnation }: { readonly incarnation: Incarnation },
 ): boolean {
   if (incarnation < progress.incarnation) return false;
   if (incarnation > progress.incarnation) {

@@ -2,19 +2,24 @@ import { assert } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { INDEX_ZERO, TERM_ZERO } from '../../base/ids.ts';
 import { isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
+import { TransferWindow } from '../../base/transfer-window.ts';
 import type { ReadSnapshot } from '../effects.ts';
 import type { InstallSnapshotResponse } from '../messages.ts';
-import { type Progress, SnapshotSending } from '../progress.ts';
+import type { Progress } from '../progress.ts';
 import { mayFeed } from '../replication/catch-up.ts';
 import type { RaftState } from '../state.ts';
+import { SnapshotSending } from './snapshot-sending.ts';
 
 // How a leader sends a snapshot to a follower that needs entries the log no longer has (§7). It
-// asks how much of the snapshot the follower has, and then sends one piece after the other. The
+// asks how much of the snapshot the follower has, and then pipelines the pieces within a window. The
 // transfer ends when the follower acknowledges the snapshot's index.
+
+/** How many pieces are sent before the first is answered. */
+const FIRST_PIECES = 3;
 
 /** Continues the snapshot transfer to one follower. Called once in each turn while the follower is in the
  *  state `snapshot`. The pieces are requested from disk by `readSnapshots`. */
-export function sendSnapshot(state: RaftState, progress: Progress): void {
+export function sendSnapshot(state: RaftState, nowMs: number, progress: Progress): void {
   const sending = sendingTo(state, progress);
   if (state.heartbeatDue) {
     sendHeartbeat(state, progress);
@@ -22,8 +27,9 @@ export function sendSnapshot(state: RaftState, progress: Progress): void {
   }
   // An empty piece asks how much the follower has. It is repeated with each heartbeat while there
   // is no answer, so a piece is sent again only if it was lost.
-  const asks = sending.isWaiting ? state.heartbeatDue : !sending.isStarted;
-  if (asks) sendPiece(state, progress, sending, sending.sentOffset, EMPTY_BYTES);
+  const asks = sending.askedMs === null || (sending.isWaiting && state.heartbeatDue);
+  sending.askedMs ??= nowMs;
+  if (asks) sendPiece(state, progress, sending, EMPTY_BYTES);
 }
 
 /**
@@ -61,12 +67,10 @@ function sendPiece(
   state: RaftState,
   progress: Progress,
   sending: SnapshotSending,
-  offset: number,
   bytes: Uint8Array,
 ): void {
-  sending.sentOffset = offset + bytes.length;
-  sending.isWaiting = true;
-  if (bytes.length > 0) sending.isPaused = true;
+  const offset = sending.sentOffset;
+  if (bytes.length > 0) sending.window!.sent(sending.readMs, offset + bytes.length);
   progress.pace.spend(bytes.length);
   state.outbox.send({
     kind: 'InstallSnapshot',
@@ -89,19 +93,12 @@ export function readSnapshots(state: RaftState, nowMs: number): void {
     const progress = peers[(Math.max(first, 0) + i) % peers.length]!;
     const { sending } = progress;
     if (progress.state !== 'snapshot' || sending === null || progress.readFailed) continue;
-    const isReady = sending.isStarted && !sending.isWaiting && !sending.isPaused;
-    if (!isReady) continue;
-    if (sending.offset === sending.snapshot.bytes) {
-      // The follower has the whole snapshot, and will report whether it has installed it.
-      sending.sentOffset = sending.offset;
-      sending.isWaiting = true;
-      continue;
-    }
-    if (!mayFeed(state, nowMs, progress)) continue;
+    if (!sending.isReady || !mayFeed(state, nowMs, progress)) continue;
+    sending.readMs = nowMs;
     const request: ReadSnapshot = {
       follower: progress.peer,
       snapshot: sending.snapshot,
-      offset: sending.offset,
+      offset: sending.sentOffset,
       bytesMax: limits.snapshotChunkBytesMax,
     };
     state.snapshotReading = request;
@@ -134,22 +131,40 @@ export function snapshotRead(
     request.offset + bytes.length <= request.snapshot.bytes,
     () => `${bytes.length} bytes at ${request.offset} of a snapshot of ${request.snapshot.bytes}`,
   );
-  const isWanted = sending.isStarted && !sending.isWaiting && sending.offset === request.offset;
-  if (isWanted) sendPiece(state, progress, sending, request.offset, bytes);
+  const isWanted = sending.window !== null && sending.sentOffset === request.offset;
+  if (isWanted) sendPiece(state, progress, sending, bytes);
 }
 
 /** The follower has said how much of the snapshot it has. */
-export function snapshotAnswered(progress: Progress, response: InstallSnapshotResponse): void {
+export function snapshotAnswered(
+  { limits }: RaftState,
+  nowMs: number,
+  progress: Progress,
+  response: InstallSnapshotResponse,
+): void {
   const { sending } = progress;
-  if (progress.state !== 'snapshot' || sending === null) return;
-  const { snapshot } = sending;
-  // Ignore an answer that is about another snapshot, or about an earlier piece.
+  if (progress.state !== 'snapshot' || sending === null || sending.askedMs === null) return;
+  const { offset, sentOffset } = response;
+  const { snapshot, window } = sending;
+  // Ignore an answer that is about another snapshot, or about a piece that isn't in flight.
   if (response.snapshotIndex !== snapshot.index || response.snapshotId !== snapshot.id) return;
-  if (response.sentOffset !== sending.sentOffset || response.offset > snapshot.bytes) return;
-  if (response.offset >= sending.sentOffset) sending.isPaused = false;
-  sending.offset = response.offset;
-  sending.isStarted = true;
-  sending.isWaiting = false;
+  if (sentOffset < sending.offset || sentOffset > sending.sentOffset) return;
+  if (offset > snapshot.bytes) return;
+  if (window !== null && offset >= sentOffset) {
+    // The follower's offset includes later pieces that it has yet to write. They stay in the window.
+    window.acknowledged(nowMs, offset > window.sentOffset ? offset : sentOffset);
+    return;
+  }
+  if (window !== null) sending.lost();
+  if (sentOffset < sending.sentOffset) return;
+  sending.roundTripMs = Math.min(sending.roundTripMs, nowMs - sending.askedMs);
+  const firstBytes = sending.hasLost ? 1 : FIRST_PIECES * limits.snapshotChunkBytesMax;
+  sending.window = new TransferWindow(
+    offset,
+    sending.roundTripMs,
+    firstBytes,
+    limits.inflightBytesMax,
+  );
 }
 
 /** The follower has acknowledged entries, and may no longer need a snapshot. */

@@ -28,7 +28,7 @@ export function handleSuspectResponse(
     // The leader's log has every entry that the suspect may have acknowledged in this term.
     progress.wholeIndex = state.log.lastIndex;
   }
-  progress.lastHeardMs = nowMs;
+  progress.answered(nowMs);
   followResponse(state, progress, response);
   const isWhole = response.success && response.matchIndex >= progress.wholeIndex;
   if (isWhole && mayReinstate(state)) reinstate(state, progress);

@@ -82,6 +82,7 @@ const SAID_BY_SOUND_ONES: Record<Message['kind'], boolean> = {
   Reinstate: true,
   InstallSnapshot: true,
   InstallSnapshotResponse: false,
+  ReceiveProgress: false,
   ReadRound: true,
   ReadRoundResponse: true,
   ReadIndex: true,

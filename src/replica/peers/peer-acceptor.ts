@@ -1,8 +1,10 @@
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { NOBODY } from '../../base/ids.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { MEMBERS_ONLY } from '../../protocol/errors.ts';
 import {
+  BUSY,
   encodeChallenge,
   encodeDeny,
   encodeHandshake,
@@ -41,6 +43,8 @@ type AcceptorState =
  * so that the dialer notices first.
  */
 const ACCEPTED_SILENT_TICKS_MAX = 2 * SILENT_TICKS_MAX;
+/** The shortest time between two `Busy` frames. */
+const BUSY_EVERY_MS = 50;
 
 /**
  * The accepting side of a connection that a peer, or a stranger, has dialed. If peers share a secret, no
@@ -62,6 +66,7 @@ export class PeerAcceptor implements StreamHandlers {
   private hasHeard = false;
   /** Whether bytes have arrived since this side last sent a Pong. */
   private unanswered = false;
+  private busyMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: PeerContext, peers: Peers, stream: Stream, from: string) {
     const { auth, limits } = context;
@@ -99,6 +104,11 @@ export class PeerAcceptor implements StreamHandlers {
       this.onFrame(frame);
       if (this.isClosing) return;
     }
+    const partial = this.reader.partialMessage;
+    if (partial === null || this.state !== 'open') return;
+    if (partial.from === this.said?.fromNode && partial.to === this.said.toNode) {
+      this.context.events.onPartialMessage(partial);
+    }
   }
 
   onEnd(): void {
@@ -133,6 +143,15 @@ export class PeerAcceptor implements StreamHandlers {
   showLife(): void {
     if (this.said === null || this.isClosing) return;
     this.write(PONG);
+    this.stream.flush();
+  }
+
+  sendBusy(): void {
+    if (this.state !== 'open' || this.said!.featureLevel < LEVEL_WITH.progressReports) return;
+    const nowMs = this.context.clock.now();
+    if (nowMs < this.busyMs + BUSY_EVERY_MS) return;
+    this.busyMs = nowMs;
+    this.write(BUSY);
     this.stream.flush();
   }
 
@@ -178,6 +197,7 @@ export class PeerAcceptor implements StreamHandlers {
       this.said === null ||
       frame.kind === 'Welcome' ||
       frame.kind === 'Refuse' ||
+      frame.kind === 'Busy' ||
       frame.kind === 'Deny'
     ) {
       this.fail(`unexpected ${frame.kind}`);

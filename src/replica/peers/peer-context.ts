@@ -8,12 +8,17 @@ import type { DialTrouble } from '../../protocol/dial-trouble.ts';
 import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
+import type { PartialMessage } from '../../raft/messages.ts';
 import type { Bindings, IdentityStore } from './identity.ts';
 
 /** What a replica learns from the connections with its peers. */
 export interface PeerEvents {
   /** A Raft message from an established peer whose directory is bound to its name. */
   onMessage(message: ReceivedMessage): void;
+  /** More bytes of a long message have arrived from such a peer. */
+  onPartialMessage(partial: PartialMessage): void;
+  /** The peer has sent a `Busy` frame. */
+  onBusy(peer: NodeId): void;
   /** The dialed connection is open: messages to the peer are sent from now on.
    *  @param featureLevel what the peer's build supports, until the connection is lost */
   onConnected(peer: NodeId, incarnation: Incarnation, featureLevel: FeatureLevel): void;

@@ -240,6 +240,9 @@ export class PeerLink {
     switch (frame.kind) {
       case 'Pong':
         return;
+      case 'Busy':
+        if (this.isOpen) this.context.events.onBusy(this.peer.id);
+        return;
       case 'Welcome':
         this.onWelcome(frame);
         return;
@@ -368,8 +371,8 @@ export class PeerLink {
     this.context.events.onNotice(id, text);
   }
 
-  /** Closes the stream, because the peer has broken the protocol or does not respond. */
-  private fail(why: string): void {
+  /** Closes the stream and dials again, for example because the peer does not respond. */
+  fail(why: string): void {
     const wasOpen = this.current === 'open';
     this.dropStream();
     if (wasOpen) this.disconnected();

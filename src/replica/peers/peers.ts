@@ -12,6 +12,9 @@ import { PeerAcceptor } from './peer-acceptor.ts';
 import { type PeerContext, type PeersOptions, TICK_MS } from './peer-context.ts';
 import { PeerLink } from './peer-dialer.ts';
 
+/** A link has a backlog if this much waits for room in the operating system's buffer. */
+const BACKLOG_BYTES = 64 * 1024;
+
 const isSameAddress = (a: Member, b: Member): boolean =>
   a.name === b.name && a.host === b.host && a.peerPort === b.peerPort;
 
@@ -109,7 +112,7 @@ export class Peers {
 
   /**
    * Sends the message if the link to the peer is open. While too many bytes are buffered, AppendEntries
-   * are dropped: Raft sends them again. All other messages are small and are always sent.
+   * are dropped: Raft sends them again. Other messages are small or have a window, and are always sent.
    */
   send(message: Message, report = NO_REPORT): void {
     const link = this.links.get(message.to);
@@ -130,6 +133,21 @@ export class Peers {
   showLife(): void {
     this.flush();
     for (const acceptor of this.greeted.values()) acceptor.showLife();
+  }
+
+  /** Sends a `Busy` frame. @param to null: to all peers */
+  sendBusy(to: NodeId | null): void {
+    for (const [peer, acceptor] of this.greeted)
+      if (to === null || peer === to) acceptor.sendBusy();
+  }
+
+  /** Discards the unsent data of a leader that has stepped down. While it arrived, followers would elect
+   *  no other leader, and this node's votes would queue after it. */
+  dropBacklogs(): void {
+    for (const link of this.links.values()) {
+      if (link.bufferedBytes > BACKLOG_BYTES)
+        link.fail('this node stopped leading during a transfer');
+    }
   }
 
   /** The bytes that were sent to the peer and are still buffered here. */

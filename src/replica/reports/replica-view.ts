@@ -26,6 +26,9 @@ import type { CurrentState } from '../time/current-state.ts';
 import { Latencies } from './latencies.ts';
 import { type LogFigures, NodeFigures } from './node-figures.ts';
 
+/** A follower is behind if committed entries take this long to reach it. */
+const BEHIND_MS = 1000;
+
 /** Implements `NodeView` by reading each value on request from the component that has it. Unlike the
  *  interface, it also exposes the log, for the few parts that append to it. */
 export class ReplicaView implements NodeView {
@@ -135,6 +138,10 @@ export class ReplicaView implements NodeView {
     return this.raft?.search.hopefulUntilMs ?? Number.POSITIVE_INFINITY;
   }
 
+  get progressAtMs(): number {
+    return this.log?.deadlinePause.progressAtMs ?? Number.NEGATIVE_INFINITY;
+  }
+
   get deposedAtMs(): number {
     return this.raft?.search.deposedAtMs ?? Number.POSITIVE_INFINITY;
   }
@@ -195,16 +202,24 @@ export class ReplicaView implements NodeView {
     const raft = this.raft;
     if (raft === null || raft.status.role !== 'leader') return [];
     const nowMs = this.clock.now();
+    // Entries leave the memory when they are `logWindowBytesMax` from the end of the log.
+    const oldIndex = Math.min(raft.status.commitIndex, raft.status.log.firstIndexInMemory - 1);
     return this.members
       .filter((member) => member.id !== this.firstSelf.id)
       .map((member) => {
         const progress = raft.status.progressOf(member.id);
         const heard = progress !== null && progress.lastHeardMs > Number.NEGATIVE_INFINITY;
+        const sending = progress?.state === 'snapshot' ? progress.sending : null;
         return {
           id: member.id,
           matchIndex: progress?.matchIndex ?? INDEX_ZERO,
           lastHeardMs: heard ? Math.round(nowMs - progress.lastHeardMs) : null,
           state: progress?.state ?? 'probe',
+          isBehind:
+            heard &&
+            progress.standing !== 'unheard' &&
+            (progress.lag.ms >= BEHIND_MS || progress.matchIndex < oldIndex),
+          snapshot: sending && { bytes: sending.snapshot.bytes, sentBytes: sending.offset },
           standing: progress?.standing ?? 'unheard',
           trouble: this.troubleWith(member.id),
         };

@@ -76,8 +76,9 @@ export class SnapshotTransfers {
     const receiver = this.receiverOf(chunk.snapshot);
     if (chunk.bytes.length === 0 || chunk.offset !== receiver.offset) {
       // The chunk isn't the next one, so tell the leader where to continue. It may be asking for that,
-      // repeating a chunk, or unaware that this node has restarted.
-      this.answer(chunk, receiver.offset);
+      // repeating a chunk, or unaware that this node has restarted. While chunks wait for the disk, an
+      // answer would make the leader send more than this node can write; it asks again.
+      if (!receiver.isWriting) this.answer(chunk, receiver.offset);
       return;
     }
     receiver.add(chunk.offset, chunk.bytes, (result) => {

@@ -53,7 +53,7 @@ export class CurrentState {
   leadFreshness(nowMs: number): void {
     const { appliedIndex, quorum, termStart } = this.raft.status;
     if (appliedIndex < termStart || this.awaitsDisk) return;
-    this.freshMs = quorum.reached(nowMs, (peer) => peer.lastHeardMs);
+    this.freshMs = quorum.reached(nowMs, (peer) => peer.lastAnswerMs);
   }
 
   /** Updates when the state was last known to be current, from the leader's last message. Must be called
@@ -73,7 +73,7 @@ export class CurrentState {
     const sinceMs = timeMs + MESSAGE_MS;
     const { appliedIndex, currentTerm, log, quorum, role } = this.raft.status;
     if (role === 'leader') {
-      const heardMs = quorum.reached(Number.POSITIVE_INFINITY, (peer) => peer.lastHeardMs);
+      const heardMs = quorum.reached(Number.POSITIVE_INFINITY, (peer) => peer.lastAnswerMs);
       return this.isSettled && heardMs >= sinceMs;
     }
     const { commitIndex, heardMs, term } = this;

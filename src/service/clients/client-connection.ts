@@ -156,8 +156,10 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.inputBytes += chunk.length;
     const hasBacklog = this.parser.unread > 0 || this.dispatcher.postponed !== null;
     this.window.received(this.activeMs, hasBacklog);
+    const { commands } = this;
     this.parser.feed(chunk);
     this.process();
+    if (this.capabilities.nowait) this.clients.uploads.received(this, this.commands > commands);
     this.parser.keep();
     this.account();
   }

@@ -26,6 +26,7 @@ import type { ClientStats, NodeParts } from './client.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
 import { type Deferred, DeferredReplies } from './deferred-reply.ts';
+import { ForwardedUploads } from './forwarded-uploads.ts';
 import { LimitNotices } from './limit-notices.ts';
 
 /** The longest time that one turn spends on commands, so that clients never delay the peers. */
@@ -50,6 +51,7 @@ export class Clients implements NodeParts {
   readonly router: Router;
   /** The snapshots that clients are reading. */
   readonly backups: Backups;
+  readonly uploads: ForwardedUploads;
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
   /** The open connections, oldest first. */
@@ -114,6 +116,7 @@ export class Clients implements NodeParts {
     this.earlierLimits = limitsAt(options.limits, FIRST_FEATURE_LEVEL);
     this.limitNotices = new LimitNotices(view, options.log);
     this.view = view;
+    this.uploads = new ForwardedUploads(view);
     this.members = new Members(view);
     this.router = router;
     this.budget = options.limits.commandsPerTurnMax;

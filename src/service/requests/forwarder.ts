@@ -121,9 +121,14 @@ export class Forwarder {
     this.stalledAtMs = nowMs;
   }
 
+  /** The time limits count from this time at the earliest. */
+  private get pausedAtMs(): number {
+    return Math.max(this.stalledAtMs, this.view.progressAtMs);
+  }
+
   /** When a wait for an outcome ends that began at this time. */
   private outcomeDeadlineMs(sinceMs: number): number {
-    return Math.max(sinceMs, this.stalledAtMs) + this.options.requestTiming.outcomeWaitMs;
+    return Math.max(sinceMs, this.pausedAtMs) + this.options.requestTiming.outcomeWaitMs;
   }
 
   /** When `run` has something to do next; Infinity while nothing waits. */
@@ -152,7 +157,7 @@ export class Forwarder {
     // A request that only waits for its turn isn't late while the requests before it make progress.
     const movedAtMs = Math.max(this.resultAtMs, this.link?.partAtMs ?? this.resultAtMs);
     const sinceMs = oldest.isDoubtful ? oldest.arrivedMs : Math.max(oldest.arrivedMs, movedAtMs);
-    return Math.min(Math.max(sinceMs, this.stalledAtMs) + waitMs, hopefulUntilMs);
+    return Math.min(Math.max(sinceMs, this.pausedAtMs) + waitMs, hopefulUntilMs);
   }
 
   /** When to stop waiting for the replies of a member that is no longer known to lead; Infinity while it
@@ -163,7 +168,7 @@ export class Forwarder {
     }
     const { leader, hopefulUntilMs } = this.view;
     const patientUntilMs = leader === null ? hopefulUntilMs : this.doubtedAtMs + DEPOSED_MS;
-    const lateMs = this.link.oldestArrivalMs + UNREACHABLE_MS;
+    const lateMs = Math.max(this.link.oldestArrivalMs, this.view.progressAtMs) + UNREACHABLE_MS;
     return Math.max(this.doubtedAtMs, Math.min(patientUntilMs, lateMs));
   }
 

@@ -159,7 +159,8 @@ export class LocalReads {
     const oldest = this.batches.peek()?.requests.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const { options, view } = this.context;
-    return Math.min(oldest.arrivedMs + options.requestTiming.electionWaitMs, view.hopefulUntilMs);
+    const sinceMs = Math.max(oldest.arrivedMs, view.progressAtMs);
+    return Math.min(sinceMs + options.requestTiming.electionWaitMs, view.hopefulUntilMs);
   }
 
   /** Refuses the reads that have waited for too long. */

@@ -63,10 +63,12 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
   }
 }
 
+export const libraryNameOf = (member: string): string => `dkvs-follower-${member}`;
+
 const settingsOf = (name: string, capabilities: readonly string[]): readonly Uint8Array[] => [
   // The connection uses RESP3, so that replies keep their types for clients that speak RESP3.
   encodeRequest(['HELLO', '3']),
   // The library name identifies this connection in CLIENT LIST on the other member.
-  encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', `dkvs-follower-${name}`]),
+  encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', libraryNameOf(name)]),
   encodeRequest(['CLIENT', 'CAPA', ...capabilities]),
 ];

@@ -163,16 +163,20 @@ export class Proposals {
   get nextDeadlineMs(): number {
     const oldest = this.queue.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    const { outcomeWaitMs, deposedWaitMs } = this.timing;
+    const { deposedWaitMs } = this.timing;
     const { deposedAtMs, hopefulUntilMs, leader, leaderFoundAtMs } = this.view;
-    const lateMs = Math.max(oldest.arrivedMs, this.progressMs) + outcomeWaitMs;
+    const lateMs = this.lateAtMs(oldest);
     if (leader === null) {
       return Math.min(lateMs, Math.max(deposedAtMs + deposedWaitMs, hopefulUntilMs));
     }
     // A deposed leader waits only for a limited time, because the next leader may be cut off from this
     // node and never send entries.
-    const newsMs = Math.max(deposedAtMs, leaderFoundAtMs, this.progressMs);
+    const newsMs = Math.max(deposedAtMs, leaderFoundAtMs, this.progressMs, this.view.progressAtMs);
     return Math.min(lateMs, newsMs + deposedWaitMs);
+  }
+
+  private lateAtMs({ arrivedMs }: Request): number {
+    return Math.max(arrivedMs, this.progressMs, this.view.progressAtMs) + this.timing.outcomeWaitMs;
   }
 
   /** Answers the requests that have waited for too long. Their entries may still be committed.
@@ -184,7 +188,7 @@ export class Proposals {
     while (this.nextDeadlineMs <= nowMs) {
       const request = this.queue.shift()!;
       const reason =
-        Math.max(request.arrivedMs, this.progressMs) + outcomeWaitMs <= nowMs
+        this.lateAtMs(request) <= nowMs
           ? `not committed and applied within ${outcomeWaitMs} ms`
           : `not committed and applied before ${this.view.self.name} stopped leading`;
       request.answer(unknownOutcome(reason));

@@ -219,7 +219,8 @@ export class Router {
   private get waitingDeadlineMs(): number {
     const oldest = this.waiting.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    return Math.min(oldest.arrivedMs + this.timing.electionWaitMs, this.view.hopefulUntilMs);
+    const sinceMs = Math.max(oldest.arrivedMs, this.view.progressAtMs);
+    return Math.min(sinceMs + this.timing.electionWaitMs, this.view.hopefulUntilMs);
   }
 
   /** Refuses the requests that have waited for too long. */

@@ -1,5 +1,6 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
+import type { Address } from '../../platform/network.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
@@ -14,6 +15,7 @@ import { LISTENING_USERS } from './message-scenarios.ts';
 import { OPERATION_KINDS, OPERATIONS, type WorkloadPlan } from './operations.ts';
 import { Operator } from './operator.ts';
 import { READERS, Reader } from './reader.ts';
+import { RedisClient } from './redis-client.ts';
 import { type ClientWorld, SimClient } from './sim-client.ts';
 import { WAITING_SCENARIOS } from './waiting-scenarios.ts';
 
@@ -30,6 +32,8 @@ const LISTENERS = 400;
 const COLLECTORS = 500;
 /** Clients that use blocking pops are numbered from this client number on. */
 const WAITERS = 600;
+/** The client number of the commands that fault scenarios send. */
+const SCENARIO = 900;
 /** An application pauses between scenarios for at most this time multiplied by the number of
  *  applications. So their total load doesn't depend on their number. */
 const APPLICATION_PAUSE_MS = 200;
@@ -98,6 +102,26 @@ export class Workload {
   stop(): void {
     this.isStopped = true;
     for (const operator of this.operators) operator.stop();
+  }
+
+  /** Sends one command of a fault scenario to this node, from a new Redis client. */
+  sendTo(
+    node: Address,
+    args: readonly string[],
+    deadlineMs: number,
+    done: (outcome: Outcome) => void,
+  ): void {
+    const { network, observer, scheduler, turns } = this.world;
+    const operation = this.invoke(SCENARIO, args, deadlineMs);
+    const process = new SimProcess(scheduler, null, turns);
+    const attached = network.attach(`c${SCENARIO}.${operation.id}`, process);
+    const client = new RedisClient(attached, new SimClock(scheduler, process), [node], () => {});
+    this.unanswered++;
+    client.submit(args, deadlineMs, (outcome) => {
+      this.unanswered--;
+      observer.returned(operation, judgedOutcome(outcome));
+      done(outcome);
+    });
   }
 
   private burst(): void {

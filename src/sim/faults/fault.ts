@@ -1,5 +1,6 @@
 import type { Prng } from '../../base/prng.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
+import type { Workload } from '../clients/workload.ts';
 import type { Coverage } from '../coverage.ts';
 import type { Roster } from '../members/roster.ts';
 import type { Observer } from '../observer.ts';
@@ -19,6 +20,7 @@ export interface FaultWorld {
   /** A fault must count something when it strikes, and nothing if it finds no target. */
   readonly coverage: Pick<Coverage, 'count'>;
   readonly observer: Observer;
+  readonly workload: Pick<Workload, 'sendTo'>;
   /** The hosts of all clients so far. */
   readonly clientHosts: readonly string[];
   /** The leader of the latest term; null if no node leads. */

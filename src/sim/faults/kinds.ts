@@ -4,6 +4,7 @@ import { DISK_SCENARIOS } from './disk-scenarios.ts';
 import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
 import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
+import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { PROCESS_FAULTS, UPGRADE_FAULTS } from './process-faults.ts';
 import { READ_SCENARIOS } from './read-scenarios.ts';
@@ -21,6 +22,7 @@ import { SPACE_SCENARIOS } from './space-scenarios.ts';
 const SINGLE_FAULTS = {
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
+  ...LINK_FAULTS,
   ...SLOW_FAULTS,
   ...DISK_FAULTS,
   ...DAMAGE_FAULTS,
@@ -33,6 +35,7 @@ const SCENARIOS = {
   ...SNAPSHOT_SOURCE_SCENARIOS,
   ...LOADING_SCENARIOS,
   ...READ_SCENARIOS,
+  ...LINK_SCENARIOS,
   ...SPACE_SCENARIOS,
   ...HIDDEN_SCENARIOS,
   ...SLOW_SCENARIOS,

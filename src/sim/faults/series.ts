@@ -1,3 +1,4 @@
+import { defaultLimits } from '../../base/limits.ts';
 import { defaultTiming } from '../../raft/timing.ts';
 import type { Plan } from '../plan.ts';
 import {
@@ -11,6 +12,7 @@ import {
   SNAPSHOT_SOURCE_SCENARIO_KINDS,
   SPACE_SCENARIO_KINDS,
 } from './kinds.ts';
+import { LARGE_VALUE_BYTES, LINK_SCENARIO_MAX_MS } from './link-scenarios.ts';
 import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 
 /** A series of fault scenarios of one kind, which some runs have instead of single faults. It also
@@ -93,6 +95,12 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
     kinds: ['rot-at-rest'],
     environment: withFrequentChecks,
   },
+  largeWrites: {
+    runs: 1,
+    everyMs: LINK_SCENARIO_MAX_MS,
+    kinds: ['large-write', 'large-write-cut-short'],
+    environment: withLargeValues,
+  },
   slowFailovers: {
     runs: 1,
     // The extra time lets the lost leader return before the next scenario.
@@ -135,6 +143,28 @@ function withUsualWrites(plan: Plan): Partial<Plan> {
       inflightMessagesMax: 64,
       batchBytesMax: 128 * KIB,
       segmentBytes: 1024 * KIB,
+    },
+  };
+}
+
+/** Adjusts a plan so that no limit refuses a large value, and any node accepts one. */
+function withLargeValues(plan: Plan): Partial<Plan> {
+  const entryBytesMax = 2 * LARGE_VALUE_BYTES + KIB;
+  return {
+    ...withUsualWrites(plan),
+    follower: 'proxy',
+    // With many applications, their retries would fill the narrow links.
+    workload: { ...plan.workload, applications: Math.min(2, plan.workload.applications) },
+    limits: {
+      ...defaultLimits,
+      allowFlushall: true,
+      keyBytesMax: plan.limits.keyBytesMax,
+      historyBytesMax: plan.limits.historyBytesMax,
+      valueBytesMax: LARGE_VALUE_BYTES,
+      entryBytesMax,
+      batchBytesMax: entryBytesMax + KIB,
+      segmentBytes: 512 * KIB,
+      snapshotLogBytesMin: 512 * KIB,
     },
   };
 }

@@ -47,6 +47,11 @@ export class SnapshotReceiver {
     return this.verifier.offset;
   }
 
+  /** Whether a callback of `add` is still to come. */
+  get isWriting(): boolean {
+    return this.waiting.length > 0;
+  }
+
   /** The length of the file on the disk. */
   get writtenBytes(): number {
     return this.file.writtenBytes;

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { index, NOBODY, nodeId, term } from '../../src/base/ids.ts';
+import { defaultLimits } from '../../src/base/limits.ts';
+import { FrameEncoder } from '../../src/protocol/peer/frame-encoder.ts';
+import { FrameReader } from '../../src/protocol/peer/frame-reader.ts';
+import { entryOf, Harness } from './harness.ts';
+import { describe as say } from './say.ts';
+
+const partial = { from: nodeId(1), to: nodeId(2), term: term(1), prevLogIndex: index(1) };
+
+/** Node 2 has heard nothing from its leader, node 1, for almost its election timeout. */
+function waiting(leaderLevel = FEATURE_LEVEL) {
+  const harness = Harness.started({ nodes: 3 });
+  harness.elect(1);
+  const raft = harness.raft(2);
+  raft.peerSupports(nodeId(1), leaderLevel);
+  harness.nowMs = raft.nextTickMs - 1;
+  const receive = (ofTerm = 1) => {
+    harness.act(2, () => raft.receiving(harness.nowMs, { ...partial, term: term(ofTerm) }));
+    const isPostponed = raft.nextTickMs >= harness.nowMs + harness.timing.electionTimeoutMinMs;
+    return { isPostponed, sent: harness.messages.splice(0).map(say) };
+  };
+  return { harness, raft, receive };
+}
+
+test("the leader's bytes postpone an election, and are reported at a limited rate", () => {
+  const { receive } = waiting();
+  assert.deepEqual(receive(), { isPostponed: true, sent: ['2->1 ReceiveProgress term=1 prev=1'] });
+  assert.deepEqual(receive().sent, []);
+});
+
+test('an older leader gets a message that it knows', () => {
+  assert.deepEqual(waiting(8).receive().sent, ['2->1 AppendEntriesResponse term=1 match=0']);
+});
+
+test('bytes of an earlier term postpone nothing', () => {
+  assert.deepEqual(waiting().receive(0), { isPostponed: false, sent: [] });
+});
+
+test('S3: a later term is adopted, and not reported before it is durable', () => {
+  const { raft, receive } = waiting();
+  assert.deepEqual(receive(2), { isPostponed: true, sent: [] });
+  assert.equal(raft.status.currentTerm, 2);
+});
+
+test('bytes of a process that has ended postpone nothing', () => {
+  const { harness, raft, receive } = waiting();
+  raft.peerProcessGone(harness.nowMs, nodeId(1), harness.raft(1).state.incarnation);
+  assert.deepEqual(receive(), { isPostponed: false, sent: [] });
+  assert.equal(raft.status.leaderId, NOBODY);
+});
+
+test('a message counts as partial from the checksum of its fields to its last byte', () => {
+  const entry = entryOf(2, 1);
+  const rest = { prevLogTerm: term(1), leaderCommit: index(1), entries: [entry] };
+  const frame = new FrameEncoder().encode(
+    { kind: 'AppendEntries', ...partial, ...rest },
+    FEATURE_LEVEL,
+  );
+  const seen = () => {
+    const reader = new FrameReader(defaultLimits);
+    reader.allowMessages();
+    return [...frame].flatMap((byte) => {
+      reader.feed(Uint8Array.of(byte));
+      reader.next();
+      return reader.partialMessage ?? [];
+    });
+  };
+  assert.deepEqual(seen(), Array(entry.record.length).fill(partial));
+  frame[20]! ^= 2;
+  assert.deepEqual(seen(), []);
+});
