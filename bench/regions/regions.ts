@@ -10,7 +10,7 @@ import { SlowRelay } from '../servers/slow-relay.ts';
 import { type System, startDkvs, startEtcd } from './systems.ts';
 
 const KIB = 1024;
-const FILL_VALUE_BYTES = 60_000;
+const FILL_VALUE_BYTES = 100_000;
 /** How long members get to notice a change of their links. */
 const SETTLE_MS = 1000;
 /** The first seconds of a load, in which connections leave slow start, don't count. */
@@ -51,7 +51,7 @@ const largeWrite = (size: number, roundTripMs: number, megabitsPerSecond: number
   async run({ port, slowDown, system }) {
     slowDown();
     await sleep(SETTLE_MS);
-    const { seconds } = await timed(() => system.write(port, 'x'.repeat(size)));
+    const { seconds } = await timed(() => system.write(port, 'large', 'x'.repeat(size)));
     return { text: `${seconds.toFixed(2)} s`, seconds };
   },
 });
@@ -118,8 +118,8 @@ async function timed<T>(work: () => Promise<T>): Promise<{ seconds: number; resu
 
 async function fill({ context, port, system }: Stage, option: string): Promise<void> {
   const keys = Math.ceil((1e6 * context.settings.count(option, 20, 2000)) / FILL_VALUE_BYTES);
-  const order = { port, keys, valueBytes: FILL_VALUE_BYTES, seconds: Number.POSITIVE_INFINITY };
-  await runClean(context, { ...system.order, ...order, pipeline: 4, keyOrder: 'once' });
+  for (let key = 0; key < keys; key++)
+    await system.write(port, `${key}`, 'x'.repeat(FILL_VALUE_BYTES));
   await system.leader();
 }
 

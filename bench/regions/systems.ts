@@ -24,7 +24,7 @@ export interface System {
   readonly order: Partial<LoadOrder>;
   /** Waits for a steady leader. Its port doesn't lead through the relay. */
   leader(): Promise<{ readonly port: number; readonly term: number }>;
-  write(port: number, value: string): Promise<unknown>;
+  write(port: number, key: string, value: string): Promise<unknown>;
   /** Fetches a backup through the relay. @returns its size */
   backUp(): Promise<number>;
   /** Adds a member. @returns the bytes per second of its snapshot. Null: not measured. */
@@ -51,8 +51,8 @@ export async function startDkvs(context: BenchContext, relay: SlowRelay): Promis
       const { name, term } = await cluster.steady();
       return { port: cluster.portOf(name) + BEHIND_RELAY, term: term! };
     },
-    write: (port, value) =>
-      cluster.client.commandTo(`127.0.0.1:${port}`, ['SET', 'large', value], {
+    write: (port, key, value) =>
+      cluster.client.commandTo(`127.0.0.1:${port}`, ['SET', key, value], {
         deadlineMs: PATIENCE_MS,
       }),
     async backUp() {
@@ -111,7 +111,7 @@ export async function startEtcd(context: BenchContext, relay: SlowRelay): Promis
     title: `etcd ${await versionOf('etcd', /Version: (\S+)/)}`,
     order: { protocol: 'etcd' },
     leader: () => cluster.steady(),
-    write: (port, value) => using(port, (client) => client.put('large', value)),
+    write: (port, key, value) => using(port, (client) => client.put(key, value)),
     backUp: () => using(context.port, (client) => client.snapshotBytes()),
     addMember: null,
   };

@@ -61,6 +61,7 @@ describe('deadlines pause while a majority is receiving', { skip: slow }, () => 
     test(`for more large writes through a ${role} than its limits hold`, () => {
       const world = new DistantWorld(NARROW, 3, {
         inflightBytesMax: MIB,
+        pendingRequestsMax: 3,
         uncommittedBytesMax: MIB,
       });
       const node = role === 'leader' ? world.leader! : world.followers[0]!;
@@ -69,6 +70,47 @@ describe('deadlines pause while a majority is receiving', { skip: slow }, () => 
       assert.deepEqual(world.roleChanges, []);
     });
   }
+
+  test('for many short writes that fill the link, and a read after them', () => {
+    const world = new DistantWorld(NARROW);
+    const writers = Array.from({ length: 128 }, () => write(world, world.leader!, LARGE / 128));
+    world.run(100);
+    const reader = world.client(world.followers[0]!);
+    reader.ask('READS', 'INDEX');
+    assert.ok(world.time(() => assert.equal(reader.ask('GET', 'missing'), '(nil)')) > 3000);
+    for (const writer of writers) assert.deepEqual(world.repliesOf(writer), ['+OK']);
+    assert.deepEqual(world.roleChanges, []);
+  });
+
+  test('for a change of the members', () => {
+    const world = new DistantWorld(link(30, 0.25));
+    write(world, world.leader!);
+    world.run(100);
+    const client = world.client(world.leader!);
+    client.send('MEMBER', 'ADD', 'n4', 'n4:7001');
+    assert.doesNotMatch(world.repliesOf(client)[0]!, /^-/);
+  });
+
+  test('for a new leader that has to send the large entry of its predecessor', () => {
+    const world = new DistantWorld(NARROW);
+    const [leader, near] = [world.leader!, world.followers[0]!];
+    world.network.shape(leader.member.host, [near.member.host], link(30, 1000));
+    world.repliesOf(write(world, leader));
+    world.kill(leader);
+    world.until(() => world.leader === near);
+    const client = write(world, near, 1);
+    assert.ok(world.time(() => assert.deepEqual(world.repliesOf(client), ['+OK'])) > 3000);
+  });
+
+  test('but not for reads at a slow follower that the majority does without', () => {
+    const world = new DistantWorld(NARROW);
+    const [near, far] = world.followers as [Node, Node];
+    world.network.shape(world.leader!.member.host, [near.member.host], link(30, 1000));
+    world.repliesOf(write(world, world.leader!));
+    const reader = world.client(far);
+    reader.ask('READS', 'INDEX');
+    assert.ok(world.time(() => assert.match(reader.ask('GET', 'missing'), /^-/)) < 1100);
+  });
 
   test('for a follower that the majority needs, and that has to catch up first', () => {
     const world = new DistantWorld(NARROW);

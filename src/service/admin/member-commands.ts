@@ -16,7 +16,7 @@ import { isWord } from '../../protocol/commands/word-hash.ts';
 import { syntaxError, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import type { NewMember } from '../../raft/configuration-change.ts';
-import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
+import { type NodeView, SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
@@ -38,6 +38,10 @@ const badAddress = error('ERR an address is host:port or host:port@peerport');
 /** The longest time that a leader waits for a majority to confirm that it still leads. */
 const CONFIRM_MS = 1000;
 
+/** A deadline that doesn't pass while the log is late because of work (replica/deadline-pause.ts). */
+const paused = (view: NodeView, untilMs: number) => (): number =>
+  Math.max(untilMs, view.progressAtMs + CONFIRM_MS);
+
 export const list: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const [, , word] = args;
   if (word === undefined) return listed(services);
@@ -45,7 +49,7 @@ export const list: ConnectionHandler<'members' | 'router'> = (connection, servic
   const refusal = refusalOf(connection, services);
   if (refusal !== null) return refusal;
   const askedMs = services.now();
-  return new AwaitedReply(askedMs + CONFIRM_MS, (_nowMs, isLate) => {
+  return new AwaitedReply(paused(services.view, askedMs + CONFIRM_MS), (_nowMs, isLate) => {
     const { view } = services;
     if (view.role !== 'leader') return tryAgain('the leader has changed');
     if (view.hasAppliedUntil(askedMs)) return listed(services);
@@ -168,7 +172,7 @@ function committing(
   const appended = members.append(plan);
   if ('kind' in appended) return appended;
   const { configuration, index, term } = appended;
-  return new AwaitedReply(untilMs, (_nowMs, isLate) => {
+  return new AwaitedReply(paused(view, untilMs), (_nowMs, isLate) => {
     if (view.term !== term) return unknownOutcome('the leader has changed');
     if (view.lastApplied < index) return isLate ? unknownOutcome('not committed in time') : null;
     const all = configuration.members;
@@ -202,7 +206,7 @@ function raisingLevel(
 ): AwaitedReply {
   const { view } = services;
   const { term } = view;
-  return new AwaitedReply(untilMs, (_nowMs, isLate) => {
+  return new AwaitedReply(paused(view, untilMs), (_nowMs, isLate) => {
     if (view.term !== term) return tryAgain('the leader has changed');
     if (view.lastApplied >= raise) return committing(services, change, untilMs);
     return isLate ? tryAgain('the feature level was not raised in time') : null;

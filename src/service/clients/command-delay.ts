@@ -49,7 +49,7 @@ export function delayOf(
     if (level > view.clusterLevel) {
       return nowMs < arrivedMs + electionWaitMs && isLevelNear(clients, level, nowMs);
     }
-    const untilMs = Math.max(arrivedMs, router.resultAtMs) + electionWaitMs;
+    const untilMs = Math.max(arrivedMs, router.resultAtMs, view.progressAtMs) + electionWaitMs;
     return router.isFull && makesRequest(spec) && nowMs < Math.min(untilMs, view.hopefulUntilMs);
   };
   return mustWait(clients.now()) ? mustWait : null;
