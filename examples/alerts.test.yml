@@ -136,3 +136,38 @@ tests:
             exp_annotations:
               summary: The nodes have different data.
               description: "`dkvs status` and the logs name the node with the wrong data. Start it again, and test its memory."
+
+  # For ten minutes each, the time is unsettled, ahead, and right. Only then is the clock of n2 to blame.
+  - interval: 1m
+    input_series:
+      - series: 'dkvs_time_unsettled{job="dkvs", node="n1"}'
+        values: "1x9 0x19"
+      - series: 'dkvs_time_ahead{job="dkvs", node="n1"}'
+        values: "0x9 1x9 0x9"
+      - series: 'dkvs_clock_offset_seconds{job="dkvs", node="n1", member="n2"}'
+        values: "-3600x29"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: DkvsTimeUnsettled
+        exp_alerts:
+          - exp_labels: { job: dkvs, severity: warning }
+            exp_annotations:
+              summary: The clocks disagree, so keys may expire late.
+              description: "`dkvs status` compares the clocks. Set the wrong ones, or start the missing members."
+      - eval_time: 12m
+        alertname: DkvsTimeAhead
+        exp_alerts:
+          - exp_labels: { job: dkvs, severity: critical }
+            exp_annotations:
+              summary: The time of the cluster is ahead of the clocks of a majority.
+              description: "Set the clocks. If they are right, make a new cluster with `dkvs restore --reset-clock`."
+      - eval_time: 19m
+        alertname: DkvsWrongClock
+        exp_alerts: []
+      - eval_time: 27m
+        alertname: DkvsWrongClock
+        exp_alerts:
+          - exp_labels: { job: dkvs, node: n1, member: n2, severity: warning }
+            exp_annotations:
+              summary: The clock of n2 is wrong.
+              description: Set it, and keep it right with NTP.

@@ -63,6 +63,30 @@ groups:
           summary: The nodes have different data.
           description: "`dkvs status` and the logs name the node with the wrong data. Start it again, and test its memory."
 
+      - alert: DkvsTimeUnsettled
+        expr: max by (job) (dkvs_time_unsettled) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The clocks disagree, so keys may expire late.
+          description: "`dkvs status` compares the clocks. Set the wrong ones, or start the missing members."
+
+      - alert: DkvsTimeAhead
+        expr: max by (job) (dkvs_time_ahead) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The time of the cluster is ahead of the clocks of a majority.
+          description: "Set the clocks. If they are right, make a new cluster with `dkvs restore --reset-clock`."
+
+      - alert: DkvsWrongClock
+        expr: abs(dkvs_clock_offset_seconds) > 60 and on (job, node) dkvs_time_unsettled + dkvs_time_ahead == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The clock of {{ $labels.member }} is wrong.
+          description: Set it, and keep it right with NTP.
+
       - alert: DkvsSlowDisk
         expr: rate(dkvs_fsync_seconds_total[5m]) / rate(dkvs_fsyncs_total[5m]) > 0.05
         for: 5m

@@ -57,6 +57,10 @@ export const LEVEL_WITH = {
   progressReports: 9,
   /** A leader answers several pending requests of one follower for a read index. */
   overlappingReads: 9,
+  /** A step of the log's time doesn't shorten the TTLs that were granted while it was unsettled. */
+  unsettledTime: 9,
+  /** A state whose time was reset by a restore refuses the sessions from before it. */
+  clockReset: 9,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** The payload of a FeatureLevel entry: u32, little-endian. */

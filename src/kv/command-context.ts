@@ -118,10 +118,24 @@ export class CommandContext extends ReplicatedState {
     return this.parts.sessions;
   }
 
+  /** Session ids from before this log index are refused. */
+  get sessionsFrom(): number {
+    return this.parts.sessionsFrom;
+  }
+
   /** The current time for a command, in ms since 1970: the log's clock, or for a read that bypasses the
    *  log, its own time if that is later. */
   get timeMs(): number {
     return this.reading === null ? this.clockMs : Math.max(this.clockMs, this.reading.timeMs);
+  }
+
+  /** The revision at which the log's time became unsettled; null while it is settled. */
+  get unsettledSince(): Revision | null {
+    return this.parts.unsettledSince;
+  }
+
+  set unsettledSince(since: Revision | null) {
+    this.parts.unsettledSince = since;
   }
 
   /** The reply to TIME in a script, in µs since 1970. Each call changes the state (script-time.ts). */

@@ -15,6 +15,7 @@ import type { Publications } from './changes/publications.ts';
 import type { ValueType } from './collections/value-type.ts';
 import { CommandContext } from './command-context.ts';
 import { KeySupply } from './commands/blocking/supply.ts';
+import { isTimeOperation } from './commands/cluster/clock.ts';
 import {
   type CommandSession,
   findOperation,
@@ -32,6 +33,8 @@ import type { Reread, RereadFindings } from './memory/reread.ts';
 import { shownSettings } from './redis-settings.ts';
 import { SCRIPT_STEPS_SETTING } from './script-steps.ts';
 import { ScriptHost } from './scripts/script-host.ts';
+import { indexIn } from './sessions/session-id.ts';
+import { noSession } from './sessions/sessions.ts';
 import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
@@ -119,6 +122,11 @@ export class StateMachine {
   /** The latest time in any entry applied, in ms since 1970; 0 before the first. */
   get clockMs(): number {
     return this.state.clockMs;
+  }
+
+  /** Whether the log's time is settled, according to the entries (commands/cluster/clock.ts). */
+  get isTimeSettled(): boolean {
+    return this.state.unsettledSince === null;
   }
 
   /** A hash of everything in the state except keys: users, scripts, sessions and so on. */
@@ -328,7 +336,7 @@ export class StateMachine {
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
     let reply: Reply = rightsChanged;
     if (!isAwaited && session === null && isSkippable(record[at]!)) reply = SKIPPED;
-    else if (this.admit(record)) {
+    else if (this.admit(record) || isTimeOperation(record[at]!)) {
       reply = session === null ? this.execute(record, at) : this.executeOnce(session, record, at);
     }
     if (state.earliestDeadlineMs <= state.clockMs) {
@@ -359,6 +367,7 @@ export class StateMachine {
   }
 
   private executeOnce(session: CommandSession, record: Uint8Array, at: number): Reply {
+    if (indexIn(session.id) < this.state.sessionsFrom) return noSession;
     const { clockMs, lastApplied, sessions } = this.state;
     const earlier = sessions.replyTo(session, clockMs, lastApplied, this.sender, this.state.rules);
     if (earlier !== null) return earlier;

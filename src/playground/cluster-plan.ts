@@ -21,7 +21,6 @@ export interface ClusterSettings {
 
 export const usualCluster: ClusterSettings = {
   nodes: 3,
-  // With this seed, the wall clocks of all nodes are correct.
   seed: 2,
   networkMs: 12,
   diskMs: 6,
@@ -71,6 +70,7 @@ export function planOf(settings: ClusterSettings): Plan {
     },
     diskDelay: { minMs: diskMs, maxMs: diskMs * 1.2, longChance: 0, longMs: 0 },
     turns: 'immediate',
+    wrongClocks: 0,
     clockRates: Array.from({ length: nodes }, () => 1),
     workload: {
       ...drawWorkload(random, 1),

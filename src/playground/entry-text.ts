@@ -39,6 +39,8 @@ function commandText(command: Command): string {
     case 'incrby':
       return `${utf8Decode(command.key)}${command.delta < 0 ? '' : '+'}${command.delta}`;
     case 'tick':
+    case 'timesettled':
+    case 'timestep':
       return 'clock';
     case 'statecheck':
       return 'check';

@@ -66,7 +66,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private readonly service: Service;
   private readonly applier: Applier;
   private readonly promises: PromisedMessages;
-  private readonly logTime: LogTime;
+  readonly logTime: LogTime;
   private readonly expiryTicks: ExpiryTicks;
   readonly checks: StateChecks;
   readonly diskCheck: DiskCheck;
@@ -104,7 +104,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const { applyBytesPerTurnMax } = options.limits;
     this.applier = new Applier(machine, this, turns, applyBytesPerTurnMax, context.fatalEntries);
     this.snapshots = new SnapshotSchedule(context, this);
-    this.logTime = new LogTime(context, this.raft);
+    this.logTime = new LogTime(context, this.raft, this.append.bind(this));
     this.expiryTicks = new ExpiryTicks(machine, this, this.logTime);
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
@@ -133,10 +133,14 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     // checked only then.
     const isMixed = raft.status.log.clusterLevel < FEATURE_LEVEL;
     if (isMixed && levelOf(record) > raft.status.log.clusterLevel) return 'outdated';
-    const nowMs = this.clock.now();
+    return this.logTime.appendTimed(record, this.clock.now());
+  }
+
+  private append(record: Uint8Array, timeMs: number, nowMs: number): ReturnType<Raft['propose']> {
+    const { raft } = this;
     const { uncommittedBytes } = raft.status;
     if (this.context.room.mustWait(record.length + uncommittedBytes, nowMs)) return 'overloaded';
-    stampTime(record, this.logTime.read(nowMs));
+    stampTime(record, timeMs);
     this.growth.stampCeiling(record, nowMs);
     const outcome = raft.propose(EntryType.Command, record);
     if (outcome === 'overloaded') this.probe?.logFull();
@@ -154,7 +158,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** A peer's message has arrived. */
   step(message: ReceivedMessage): void {
     const nowMs = this.clock.now();
-    this.logTime.heard(message, nowMs);
+    if (carriesReport(message)) this.logTime.heard(message.from, message.report.clockMs, nowMs);
     this.raft.step(nowMs, message);
     this.service.heard(message, nowMs);
     this.probe?.heard(message);
@@ -210,7 +214,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   tick(nowMs: number): void {
     if (this.raft.nextTickMs <= nowMs) {
       this.raft.tick(nowMs);
-      if (this.raft.status.role === 'leader') this.logTime.correct(nowMs);
+      if (this.raft.status.role === 'leader') this.logTime.tick(nowMs);
       else this.context.operatorLog.diskSpeed(this.diskSpeed);
     }
     if (this.expiryTicks.nextMs <= nowMs) this.expiryTicks.append(nowMs);
@@ -298,7 +302,6 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (configuration === null || configuration === this.knownConfiguration) return;
     const isFirst = this.knownConfiguration === null;
     this.knownConfiguration = configuration;
-    this.logTime.membersChanged();
     const { outgoing, voters } = this.raft.status.membership;
     // Log only configurations that list this node. A node that joins also receives all earlier ones.
     const isMember = configuration.members.some(({ id }) => id === view.self.id);

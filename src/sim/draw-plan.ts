@@ -1,5 +1,6 @@
 import { LEVEL_WITH } from '../base/feature-level.ts';
 import { checkLimits } from '../base/limits.ts';
+import { majorityOf } from '../base/majority.ts';
 import type { Prng } from '../base/prng.ts';
 import { defaultRequestTiming } from '../service/options.ts';
 import { NEWEST_BUILD } from './builds.ts';
@@ -54,7 +55,8 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     forgetsSessions = stream('short sessions').chance(SHORT_SESSIONS_CHANCE),
     series: wantedSeries = drawSeries(stream('series')),
   } = theme;
-  const nodes = settings.nodes === 0 ? pick(stream('nodes'), sizes) : settings.nodes;
+  const nodes =
+    settings.nodes === 0 ? pick(stream('nodes'), wantedSeries?.sizes ?? sizes) : settings.nodes;
   const series = nodes >= 3 ? wantedSeries : null;
   const healAtMs = settings.seconds * 1000;
   const limits = {
@@ -84,6 +86,8 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     diskDelay,
     turns: hasSeparateTurns ? 'separate' : 'immediate',
     clockRates: drawClockRates(stream('clock rates'), nodes),
+    // A change of the members could turn a minority into a majority.
+    wrongClocks: changesMembers ? 0 : stream('wrong clocks').below(nodes - majorityOf(nodes) + 1),
     workload: drawWorkload(stream('workload'), settings.operationsPerSecond),
     reads: drawReads(stream('reads')),
     follower: stream('follower').chance(PROXY_CHANCE) ? 'proxy' : 'redirect',

@@ -45,6 +45,8 @@ export interface Plan {
   readonly turns: Turns;
   /** How fast the clock of each node runs. */
   readonly clockRates: readonly number[];
+  /** How many nodes have a wrong time of day. They are the first ones, and a minority. */
+  readonly wrongClocks: number;
   readonly workload: WorkloadPlan;
   /** How reads without log entries are used; null if all reads go through the log. */
   readonly reads: ReadPlan | null;

@@ -24,6 +24,7 @@ import type { SimNetwork } from './platform/network.ts';
 import { type ProcessHost, SimProcess } from './platform/process.ts';
 import type { Scheduled, Scheduler } from './platform/scheduler.ts';
 import { WallClock } from './platform/wall-clock.ts';
+import { randomStream } from './random-stream.ts';
 
 /** The parts of the simulated world that a server can use. */
 export interface ServerWorld {
@@ -88,7 +89,7 @@ export class SimServer implements SimNode, ProcessHost {
   private readonly random: Prng;
   /** The level of the build that the next process will run. */
   private installedLevel: FeatureLevel;
-  private readonly wallClock: WallClock;
+  readonly wallClock: WallClock;
   private restart: Scheduled | null = null;
 
   constructor(world: ServerWorld, member: Member) {
@@ -100,9 +101,8 @@ export class SimServer implements SimNode, ProcessHost {
     this.featureLevel = plan.builds.from;
     this.wallClock = new WallClock(
       scheduler,
-      plan.seed,
-      member.id,
-      plan.changesMembers ? 0 : plan.nodes,
+      randomStream(plan.seed, `wall clock ${member.id}`),
+      member.id <= plan.wrongClocks,
     );
     this.usualDiskDelay = world.plan.diskDelay;
     this.diskDelay = this.usualDiskDelay;

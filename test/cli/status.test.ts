@@ -95,6 +95,7 @@ describe('dkvs status', () => {
       diskCheckedAtMs: null,
       diskSpeed: null,
       recentFsyncMs: null,
+      time: null,
       version: '0.8.1',
     });
     assert.deepEqual(objects[2], {
@@ -107,6 +108,7 @@ describe('dkvs status', () => {
       term: null,
       diskSpeed: null,
       recentFsyncMs: null,
+      time: null,
       version: null,
       commitIndex: null,
       lastApplied: null,

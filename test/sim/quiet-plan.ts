@@ -33,6 +33,7 @@ export function quietPlan(nodes = 3, seed = 1): Plan {
     diskDelay: { minMs: 0.1, maxMs: 0.5, longChance: 0, longMs: 0 },
     turns: 'immediate',
     clockRates: plan.clockRates.map(() => 1),
+    wrongClocks: 0,
     workload: {
       ...plan.workload,
       burstMax: 2,

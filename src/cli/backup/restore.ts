@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ByteWriter, readU32 } from '../../base/bytes.ts';
 import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import type { Revision } from '../../base/ids.ts';
@@ -22,6 +23,7 @@ import { createDirectoryFromSnapshot } from '../../storage/state/create-director
 import { isMemberDirectory, memberDirectoriesBelow } from '../wal/directory.ts';
 import type { BackupInput } from './backup-input.ts';
 import { isLockFile, NewDirectories } from './new-directories.ts';
+import { shiftedState } from './reset-clock/shifted-state.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';
 import type { WholeSnapshot } from './snapshot-stream.ts';
@@ -39,6 +41,8 @@ export interface RestoredCluster {
   readonly meta: SnapshotMeta;
   /** The revision at which the new cluster starts. It is higher than that of the backup. */
   readonly revision: Revision;
+  /** The time at which the new cluster starts; null if it keeps that of the backup. */
+  readonly resetMs: number | null;
 }
 
 /**
@@ -54,6 +58,7 @@ export function restoredCluster(
   members: readonly Member[],
   token: string,
   above = 0,
+  resetMs: number | null = null,
 ): RestoredCluster {
   const last = Math.max(state.revision, above);
   const revision = raisedRevision(last);
@@ -61,6 +66,7 @@ export function restoredCluster(
     throw new CliError(ExitCode.Other, `revision ${last} is too high to continue from`);
   }
   const known = new ByteWriter();
+  if (resetMs !== null) known.rawText('reset clock').u64(resetMs);
   known.rawText(LABEL).u64(snapshot.id).u64(snapshot.index).u64(snapshot.term);
   known.u64(snapshot.bytes).u32(shape.fileCrc).u64(revision);
   const image = membersImage(members);
@@ -70,7 +76,7 @@ export function restoredCluster(
   const id = readU32(digest, 16) + (readU32(digest, 20) & 0x1fffff) * 2 ** 32;
   const configuration = encodeConfiguration({ clusterId, members });
   const { index, term } = snapshot;
-  return { clusterId, members, meta: { index, term, id, configuration }, revision };
+  return { clusterId, members, meta: { index, term, id, configuration }, revision, resetMs };
 }
 
 /**
@@ -123,9 +129,10 @@ export async function restoreMembers(
   cluster: RestoredCluster,
   backup: WholeSnapshot,
 ): Promise<void> {
+  const source = await stateSource(file, cluster, backup);
   const directories = new NewDirectories();
   try {
-    for (const one of restored) await restoreMember(file, one, directories, cluster, backup);
+    for (const one of restored) await restoreMember(source, one, directories, cluster, backup);
     directories.keep();
   } finally {
     directories.close();
@@ -139,7 +146,7 @@ export async function restoreMembers(
  * @throws CliError
  */
 async function restoreMember(
-  file: string | BackupInput,
+  source: StateSource,
   { directory, member }: RestoredMember,
   directories: NewDirectories,
   cluster: RestoredCluster,
@@ -149,7 +156,7 @@ async function restoreMember(
   try {
     const disk = await directories.open(directory);
     checkIsFree(directory);
-    await writeSnapshot(file, disk, cluster, backup);
+    await writeSnapshot(source, disk, cluster, backup);
     const identity = {
       nodeId: member.id,
       name: member.name,
@@ -164,12 +171,51 @@ async function restoreMember(
   }
 }
 
-/** Writes the state of the backup as the snapshot of the new cluster, with a new header and a higher
- *  revision. The new header changes every checksum in the file. */
-async function writeSnapshot(
+/** Writes the state of the new cluster. It is called once for each member. */
+type StateSource = (encoder: SnapshotEncoder) => Promise<void>;
+
+/** The state is copied with a higher revision. Only a reset of the time has to load it. */
+async function stateSource(
   file: string | BackupInput,
+  { resetMs, revision }: RestoredCluster,
+  backup: WholeSnapshot,
+): Promise<StateSource> {
+  const checkIsSame = ({ shape }: WholeSnapshot) => {
+    if (shape.fileCrc === backup.shape.fileCrc) return;
+    const name = typeof file === 'string' ? file : file.name;
+    throw new CliError(
+      ExitCode.Other,
+      `${name} has changed while it was being restored`,
+      NOT_RESTORED,
+    );
+  };
+  if (resetMs === null) {
+    return async (encoder) => {
+      const raised = new RaisedState(backup, revision);
+      for (const part of raised.start) encoder.write(part);
+      const onPayload = (payload: Uint8Array) => encoder.write(raised.items(payload));
+      checkIsSame(await readSnapshotFile(file, { onPayload }));
+      encoder.write(raised.end);
+    };
+  }
+  const { state, read } = await shiftedState(file, revision, resetMs);
+  checkIsSame(read);
+  return async (encoder) => {
+    const snapshot = state.beginSnapshot();
+    const next = () => snapshot.next(backup.shape.blockBytes);
+    for (let part = next(); part !== null; part = next()) {
+      encoder.write(part);
+      // Lets signals be handled.
+      await nextTurn();
+    }
+  };
+}
+
+/** Writes the snapshot of the new cluster. Its new header changes every checksum in the file. */
+async function writeSnapshot(
+  source: StateSource,
   disk: NodeDisk,
-  { meta, revision }: RestoredCluster,
+  { meta }: RestoredCluster,
   backup: WholeSnapshot,
 ): Promise<void> {
   const output = disk.create(SNAPSHOT_NEXT_NAME);
@@ -178,18 +224,7 @@ async function writeSnapshot(
     output.writeSync(length, piece);
     length += piece.length;
   });
-  const raised = new RaisedState(backup, revision);
-  for (const part of raised.start) encoder.write(part);
-  const onPayload = (payload: Uint8Array) => encoder.write(raised.items(payload));
-  const { shape } = await readSnapshotFile(file, { onPayload });
-  if (shape.fileCrc !== backup.shape.fileCrc) {
-    throw new CliError(
-      ExitCode.Other,
-      `${typeof file === 'string' ? file : file.name} has changed while it was being restored`,
-      NOT_RESTORED,
-    );
-  }
-  encoder.write(raised.end);
+  await source(encoder);
   encoder.end();
   output.syncSync();
   output.close();

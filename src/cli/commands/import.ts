@@ -8,7 +8,7 @@ import { systemText } from '../../host/system-error.ts';
 import { counted } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { clusterClock } from '../import/cluster-clock.ts';
+import { clusterClock, earlyExpiryWarning } from '../import/cluster-clock.ts';
 import { DryRun } from '../import/dry-run.ts';
 import type { Source } from '../import/found.ts';
 import { foundInFile, STANDARD_INPUT } from '../import/found-in-file.ts';
@@ -72,7 +72,10 @@ export const command: CliCommand = {
     installNodeNative();
     if (settings.flag('dry-run')) return await dryRun(file, settings, io);
     return await withClient(settings, io, async (client) => {
-      const [limits, now] = await Promise.all([limitsOf(client), clusterClock(client)]);
+      const [limits, now] = await Promise.all([
+        limitsOf(client),
+        clusterClock(client, settings.has('from')),
+      ]);
       const options = {
         limits: limits ?? UNKNOWN_LIMITS,
         now,
@@ -82,6 +85,8 @@ export const command: CliCommand = {
         skips: settings.flag('skip'),
       };
       const counts = await importInto(client, file, options, settings, io);
+      const warning = counts.expired > 0 ? earlyExpiryWarning(now) : null;
+      if (warning !== null) io.stderr.write(`${warning}\n`);
       report(counts, summaryOf(counts), settings, io);
       return ExitCode.Ok;
     });

@@ -16,6 +16,7 @@ import {
 } from '../../server/settings/member-addresses.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { type BackupInput, withBackup } from '../backup/backup-input.ts';
+import { resetClockOption, resetTimeOf, timeWarning } from '../backup/reset-clock/option.ts';
 import {
   checkHasNoMembers,
   checkIsFree,
@@ -40,7 +41,7 @@ export const command: CliCommand = {
   name: 'restore',
   group: 'cluster',
   summary: 'Creates the data directories of a new cluster from a backup.',
-  usage: 'FILE|- --data DIR [--name NAME --cluster MEMBERS] [--token TEXT]',
+  usage: 'FILE|- --data DIR [--name NAME --cluster MEMBERS] [--token TEXT] [--reset-clock]',
   description: [
     'FILE may be compressed with gzip. It can also be a pipe, or - for standard input.',
     'With --name and --cluster, the command creates the data directory of one member. Run it on every',
@@ -54,6 +55,8 @@ export const command: CliCommand = {
     'Restoring the same backup to the same members again gives the same cluster id. If a node of the',
     'first restore may still be running, use another --token. With --above, the new revisions are also',
     'higher than those of the first restore.',
+    '--reset-clock is for a cluster whose time is in the future. If each host restores its own member,',
+    'give all the same current time, as in --reset-clock=2027-01-31T10:15:00Z.',
   ],
   examples: [
     'dkvs restore monday.backup --data ./restored && dkvs cluster --data ./restored',
@@ -72,6 +75,7 @@ export const command: CliCommand = {
       'above REVISION',
       'the last revision of the old cluster, if it was restored from this backup too',
     ),
+    resetClockOption,
     jsonOption,
   ],
   async run({ settings, positionals }, io) {
@@ -86,6 +90,8 @@ export const command: CliCommand = {
     const { revision, count: keys } = backup.state;
     const { revision: continuesFrom } = cluster;
     const clusterId = hex(cluster.clusterId);
+    const warning = timeWarning(backup.state.clockMs, plan.resetMs);
+    if (warning !== null) io.stderr.write(`warning: ${warning}\n`);
     if (settings.flag('json')) {
       const directories = plan.restored.map(({ member, directory }) => {
         return { name: member.name, directory };
@@ -107,7 +113,7 @@ export const command: CliCommand = {
 async function restoreAll(input: BackupInput, plan: RestorePlan) {
   try {
     const backup = await readSnapshotFile(input);
-    const cluster = restoredCluster(backup, plan.members, plan.token, plan.above);
+    const cluster = restoredCluster(backup, plan.members, plan.token, plan.above, plan.resetMs);
     await restoreMembers(input, plan.restored, cluster, backup);
     return { backup, cluster };
   } catch (error) {
@@ -123,6 +129,7 @@ interface RestorePlan {
   readonly members: readonly Member[];
   readonly token: string;
   readonly above: number;
+  readonly resetMs: number | null;
   readonly restored: readonly RestoredMember[];
 }
 
@@ -136,7 +143,8 @@ function planOf(settings: Settings): RestorePlan {
     const restored = members.map((member) => ({ member, directory: join(data, member.name) }));
     // A local restore needs no other host to derive the same cluster id, so the id can be random.
     const localToken = token === '' ? hex(randomBytes(16)) : token;
-    return { isLocal: true, members, token: localToken, above, restored };
+    const resetMs = resetTimeOf(settings, false);
+    return { isLocal: true, members, token: localToken, above, resetMs, restored };
   }
   const members = numberedMembers(parseMembers(settings.text('cluster')));
   const member = members.find(({ name }) => name === settings.text('name'));
@@ -147,7 +155,15 @@ function planOf(settings: Settings): RestorePlan {
       `choose one of ${names}`,
     );
   }
-  return { isLocal: false, members, token, above, restored: [{ member, directory: data }] };
+  const resetMs = resetTimeOf(settings, members.length > 1);
+  return {
+    isLocal: false,
+    members,
+    token,
+    above,
+    resetMs,
+    restored: [{ member, directory: data }],
+  };
 }
 
 function nextStep({ isLocal, members, restored }: RestorePlan, settings: Settings): string {

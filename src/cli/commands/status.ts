@@ -18,6 +18,7 @@ import {
 import type { View } from '../monitor/observer.ts';
 import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
+import { timeHints } from '../monitor/time-hints.ts';
 import { watchMembers } from '../monitor/watch-members.ts';
 import { jsonOption } from '../output/reply-format.ts';
 
@@ -42,6 +43,7 @@ export const command: CliCommand = {
     '  dataBytes        the size of the data',
     '  dataBytesMax     the limit of that size (dkvs config set maxmemory)',
     '  diskCheckedAtMs  when it last verified all of its files, in ms since 1970',
+    '  time             on the leader: condition ("ok", "unsettled" or "ahead"), nowMs and clocks',
     '--watch repeats this. On a terminal, it is the same as "dkvs monitor".',
   ],
   examples: [
@@ -78,7 +80,7 @@ export const command: CliCommand = {
         const hints = [addressHints, slownessHints, joinHints].flatMap((hintsOf) =>
           hintsOf(reports),
         );
-        io.stderr.write(linesText(hints));
+        io.stderr.write(linesText([...hints, ...timeHints(leaderAmong(reports)?.time ?? null)]));
       }
       if (leaderAmong(reports) !== null) return ExitCode.Ok;
       const refusal = refusalIn(reports);

@@ -3,9 +3,11 @@ import { majorityOf } from '../../base/majority.ts';
 import { troubleText } from '../../client/nodes/findings.ts';
 import { NodeStatus } from '../../client/nodes/node-status.ts';
 import { listed } from '../../host/texts.ts';
+import type { TimeReport } from '../../protocol/cluster-time.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
 import { membersIn, type NamedMember } from '../../server/http/node-status.ts';
 import { isAccessError } from '../client-errors.ts';
+import { timeReportIn } from './time-hints.ts';
 
 /** Every node gets at least this time to answer, in ms, unless the command's timeout is shorter. */
 export const ASK_MS = 500;
@@ -44,6 +46,8 @@ export interface MemberStatus {
   /** When the member last finished verifying its files, in ms since 1970; null if it hasn't since its
    *  start. */
   readonly diskCheckedAtMs: number | null;
+  /** The time of the cluster and the members' clocks. Only the leader reports them. */
+  readonly time: TimeReport | null;
   /** The version of DKVS. For builds before 0.8.0, it is derived from their feature level. */
   readonly version: string | null;
   /** Where the member has answered, if it doesn't answer at `address`; otherwise null. */
@@ -353,6 +357,7 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       dataBytes: count('dataBytes'),
       dataBytesMax: count('dataBytesMax'),
       diskCheckedAtMs: count('diskCheckedAtMs'),
+      time: timeReportIn(fields),
       version: fields.text('version') ?? `0.${count('featureLevel') ?? 1}.0`,
       answersAt: null,
       behind: null,

@@ -110,6 +110,8 @@ function healthOf({ facts, status, trouble }: MemberReport): string {
   if (suspect === true) return 'suspect';
   if (storage === 'full') return 'disk full';
   if (diskSpeed === 'stalled') return 'disk stalled';
+  const time = status.time?.condition ?? 'ok';
+  if (time !== 'ok') return `time ${time}`;
   if (isDiskLow(status, facts)) return 'disk low';
   if (status.snapshotPercent !== null) return `snapshot ${status.snapshotPercent}%`;
   if (vote === false) return 'no vote yet';

@@ -4,6 +4,7 @@ import { withoutPassword } from '../access/rules.ts';
 import * as blockingPops from './blocking/pops.ts';
 import type { Waiting } from './blocking/waiting.ts';
 import * as access from './cluster/access.ts';
+import { timeSettled, timeStep } from './cluster/clock.ts';
 import * as publish from './cluster/publish.ts';
 import { configSet, settings, settingsV2, settingsV3 } from './cluster/settings.ts';
 import { stateCheck, tick } from './cluster/tick.ts';
@@ -279,6 +280,8 @@ const definitions = [
 const internalOperations = [
   tick,
   stateCheck,
+  timeSettled,
+  timeStep,
   once.outcome,
   transaction.atomic,
   values.delrev,

@@ -37,6 +37,10 @@ export const asFollowerId = (id: Uint8Array): Uint8Array => id.with(9, id[9]! | 
 
 export const isFollowerId = (id: Uint8Array): boolean => id[9]! >= FOLLOWER_BIT;
 
+/** The last entry that was applied when the id was made. */
+export const indexIn = (id: Uint8Array): number =>
+  readU32(id, 4) + (id[8]! + (id[9]! & ~FOLLOWER_BIT) * 256) * 2 ** 32;
+
 /** Whether the id may create a session at this point of the log. */
 export function isFresh(
   id: Uint8Array,
@@ -44,7 +48,7 @@ export function isFresh(
   index: Index,
   { freshEntries, freshSeconds }: SessionLimits = defaultLimits.sessions,
 ): boolean {
-  const entries = index - (readU32(id, 4) + (id[8]! + (id[9]! & ~FOLLOWER_BIT) * 256) * 2 ** 32);
+  const entries = index - indexIn(id);
   const seconds = Math.floor(clockMs / 1000) - readU32(id, 0);
   // A node makes ids from the entries that it has applied, so an id from the future is forged. It is
   // refused, because it could become fresh again later.

@@ -35,7 +35,7 @@ const REMOVALS_MAX = 16;
 
 /** The errors of sessions. Their first words never change, and each means that this request has changed
  *  nothing. */
-const noSession = error(
+export const noSession = error(
   'NOSESSION the session is unknown or has expired: nothing was applied. Get another with ONCE OPEN',
 );
 const acknowledgedBefore = error(

@@ -1,5 +1,5 @@
 import { readU64, writeU64 } from '../../base/bytes.ts';
-import type { Revision } from '../../base/ids.ts';
+import { type Revision, revision } from '../../base/ids.ts';
 import { Users } from '../access/users.ts';
 import { History } from '../changes/history.ts';
 import { EVENTS_MAX } from '../changes/key-events.ts';
@@ -17,10 +17,14 @@ const REMOVALS = 10;
 const SESSIONS = 20;
 /** The part that says which user owns each session. */
 const OWNERS = 25;
+/** The part that a restore adds when it resets the time, from feature level 9. */
+const SESSIONS_FROM = 26;
 const DATA_BYTES_MAX = 30;
 const SCRIPTS = 40;
 /** The part with the last TIME reply in a script. It exists from feature level 8. */
 const SCRIPT_TIME = 45;
+/** The part that exists while the log's time is unsettled, from feature level 9. */
+const UNSETTLED = 46;
 const KEY_EVENTS = 50;
 const USERS = 60;
 /** The part with the Redis settings that DKVS ignores and, from feature level 8, `script-steps-max`. */
@@ -31,11 +35,15 @@ const HISTORY = 100;
 export interface StateParts {
   removals: Removals;
   readonly sessions: Sessions;
+  /** The log index at which a restore has reset the time, or 0. Older session ids are refused. */
+  readonly sessionsFrom: number;
   /** The `maxmemory` limit on the size of the data, in bytes; 0 means no limit. */
   dataBytesMax: number;
   readonly scripts: ScriptCache;
   /** The latest reply of TIME in a script (script-time.ts). */
   scriptTimeUs: bigint;
+  /** The revision at which the log's time became unsettled (commands/cluster/clock.ts), or null. */
+  unsettledSince: Revision | null;
   /** Which changes are published (changes/key-events.ts). */
   keyEvents: number;
   /** The values that clients have set for `script-steps-max` and for the Redis settings that DKVS
@@ -48,9 +56,11 @@ export interface StateParts {
 export const noParts = (): StateParts => ({
   removals: new Removals(),
   sessions: new Sessions(),
+  sessionsFrom: 0,
   dataBytesMax: 0,
   scripts: new ScriptCache(),
   scriptTimeUs: NO_SCRIPT_TIME,
+  unsettledSince: null,
   keyEvents: 0,
   settings: new Map(),
   users: new Users(),
@@ -86,7 +96,10 @@ export function partsDigest(parts: StateParts): number {
   const events = keyEvents === 0 ? 0 : mix(2, keyEvents);
   const texts = encodeSettings(settings);
   const others = texts.length === 0 ? 0 : murmur3(texts, 0, texts.length, 3);
-  return (sessions.digest + limit + scripts.digest + time + events + others + users.digest) | 0;
+  const reset = parts.sessionsFrom === 0 ? 0 : mix(6, parts.sessionsFrom);
+  const unsettled = parts.unsettledSince === null ? 0 : mix(5, parts.unsettledSince);
+  const times = time + reset + unsettled;
+  return (sessions.digest + limit + scripts.digest + times + events + others + users.digest) | 0;
 }
 
 /** Encodes the parts of a state for a snapshot, leaving out empty ones. */
@@ -97,10 +110,16 @@ export function encodeParts(state: StateParts): readonly StatePart[] {
   if (sessions.size > 0) parts.push({ tag: SESSIONS, bytes: sessions.encode() });
   const owners = sessions.encodeOwners();
   if (owners.length > 0) parts.push({ tag: OWNERS, bytes: owners });
+  if (state.sessionsFrom > 0) {
+    parts.push({ tag: SESSIONS_FROM, bytes: encodeU64(state.sessionsFrom) });
+  }
   if (dataBytesMax > 0) parts.push({ tag: DATA_BYTES_MAX, bytes: encodeU64(dataBytesMax) });
   if (scripts.size > 0) parts.push({ tag: SCRIPTS, bytes: scripts.encode() });
   if (state.scriptTimeUs !== NO_SCRIPT_TIME) {
     parts.push({ tag: SCRIPT_TIME, bytes: encodeScriptTime(state.scriptTimeUs) });
+  }
+  if (state.unsettledSince !== null) {
+    parts.push({ tag: UNSETTLED, bytes: encodeU64(state.unsettledSince) });
   }
   if (keyEvents > 0) parts.push({ tag: KEY_EVENTS, bytes: encodeU64(keyEvents) });
   if (settings.size > 0) parts.push({ tag: SETTINGS, bytes: encodeSettings(settings) });
@@ -131,15 +150,18 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   const state = noParts();
   let { removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } =
     state;
+  let { sessionsFrom, unsettledSince } = state;
   const history: Uint8Array[] = [];
   const owners = parts.find(({ tag }) => tag === OWNERS)?.bytes;
   for (const { tag, bytes } of parts) {
     if (tag === REMOVALS) removals = Removals.decode(bytes) ?? malformed('removals');
     else if (tag === SESSIONS) sessions = Sessions.decode(bytes, owners) ?? malformed('sessions');
     else if (tag === OWNERS) continue;
+    else if (tag === SESSIONS_FROM) sessionsFrom = decodeU64(bytes) ?? malformed('sessions');
     else if (tag === DATA_BYTES_MAX) dataBytesMax = decodeU64(bytes) ?? malformed('limits');
     else if (tag === SCRIPTS) scripts = ScriptCache.decode(bytes) ?? malformed('scripts');
     else if (tag === SCRIPT_TIME) scriptTimeUs = decodeScriptTime(bytes) ?? malformed('times');
+    else if (tag === UNSETTLED) unsettledSince = revision(decodeU64(bytes) ?? malformed('times'));
     else if (tag === KEY_EVENTS) keyEvents = decodeU64(bytes, EVENTS_MAX) ?? malformed('events');
     else if (tag === SETTINGS) settings = decodeSettings(bytes);
     else if (tag === USERS) users = Users.decode(bytes) ?? malformed('users');
@@ -149,6 +171,8 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   const changes = History.decode(history) ?? malformed('changes');
   return {
     ...{ removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users },
+    sessionsFrom,
+    unsettledSince,
     history: changes,
   };
 }

@@ -3,6 +3,7 @@ import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { ExpiryFigures, StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HostFigures } from '../../platform/process-figures.ts';
+import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage, StorageStats } from '../../storage/storage.ts';
@@ -26,6 +27,7 @@ export interface LogFigures {
   readonly snapshots: { readonly isTaking: boolean };
   readonly checks: CheckFigures;
   readonly diskCheck: { readonly finishedAtMs: number | null };
+  readonly logTime: { report(nowMs: number): TimeReport | null };
   readonly diskSpeed: DiskSpeed;
   readonly slowVotesMs: number | null;
 }
@@ -128,6 +130,11 @@ export class NodeFigures {
   /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
   get slowVotesMs(): number | null {
     return this.view.log?.slowVotesMs ?? null;
+  }
+
+  /** The time of the cluster and the members' clocks; null unless this node leads. */
+  get time(): TimeReport | null {
+    return this.view.log?.logTime.report(this.clock.now()) ?? null;
   }
 
   /** The free space on the disk of this node; Infinity: unknown. */

@@ -67,6 +67,7 @@ export function statusJson(view: NodeView): string {
     diskSpeed: figures.diskSpeed.condition,
     recentFsyncMs: Math.round(figures.diskSpeed.syncMs),
     slowVotesMs: figures.slowVotesMs,
+    time: figures.time,
     events: figures.events.all,
   });
 }

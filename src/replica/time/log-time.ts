@@ -1,98 +1,150 @@
 import { timeOf } from '../../base/command-time.ts';
 import { ENTRY_HEADER_BYTES, EntryType } from '../../base/entry.ts';
-import { type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
-import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
-import { LeaderClock } from '../../raft/leader-clock.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
+import type { Index, NodeId, Term } from '../../base/ids.ts';
+import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { ClockWatch } from './clock-watch.ts';
+import { LeaderClock } from './leader-clock.ts';
+import { MemberClocks } from './member-clocks.ts';
+import { type Append, type Refusal, TimeEntries } from './time-entries.ts';
+
+/** A member's clock is unknown after this much silence, or after a longer election timeout. */
+const REPORT_AGE_MAX_MS = 2000;
+/** A condition of the time is logged once it has lasted this long. A new leader hasn't heard all clocks
+ *  yet, and clocks aren't all set at the same moment. */
+const LASTING_MS = 1000;
+
+/** What a node keeps for one term in which it leads. */
+interface Leadership {
+  readonly term: Term;
+  readonly clock: LeaderClock;
+  readonly entries: TimeEntries;
+}
 
 /**
- * Supplies the time that the leader writes into entries. It connects the leader's clock
- * (raft/leader-clock.ts) with its inputs: the latest time in the log, and the clocks that the other
- * members report.
+ * The time of the cluster, as one node knows it (docs/internals/time.md). Every node continues it from
+ * the last entry that it has applied, so the next leader goes on where the last one ended, even if it can
+ * ask only few members. A leader corrects it by the members' clocks, and writes it into its entries.
  */
 export class LogTime {
   private readonly context: ReplicaContext;
   private readonly raft: Raft;
-  private readonly clock: LeaderClock;
-  /** The last term in which this node read the time as the leader. */
-  private ledTerm: Term = TERM_ZERO;
-  private followedMs = 0;
+  private readonly append: Append;
+  private readonly clocks: MemberClocks;
   private readonly watch: ClockWatch;
+  private leadership: Leadership | null = null;
+  /** The time of the last applied entry, and when this node applied it. */
+  private followedMs = 0;
+  private followedAtMs = 0;
+  /** The latest time that this node's disk had at the start. */
+  private readonly recoveredMs: number;
+  private watchAtMs = 0;
 
-  constructor(context: ReplicaContext, raft: Raft) {
+  constructor(context: ReplicaContext, raft: Raft, append: Append) {
+    const { status } = raft;
     this.context = context;
     this.raft = raft;
-    this.clock = new LeaderClock(raft.status.membership.voters);
+    this.append = append;
+    this.recoveredMs = Math.max(context.machine.clockMs, context.storage.recovered.latestTimeMs);
+    this.clocks = new MemberClocks(
+      (read) => status.quorum.reached(read(status.id), ({ peer }) => read(peer)),
+      Math.max(REPORT_AGE_MAX_MS, status.timing.electionTimeoutMaxMs),
+    );
     this.watch = new ClockWatch(context.options.log);
   }
 
-  membersChanged(): void {
-    this.clock.setVoters(this.raft.status.membership.voters);
+  /** Records the clock that a member has reported; 0 if its build reports none. */
+  heard(member: NodeId, clockMs: number, nowMs: number): void {
+    if (clockMs === 0) return;
+    const isNews = this.clocks.clockOf(member, nowMs) === null;
+    this.clocks.heard(member, clockMs, nowMs);
+    if (isNews && this.raft.status.role === 'leader') this.correct(this.leading(nowMs), nowMs);
   }
 
-  /** Records the sender's clock, if a message of another member reports it. */
-  heard(message: ReceivedMessage, nowMs: number): void {
-    const { kind } = message;
-    if (kind !== 'AppendEntriesResponse' && kind !== 'RequestVoteResponse') return;
-    const { clockMs } = message.report;
-    if (clockMs > 0) this.clock.heard(message.from, clockMs, nowMs);
+  /** Appends a command with this leader's time, after any entries that have to precede that time. */
+  appendTimed(record: Uint8Array, nowMs: number): Index | Refusal {
+    const { clock, entries } = this.leading(nowMs);
+    return entries.appendDue(nowMs) ?? this.append(record, clock.read(nowMs), nowMs);
   }
 
-  /** The time for an entry that this leader appends now. */
-  read(nowMs: number): number {
-    if (this.raft.status.currentTerm !== this.ledTerm) this.lead(nowMs);
-    return this.clock.read(nowMs);
-  }
-
-  /** The current time of the cluster. Unlike `read`, it also works on a follower. */
+  /** The time for a read without an entry, also on a follower. */
   current(nowMs: number): number {
-    return this.clock.read(nowMs);
+    // A read must not see a step of an unsettled time before the TTLs have been extended.
+    const isOwn = this.raft.status.role === 'leader' && this.context.machine.isTimeSettled;
+    return isOwn ? this.leading(nowMs).clock.read(nowMs) : Math.floor(this.continuedMs(nowMs));
   }
 
   /** The moment on the local monotonic clock at which this leader's time reaches `timeMs`. */
   whenMs(timeMs: number): number {
-    if (this.raft.status.currentTerm !== this.ledTerm) this.lead(this.context.options.clock.now());
-    return this.clock.whenMs(timeMs);
+    return this.leading(this.context.options.clock.now()).clock.whenMs(timeMs);
   }
 
-  /** Adjusts this leader's time towards the members' clocks. Must be called with each heartbeat. */
-  correct(nowMs: number): void {
-    if (this.raft.status.currentTerm !== this.ledTerm) this.lead(nowMs);
-    this.hearOwnClock(nowMs);
-    this.clock.correct(nowMs);
-    for (const { id, name } of this.context.view.members) {
-      this.watch.compare(name, this.clock.aheadMs(id, nowMs));
-    }
+  /** Must be called with each heartbeat of this leader. */
+  tick(nowMs: number): void {
+    const leadership = this.leading(nowMs);
+    this.correct(leadership, nowMs);
+    // An idle cluster grants no TTLs, so it needs entries only to end an unsettled span.
+    if (!this.context.machine.isTimeSettled) leadership.entries.appendDue(nowMs);
+    if (nowMs < this.watchAtMs) return;
+    this.watchAtMs = nowMs + LASTING_MS;
+    const report = this.report(nowMs);
+    if (report !== null) this.watch.check(report);
   }
 
-  /** Moves a follower's clock to the time of the last applied entry. Must be called after entries were
-   *  applied. */
+  /** Must be called after entries were applied. */
   follow(nowMs: number): void {
-    const { clockMs } = this.context.machine;
-    if (clockMs === this.followedMs || this.raft.status.role === 'leader') return;
-    this.followedMs = clockMs;
-    this.clock.follow(clockMs, nowMs);
+    const { machine } = this.context;
+    if (machine.clockMs === this.followedMs) return;
+    this.followedMs = machine.clockMs;
+    this.followedAtMs = nowMs;
   }
 
-  private lead(nowMs: number): void {
-    this.ledTerm = this.raft.status.currentTerm;
-    this.hearOwnClock(nowMs);
-    this.clock.lead(this.latestInLog(), nowMs);
+  /** How the time compares with the members' clocks; null unless this node writes it into entries. */
+  report(nowMs: number): TimeReport | null {
+    const { log, role } = this.raft.status;
+    if (role !== 'leader' || log.clusterLevel < LEVEL_WITH.logTime) return null;
+    const { clock } = this.leading(nowMs);
+    const timeMs = clock.read(nowMs);
+    const clocks = this.context.view.members.map(({ id, name }) => {
+      const clockMs = this.clocks.clockOf(id, nowMs);
+      return { name, aheadMs: clockMs === null ? null : Math.round(clockMs - timeMs) };
+    });
+    return { condition: clock.condition, nowMs: timeMs, clocks };
   }
 
-  private hearOwnClock(nowMs: number): void {
-    const { options, view } = this.context;
-    this.clock.heard(view.self.id, options.clock.wallMs(), nowMs);
+  private continuedMs(nowMs: number): number {
+    return this.followedMs + nowMs - this.followedAtMs;
+  }
+
+  private leading(nowMs: number): Leadership {
+    const { status } = this.raft;
+    if (this.leadership?.term === status.currentTerm) return this.leadership;
+    const timeMs = Math.max(this.continuedMs(nowMs), this.latestInLog());
+    const isAfterStart = this.followedMs <= this.recoveredMs;
+    const clock = new LeaderClock(this.clocks, timeMs, isAfterStart, nowMs);
+    const entries = new TimeEntries(status, this.context.machine, clock, this.append);
+    this.leadership = { term: status.currentTerm, clock, entries };
+    this.watchAtMs = nowMs + LASTING_MS;
+    // The continued time lags by the duration of a commit. Otherwise that would add up over elections.
+    this.correct(this.leadership, nowMs, 0);
+    return this.leadership;
+  }
+
+  private correct({ clock, entries }: Leadership, nowMs: number, lagMaxMs?: number): void {
+    const { condition } = clock;
+    this.clocks.heard(this.raft.status.id, this.context.options.clock.wallMs(), nowMs);
+    entries.stepped(clock.correct(nowMs, lagMaxMs));
+    if (clock.condition !== condition) this.watchAtMs = nowMs + LASTING_MS;
   }
 
   /** The latest time in the log. Entries that are not applied yet are in memory, or were in the log at
    *  the start. */
   private latestInLog(): number {
     const { raft } = this;
-    const { machine, storage } = this.context;
-    let latestMs = Math.max(machine.clockMs, storage.recovered.latestTimeMs);
+    const { machine } = this.context;
+    let latestMs = Math.max(machine.clockMs, this.recoveredMs);
     const from = Math.max(machine.lastApplied + 1, raft.status.log.firstIndexInMemory) as Index;
     for (const { type, record } of raft.status.log.entriesInMemory(
       from,

@@ -1,6 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
 import type { NodeStatus } from '../../client/nodes/node-status.ts';
+import type { TimeCondition } from '../../protocol/cluster-time.ts';
 import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus } from './node-status.ts';
@@ -70,6 +71,11 @@ const followers =
       .list('followers')
       .map((follower) => [{ member: follower.text('name') ?? '' }, read(follower, figures)]);
 
+const timeIs =
+  (condition: TimeCondition) =>
+  ({ status }: NodeFigures): number =>
+    Number(status.object('time')?.text('condition') === condition);
+
 const isSilent = (follower: NodeStatus): boolean =>
   (follower.count('lastHeardMs') ?? Number.POSITIVE_INFINITY) >= SILENT_AFTER_MS;
 
@@ -123,6 +129,25 @@ export const metrics: readonly Metric[] = [
     'dkvs_leaders_seen_total',
     'Leaders that the node has known.',
     field('raft_leaders_seen'),
+  ),
+  gauge(
+    'dkvs_time_unsettled',
+    '1 on a leader while the clocks disagree, so that keys may expire late.',
+    timeIs('unsettled'),
+  ),
+  gauge(
+    'dkvs_time_ahead',
+    '1 on a leader whose time is over a minute ahead of the clocks of a majority.',
+    timeIs('ahead'),
+  ),
+  gauge(
+    'dkvs_clock_offset_seconds',
+    'How far the clock of the member is ahead of the time of the cluster, as the leader knows it.',
+    ({ status }) =>
+      (status.object('time')?.list('clocks') ?? []).map((clock) => [
+        { member: clock.text('name') ?? '' },
+        seconds(clock.count('aheadMs')),
+      ]),
   ),
   gauge('dkvs_disk_full', '1 while the disk of the node is full.', ({ status }) =>
     Number(status.text('storage') === 'full'),

@@ -1,3 +1,4 @@
+import { CLOCK_SCENARIOS } from './clock-scenarios.ts';
 import { DAMAGE_FAULTS } from './damage-faults.ts';
 import { DISK_FAULTS } from './disk-faults.ts';
 import { DISK_SCENARIOS } from './disk-scenarios.ts';
@@ -38,6 +39,7 @@ const SCENARIOS = {
   ...LINK_SCENARIOS,
   ...SPACE_SCENARIOS,
   ...HIDDEN_SCENARIOS,
+  ...CLOCK_SCENARIOS,
   ...SLOW_SCENARIOS,
 };
 
@@ -56,6 +58,7 @@ export const DISK_SCENARIO_KINDS = kindsOf(DISK_SCENARIOS);
 export const SNAPSHOT_SCENARIO_KINDS = kindsOf(SNAPSHOT_SCENARIOS);
 export const SNAPSHOT_SOURCE_SCENARIO_KINDS = kindsOf(SNAPSHOT_SOURCE_SCENARIOS);
 export const LOADING_SCENARIO_KINDS = kindsOf(LOADING_SCENARIOS);
+export const CLOCK_SCENARIO_KINDS = kindsOf(CLOCK_SCENARIOS);
 export const READ_SCENARIO_KINDS = kindsOf(READ_SCENARIOS);
 export const SPACE_SCENARIO_KINDS = kindsOf(SPACE_SCENARIOS);
 export const SLOW_SCENARIO_KINDS = kindsOf(SLOW_SCENARIOS);

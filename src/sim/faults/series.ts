@@ -1,7 +1,9 @@
 import { defaultLimits } from '../../base/limits.ts';
+import { majorityOf } from '../../base/majority.ts';
 import { defaultTiming } from '../../raft/timing.ts';
 import type { Plan } from '../plan.ts';
 import {
+  CLOCK_SCENARIO_KINDS,
   DISK_SCENARIO_KINDS,
   ELECTION_SCENARIO_KINDS,
   LOADING_SCENARIO_KINDS,
@@ -22,6 +24,8 @@ export interface ScenarioSeries {
   readonly runs: number;
   /** Whether further runs may combine it with upgrades and changes of the members. */
   readonly allowsOperators?: true;
+  /** The sizes of cluster to draw from, if the scenarios need certain ones. */
+  readonly sizes?: readonly number[];
   /** The time from one scenario to the next. */
   readonly everyMs: number;
   /** The scenarios, which take turns. Those that least often reach their intended situation are listed
@@ -82,6 +86,14 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
     everyMs: 5000,
     kinds: READ_SCENARIO_KINDS,
     environment: withManyReads,
+  },
+  clocks: {
+    runs: 1,
+    // With fewer nodes, the wrong clocks are no majority of those that elect a leader.
+    sizes: [5],
+    everyMs: 5000,
+    kinds: CLOCK_SCENARIO_KINDS,
+    environment: withWrongClocks,
   },
   flippedMemory: {
     runs: 1,
@@ -165,6 +177,21 @@ function withLargeValues(plan: Plan): Partial<Plan> {
       batchBytesMax: entryBytesMax + KIB,
       segmentBytes: 512 * KIB,
       snapshotLogBytesMin: 512 * KIB,
+    },
+  };
+}
+
+/** Adjusts a plan so that as many clocks as possible are wrong, and many keys have a TTL. */
+function withWrongClocks(plan: Plan): Partial<Plan> {
+  const { nodes, workload } = plan;
+  return {
+    ...fast(plan),
+    changesMembers: false,
+    wrongClocks: nodes - majorityOf(nodes),
+    workload: {
+      ...workload,
+      applications: 2,
+      weights: { ...workload.weights, setWithDeadline: 20 },
     },
   };
 }

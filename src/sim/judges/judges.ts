@@ -11,6 +11,7 @@ import { ReplyJudge } from './clients/replies.ts';
 import { ScanWaitBackupJudge } from './clients/scan-wait-backup.ts';
 import { StaleReadJudge } from './clients/stale-reads.ts';
 import { SubscriptionJudge } from './clients/subscriptions.ts';
+import { TtlJudge } from './clients/ttls.ts';
 import { CommitJudge } from './consensus/commits.ts';
 import { ConfigurationJudge } from './consensus/configurations.ts';
 import { ElectionJudge } from './consensus/elections.ts';
@@ -72,6 +73,7 @@ export function allJudges(typed: TypedCommands | null = null): readonly Observer
     new ClaimJudge(chronicle), // R4, R9, R10, R12
     new ChangesJudge(chronicle), // R6
     new LockJudge(chronicle), // R7
+    new TtlJudge(chronicle), // R8
     new StaleReadJudge(chronicle), // R11
     new SubscriptionJudge(chronicle), // R13
     // The judges of liveness and of resource bounds.

@@ -74,6 +74,10 @@ export function wordsOf(command: Command): string[] {
     case 'tick':
     case 'statecheck':
       return ['TICK'];
+    case 'timesettled':
+      return ['TICK', command.isSettled ? 'SETTLED' : 'UNSETTLED'];
+    case 'timestep':
+      return ['TICK', 'STEP', String(command.stepMs)];
     case 'hset': {
       const words = command.pairs.flatMap(({ key, value }) => [key, value]).map(textOf);
       return ['HSET', byteString(command.key), ...words];

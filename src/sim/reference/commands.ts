@@ -221,6 +221,7 @@ export function keysOf(words: readonly string[]): readonly string[] {
     case 'SCRIPT':
     case 'PUBLISH':
     case 'SPUBLISH':
+    case 'TICK':
       return [];
     default:
       return words.slice(1, 2);

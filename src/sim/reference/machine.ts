@@ -86,6 +86,8 @@ export class ReferenceMachine implements Store {
   private clockMs = 0;
   /** The latest reply to TIME in a script. */
   private timeUs = 0;
+  /** The revision at which the time became unsettled; Infinity while it is settled. */
+  private unsettledSince = Number.POSITIVE_INFINITY;
 
   /** Notes that the cluster's feature level has risen. */
   raiseFeatureLevel(level: FeatureLevel): void {
@@ -174,6 +176,7 @@ export class ReferenceMachine implements Store {
 
   private execute(words: readonly string[]): ReplyText {
     if (this.refusal !== null) return this.refusal;
+    if (words[0] === 'TICK') return this.tick(words);
     if (words[0] === 'SCAN') return this.scan(words);
     if (words[0] === 'FLUSHALL') return this.flush();
     if (words[0] === 'KEYS') return this.keys(patternOf(words[1]!));
@@ -191,6 +194,21 @@ export class ReferenceMachine implements Store {
       this.hasRunOnce = true;
       return this.execute(command);
     });
+  }
+
+  /** Executes `TICK [SETTLED | UNSETTLED | STEP ms]`, which only leaders append. */
+  private tick([, event, stepMs]: readonly string[]): ReplyText {
+    if (event === 'SETTLED') this.unsettledSince = Number.POSITIVE_INFINITY;
+    if (event === 'UNSETTLED') this.unsettledSince = Math.min(this.unsettledSince, this.revision);
+    if (event !== 'STEP') return OK;
+    for (const [key, { revision }] of [...this.values].sort(
+      ([, a], [, b]) => b.serial - a.serial,
+    )) {
+      const deadlineMs = this.deadline(key);
+      if (deadlineMs === null || revision <= this.unsettledSince) continue;
+      this.setDeadline(key, deadlineMs + Number(stepMs));
+    }
+    return OK;
   }
 
   /** Deletes all keys. */

@@ -49,7 +49,7 @@ const CHANGED = 1;
 const DELETED = 2;
 
 /** The latest deadline of a field, in ms since 1970: about the year 4199. */
-const DEADLINE_MAX = 2 ** 46 - 1;
+export const DEADLINE_MAX = 2 ** 46 - 1;
 /** Parsers have no clock. To check a relative time for overflow, they add this time, which is surely
  *  past. */
 const PRESENT_MS = 1_700_000_000_000;

@@ -89,7 +89,8 @@ export class TypedCommands {
   /** Identifies a command for the checkers: by its words if the reference machine implements it, and
    *  otherwise by its name and encoding. */
   wordsOf(command: Command): readonly string[] {
-    if (command.kind === 'tick' || command.kind === 'statecheck') return wordsOf(command);
+    if (['tick', 'statecheck', 'timesettled', 'timestep'].includes(command.kind))
+      return wordsOf(command);
     const encoding = encodingOf(command);
     const words = MODELLED.has(command.kind) ? modelWords(command) : null;
     // The words are used only if they parse back to the same command, and so haven't lost an option.

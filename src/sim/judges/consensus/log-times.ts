@@ -8,7 +8,7 @@ import { Observer, type SimNode, type SimWorldView, Violation } from '../../obse
  * How far the log's time may be ahead. A leader follows its monotonic clock, which may jump by seconds
  * and run at twice the right rate.
  */
-const AHEAD_MAX_MS = 60_000;
+export const AHEAD_MAX_MS = 60_000;
 const BEHIND_MAX_MS = 60_000;
 /** How long a leader needs to learn the time of all members after the faults have stopped. */
 const SETTLED_MS = 5000;
@@ -41,7 +41,10 @@ export class LogTimeJudge extends Observer {
     if (event.kind !== 'append' || raftState?.role !== 'leader') return;
     const { nodes, nowMs } = this.world!;
     if (nowMs < this.settledAtMs) return;
-    const clocksMs = timeOfMajority(nodes, this.core);
+    const trueMs = timeOfMajority(nodes, nodes);
+    // A wrong clock may have jumped ahead since the leader has last heard it.
+    const right = this.core.filter(({ wallMs }) => wallMs <= trueMs + AHEAD_MAX_MS);
+    const clocksMs = timeOfMajority(nodes, right);
     for (let at: number = event.from; at <= event.to; at++) this.appendedAtMs.set(at, clocksMs);
   }
 
@@ -68,7 +71,7 @@ export class LogTimeJudge extends Observer {
 }
 
 /** The time that the clocks of a majority of all nodes have reached. Only the clocks of `known` count. */
-function timeOfMajority(nodes: readonly SimNode[], known: readonly SimNode[]): number {
+export function timeOfMajority(nodes: readonly SimNode[], known: readonly SimNode[]): number {
   const clocks = nodes.map((node) =>
     known.includes(node) ? node.wallMs : Number.NEGATIVE_INFINITY,
   );

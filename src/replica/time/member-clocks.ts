@@ -1,0 +1,59 @@
+import type { NodeId } from '../../base/ids.ts';
+import { WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
+
+/** Returns the largest value that a majority of all voters has reached. */
+export type Majority = (read: (voter: NodeId) => number) => number;
+
+interface Reading {
+  /** The member's wall clock minus this node's monotonic clock. */
+  readonly offsetMs: number;
+  readonly heardMs: number;
+}
+
+/**
+ * What the members' wall clocks show, and what follows for the true time. While the clocks of a majority
+ * are right, it lies between `earliestMs` and `latestMs`, whatever the others show and whichever members
+ * are silent. `nowMs` is this node's monotonic clock.
+ */
+export class MemberClocks {
+  private readonly readings = new Map<NodeId, Reading>();
+  private readonly majority: Majority;
+  private readonly ageMaxMs: number;
+
+  /** @param ageMaxMs a member's clock is unknown if the member has not reported it for this long */
+  constructor(majority: Majority, ageMaxMs: number) {
+    this.majority = majority;
+    this.ageMaxMs = ageMaxMs;
+  }
+
+  /** Records that the clock of a member, which may be this node, shows `clockMs` now. */
+  heard(member: NodeId, clockMs: number, nowMs: number): void {
+    this.readings.set(member, { offsetMs: clockMs - nowMs, heardMs: nowMs });
+  }
+
+  /** What the member's clock shows; null if that is unknown. */
+  clockOf(member: NodeId, nowMs: number): number | null {
+    const reading = this.readings.get(member);
+    if (reading === undefined || reading.heardMs < nowMs - this.ageMaxMs) return null;
+    return reading.offsetMs + nowMs;
+  }
+
+  /**
+   * The time that the clocks of a majority have reached; -Infinity if too few are known.
+   * @param passedMs a time that is known to have passed. A clock far behind it is wrong, and agrees with
+   *   any time, unless a majority is that far behind.
+   */
+  earliestMs(nowMs: number, passedMs = Number.NEGATIVE_INFINITY): number {
+    const reachedMs = this.majority((voter) => {
+      const clockMs = this.clockOf(voter, nowMs);
+      if (clockMs === null) return Number.NEGATIVE_INFINITY;
+      return clockMs < passedMs - WRONG_CLOCK_MS ? Number.POSITIVE_INFINITY : clockMs;
+    });
+    return reachedMs === Number.POSITIVE_INFINITY ? this.earliestMs(nowMs) : reachedMs;
+  }
+
+  /** The time that the clocks of a majority have not exceeded; Infinity if too few are known. */
+  latestMs(nowMs: number): number {
+    return -this.majority((voter) => -(this.clockOf(voter, nowMs) ?? Number.POSITIVE_INFINITY));
+  }
+}
