@@ -1,16 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
 import { Liveness } from '../../src/sim/liveness.ts';
 import { Violation } from '../../src/sim/observer.ts';
-import { defaultSettings } from '../../src/sim/plan.ts';
 import { Scheduler } from '../../src/sim/platform/scheduler.ts';
-import { runSeed } from '../../src/sim/run.ts';
 import type { World } from '../../src/sim/world.ts';
-import { slow } from '../amount.ts';
-
-prepareForRuns();
 
 const BACKLOG = 1000;
 
@@ -118,11 +112,12 @@ describe('L2, if the majority needs a follower that is far behind', () => {
     assert.throws(() => pair.judge(feed), breaksL2);
   });
 
-  test('seed 5, with two operations a second: holds if no client asks for anything', {
-    skip: slow,
-  }, () => {
-    const { failure } = runSeed({ ...defaultSettings, seed: 5, nodes: 3, operationsPerSecond: 2 });
-    assert.equal(failure, null);
+  test('holds if everything is committed, unless a client asks for more', () => {
+    const [idle, asking] = [new Pair(), new Pair()];
+    idle.commitAll();
+    idle.judge(() => {});
+    asking.commitAll();
+    assert.throws(() => asking.judge(() => asking.workload.asked++), breaksL2);
   });
 });
 
@@ -139,51 +134,17 @@ describe('L4', () => {
   });
 });
 
-describe('L3: stability', () => {
-  // The leader's disk hung when the faults stopped, and the leader stepped down a second later
-  // (L10).
-  test('seed 5000029: is judged only after all disks work again', { skip: slow }, () => {
-    const smaller = { nodes: 5, onlyFaults: [38] };
-    const { failure } = runSeed({ ...defaultSettings, seed: 5_000_029, ...smaller });
-    assert.equal(failure, null);
-  });
+describe('L3, if another term begins three seconds after the faults', () => {
+  const judge = (diskBusyUntilMs: number) => {
+    const pair = new Pair();
+    pair.leader.diskBusyUntilMs = diskBusyUntilMs;
+    pair.judge((second) => {
+      pair.commitAll();
+      if (second === 3) pair.leader.raftState.currentTerm++;
+    });
+  };
 
-  // The operator was done a millisecond before the machine started that would replace the leader.
-  test('seed 54000617: is judged only after a new member has taken its place', {
-    skip: slow,
-  }, () => {
-    assert.equal(runSeed({ ...defaultSettings, seed: 54_000_617 }).failure, null);
-  });
-});
+  test('is broken', () => assert.throws(() => judge(0), { invariant: 'L3' }));
 
-describe('D6: old files are verified', () => {
-  test('seed 56000518: a busy node may take longer', { skip: slow }, () => {
-    const { failure } = runSeed({ ...defaultSettings, seed: 56_000_518, seconds: 21 });
-    assert.equal(failure, null);
-  });
-});
-
-describe('the damage limit', () => {
-  test('seed 8000138: always leaves one slot of the hard state', { skip: slow }, () => {
-    const smaller = { nodes: 2, operationsPerSecond: 1, onlyFaults: [0, 2] };
-    const { failure } = runSeed({ ...defaultSettings, seed: 8_000_138, ...smaller });
-    assert.equal(failure, null);
-  });
-});
-
-describe('D5: a node that has failed', () => {
-  // A write failed in the middle of a turn, which continued and began a snapshot.
-  test('seed 9307913: ends its turn at once', { skip: slow }, () => {
-    const { failure } = runSeed({ ...defaultSettings, seed: 9_307_913, nodes: 3 });
-    assert.equal(failure, null);
-  });
-});
-
-describe('L10: a leader whose disk hangs', () => {
-  // The leader was paused for 473 ms when it should have stepped down.
-  test('seed 9307521: may lead for longer if it was paused', { skip: slow }, () => {
-    const smaller = { nodes: 2, operationsPerSecond: 10, onlyFaults: [19, 28, 29] };
-    const { failure } = runSeed({ ...defaultSettings, seed: 9_307_521, ...smaller });
-    assert.equal(failure, null);
-  });
+  test('holds if the leader’s disk still hung then', () => judge(3500));
 });

@@ -61,6 +61,13 @@ describe('L11: without a sound majority', () => {
     judge.judgeErrors();
   });
 
+  test('a suspect needs to name only itself, because it asks no other node for a vote', () => {
+    const { judge, tell } = cluster(['sound', 'suspect', 'suspect']);
+    judge.listen();
+    tell(why('n2', 'n2'));
+    judge.judgeErrors();
+  });
+
   test('an error that leaves out a suspect is a violation', () => {
     const { judge, tell } = cluster(['sound', 'suspect', 'suspect']);
     judge.listen();

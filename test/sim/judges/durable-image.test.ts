@@ -8,6 +8,7 @@ import { SimDisk } from '../../../src/sim/platform/disk.ts';
 import { segmentName } from '../../../src/storage/log/segment.ts';
 import { Storage } from '../../../src/storage/storage.ts';
 import { slow } from '../../amount.ts';
+import { leaderFile, receive } from '../../storage/snapshots.ts';
 import { directory, entry, Later, open, smallLimits, vote } from '../../storage/world.ts';
 
 /**
@@ -23,7 +24,7 @@ class Story {
   readonly random: Prng;
   /** The log that the storage was asked to write. */
   readonly log = new LogModel();
-  private run;
+  run;
   private inTerm = 1;
 
   constructor(seed: number) {
@@ -110,6 +111,19 @@ describe('the durable image', () => {
     assert.ok(story.log.lastIndex > before);
     assert.equal(story.image.log.lastIndex, before);
     story.settle();
+  });
+
+  test('drops a log that a snapshot replaces, although both end at the same index', () => {
+    const { image, later, ledger, run } = new Story(1);
+    run.persistNow({ entries: [entry(1, 1), entry(2, 1)] });
+    assert.equal(image.log.lastTerm, 1);
+    for (const each of [entry(1, 1), entry(2, 2)]) ledger.append(each.term, crcOf(each));
+    const sent = leaderFile(2, 2);
+    receive(run, sent);
+    run.persist({ hardState: vote(2), reset: sent.snapshot, entries: [entry(3, 2)] });
+    // Judges read the image after every step.
+    while (later.step()) assert.ok(image.log.lastIndex >= 2);
+    assert.deepEqual([image.log.lastIndex, image.log.termAt(2)], [3, 2]);
   });
 
   test('ends before a batch with one corrupt byte', () => {

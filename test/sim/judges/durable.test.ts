@@ -102,6 +102,23 @@ describe('D2: recovery keeps promises', () => {
     stage.start(2);
   });
 
+  test('accepts the old log after a crash, if a snapshot had replaced it only in memory', () => {
+    const stage = recovery();
+    stage.beginTerm();
+    stage.append(2, 1);
+    stage.sync(2);
+    stage.acknowledge(2, 2);
+    stage.enterTerm(3, 2);
+    stage.lead(3);
+    stage.append(3, 2);
+    stage.commit(3, 2);
+    stage.enterTerm(2, 2);
+    stage.reset(2, 2, 2);
+    stage.stop(2);
+    stage.start(2);
+    assert.equal(stage.state(2).log.termAt(index(2)), 1);
+  });
+
   test('reports a start that finds less than is on disk', () => {
     const stage = promised();
     stage.stop(2);
@@ -223,6 +240,20 @@ describe('D3, D5: damaged nodes abstain, stopped nodes are silent', () => {
       () => stage.reinstate(3),
       /lacks entries up to \d+ that were committed when it started/,
     );
+  });
+
+  test('accepts the loss of entries whose truncation was in flight when a read failed', () => {
+    const stage = damaged();
+    stage.beginTerm();
+    stage.append(3, 1);
+    stage.sync(3);
+    stage.enterTerm(3, 2);
+    stage.truncate(3, 2);
+    stage.judges.damaged(stage.actor(3), { what: 'unreadable', path: '', offset: 0, length: 0 });
+    stage.sync(3);
+    stage.stop(3);
+    stage.start(3);
+    assert.equal(stage.state(3).log.lastIndex, 1);
   });
 
   test('reports a node that has lost entries and does not become a suspect', () => {

@@ -43,6 +43,12 @@ describe('L9: a leadership transfer ends within an election timeout', () => {
     pass(stage, 10_000);
   });
 
+  test('exempts a node that has shut down, and only waits for its disk', () => {
+    const stage = handingOver();
+    stage.actor(1).isClosed = true;
+    pass(stage, 10_000);
+  });
+
   test('reports a transfer that never ends', () => {
     const stage = handingOver();
     catches('L9', () => pass(stage, 1000), /transferring leadership to node 2 for 7\d\d ms/);
@@ -104,6 +110,13 @@ describe('L10: a leader with a stalled disk steps down', () => {
       () => pass(waiting(), 1000),
       /has not finished writing entry 2 for 1[67]\d\d ms/,
     );
+  });
+
+  test('leaves out a short pause just when the leader should step down', () => {
+    const stage = waiting();
+    stage.nowMs += 400;
+    stage.step(1);
+    catches('L10', () => pass(stage, 400));
   });
 
   test('exempts a node that is shutting down', () => {

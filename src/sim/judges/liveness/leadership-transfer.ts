@@ -13,7 +13,7 @@ const SLACK_HEARTBEATS = 2;
  * whole log (dissertation §3.10): one with less would depose the leader and then lose the election.
  *
  * Evidence: the leader's transfer state, timed by its own clock while its process runs, and the
- * successor's log when TimeoutNow leaves.
+ * successor's log when TimeoutNow leaves. A node that has closed its connections is exempt.
  */
 export class LeadershipTransferJudge extends Judge {
   private readonly timer = new ConditionTimer();
@@ -35,7 +35,7 @@ export class LeadershipTransferJudge extends Judge {
 
   override stepped(node: SimNode): void {
     const state = node.raftState;
-    if (state === null || state.role !== 'leader') {
+    if (state === null || state.role !== 'leader' || node.isClosed) {
       this.timer.elapsedMs(node, null, 0);
       return;
     }

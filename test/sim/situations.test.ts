@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { nodeId } from '../../src/base/ids.ts';
+import { Prng } from '../../src/base/prng.ts';
+import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
+import { strikeOf } from '../../src/sim/coverage.ts';
+import { FAULTS } from '../../src/sim/faults/kinds.ts';
+import { allJudges } from '../../src/sim/judges/judges.ts';
+import { areAtRest } from '../../src/sim/members/at-rest.ts';
+import type { Plan } from '../../src/sim/plan.ts';
+import { Recoverable } from '../../src/sim/recoverable.ts';
+import type { SimServer } from '../../src/sim/server.ts';
+import { World } from '../../src/sim/world.ts';
+import { slow } from '../amount.ts';
+import { quietPlan } from './quiet-plan.ts';
+
+// Rare situations in whole simulated clusters. Each test sets its situation up, and checks that it
+// occurred.
+
+prepareForRuns();
+
+/** A world under load, as soon as it has applied some commands. */
+function serving(plan: Plan): World {
+  const world = new World(plan, allJudges());
+  world.course().next();
+  until(world, () => (world.leader?.machine?.lastApplied ?? 0) > 30);
+  return world;
+}
+
+function until({ scheduler }: World, holds: () => boolean): void {
+  assert.ok(scheduler.runUntil(holds, scheduler.nowMs + 30_000), `never true: ${holds}`);
+}
+
+const pass = ({ scheduler }: World, ms: number) => scheduler.run(scheduler.nowMs + ms);
+
+function failWrites(server: SimServer, when: () => boolean): void {
+  server.erred = true;
+  server.disk.faults = {
+    errorOf: (operation) => (operation === 'write' && when() ? 'EIO' : null),
+    partOf: () => 0,
+  };
+}
+
+describe('a node whose disk fails', { skip: slow }, () => {
+  test('in the middle of a turn ends that turn at once (D5)', (t) => {
+    const world = serving(quietPlan());
+    const leader = world.leader!;
+    const { service } = leader.replica!;
+    const begun = t.mock.method(service, 'beginTurn').mock;
+    const applying = t.mock.method(service, 'applying').mock;
+    const isBeforeApplying = () => begun.callCount() > applying.callCount();
+    failWrites(leader, isBeforeApplying);
+    until(world, () => !leader.isUp);
+    assert.equal(leader.failure?.code, 'disk');
+    assert.ok(isBeforeApplying(), 'the turn went on');
+  });
+
+  test('during the last writes of a shutdown ends all the same', () => {
+    const world = serving(quietPlan(1));
+    const server = world.leader!;
+    failWrites(server, () => server.isClosed);
+    server.stop();
+    until(world, () => !server.isUp);
+    assert.equal(server.failure?.code, 'disk');
+  });
+});
+
+describe('faults', { skip: slow }, () => {
+  test('flip memory at the newest level', () => {
+    const faults = [{ number: 0, atMs: 3000, kind: 'flip-memory', seed: 1 }];
+    const world = serving({ ...quietPlan(), faults });
+    until(world, () => world.coverage.counts.has(strikeOf('flip-memory')));
+  });
+
+  test('leave one slot of the hard state, even without a damage limit', () => {
+    const world = serving({ ...quietPlan(1), anythingGoes: true });
+    const random = new Prng(1);
+    for (let i = 0; i < 10; i++) FAULTS['corrupt-hard-state']!(world, random);
+    assert.equal(world.coverage.counts.get('corruption'), 1);
+  });
+
+  test('give a node more time to find a corrupt old file only while it is busy (D6)', () => {
+    const plan = quietPlan(1);
+    const world = serving({
+      ...plan,
+      anythingGoes: true,
+      // The node never verifies its files.
+      limits: {
+        ...plan.limits,
+        diskCheckMs: 1e9,
+        segmentBytes: 8192,
+        snapshotLogBytesMin: 2 ** 30,
+      },
+      workload: { ...plan.workload, operationsPerSecond: 80 },
+    });
+    const random = new Prng(1);
+    until(world, () => {
+      FAULTS['rot-at-rest']!(world, random);
+      return world.coverage.counts.has('old file corrupt');
+    });
+    pass(world, 8100);
+    world.workload.stop();
+    assert.throws(() => pass(world, 8000), { invariant: 'D6' });
+  });
+});
+
+test('the members are not at rest while a learner is about to start', { skip: slow }, () => {
+  const world = serving(quietPlan());
+  const state = world.leader!.raftState!;
+  const id = nodeId(4);
+  world.addServer({ ...world.members[0]!, id, name: 'n4', host: 'n4' });
+  Object.defineProperty(state, 'membership', { value: { ...state.membership, learners: [id] } });
+  assert.equal(areAtRest(world, new Recoverable(world)), true);
+  world.servers[3]!.startAgain();
+  assert.equal(areAtRest(world, new Recoverable(world)), false);
+});
