@@ -60,7 +60,7 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
   const series = nodes >= 3 ? wantedSeries : null;
   const healAtMs = settings.seconds * 1000;
   const limits = {
-    ...drawLimits(stream('limits')),
+    ...drawLimits(stream('limits'), opening.includes('corrupt-snapshot')),
     ...(stream('short turns').chance(SHORT_TURNS_CHANCE) && drawTurnLimits(stream('turn limits'))),
     ...(forgetsSessions && drawSessionLimits(stream('session limits'))),
   };

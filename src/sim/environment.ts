@@ -19,7 +19,7 @@ export interface DiskDelay {
 }
 
 /** Draws small limits, so that segments roll, windows fill and entries leave memory within a run. */
-export function drawLimits(random: Prng): Limits {
+export function drawLimits(random: Prng, needsSnapshots: boolean): Limits {
   const batchBytesMax = pick(random, [2 * KIB, 4 * KIB, 16 * KIB]);
   return {
     ...defaultLimits,
@@ -37,7 +37,13 @@ export function drawLimits(random: Prng): Limits {
     pendingRequestsMax: pick(random, [4, 64, 65_536, 65_536]),
     clientPipelineMax: pick(random, [1, 4, 1024]),
     // A node takes a snapshot after 5 to about 100 entries (a batch takes at least a sector), or never.
-    snapshotLogBytesMin: pick(random, [2 * KIB, 6 * KIB, 16 * KIB, 48 * KIB, 1024 * KIB]),
+    snapshotLogBytesMin: pick(random, [
+      2 * KIB,
+      6 * KIB,
+      16 * KIB,
+      48 * KIB,
+      (needsSnapshots ? 16 : 1024) * KIB,
+    ]),
     historyBytesMax: 4 * KIB,
     snapshotLogFactor: pick(random, [0, 1]),
     snapshotChunkBytesMax: pick(random, [KIB, 16 * KIB]),

@@ -51,12 +51,14 @@ const THEMES: readonly Theme[] = [
   { sizes: [1], series: null },
   { sizes: [2], series: null, changesMembers: true },
   { sizes: [3], series: null, changesMembers: true, forgetsSessions: true },
-  { sizes: [4], series: null, changesMembers: true },
-  { sizes: [5], series: null, changesMembers: true, forgetsSessions: true },
+  // These openings damage nothing, so that operators may lose and replace machines.
+  { sizes: [4], series: null, opening: ['reset'], changesMembers: true },
+  { sizes: [5], series: null, opening: ['reset'], changesMembers: true, forgetsSessions: true },
   { sizes: [7], series: null },
   { sizes: TOLERANT_SIZES, series: null, changesMembers: false, anythingGoes: true },
   ...times(7, (at) => ({ builds: FROM_PREVIOUS_RELEASE, changesMembers: at % 2 === 0 })),
-  ...[...FROM_OLDER_RELEASES, TO_NEXT_RELEASE].map((builds) => ({ builds })),
+  ...FROM_OLDER_RELEASES.map((builds) => ({ builds })),
+  { builds: TO_NEXT_RELEASE, sizes: TOLERANT_SIZES, changesMembers: false },
   // A scenario requires progress only while the members stay the same.
   ...Object.values(SERIES).flatMap((series) =>
     times(series.runs, () => ({ sizes: TOLERANT_SIZES, series, changesMembers: false })),

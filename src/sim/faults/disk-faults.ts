@@ -3,6 +3,7 @@ import { pick } from '../pick.ts';
 import type { DiskOperation } from '../platform/disk.ts';
 import type { SimServer } from '../server.ts';
 import { anyUp, duration, type Fault, type FaultWorld } from './fault.ts';
+import { restart } from './scenario-steps.ts';
 
 // Faults that make disks slow, full or failing. Synced data stays intact (but see damage-faults.ts).
 
@@ -18,8 +19,8 @@ function failSome(
   random: Prng,
   server: SimServer,
   operations: readonly DiskOperation[],
+  chance = pick(random, [0.02, 0.1, 0.5]),
 ): void {
-  const chance = pick(random, [0.02, 0.1]);
   const own = random.fork();
   const faults = {
     errorOf: (operation: DiskOperation) => {
@@ -66,11 +67,18 @@ export const DISK_FAULTS = {
       server.disk.capacityBytes = Number.POSITIVE_INFINITY;
     });
   },
+  'sync-error': (world, random) => failSome(world, random, pick(random, world.servers), ['sync']),
   'disk-errors': (world, random) => {
     const server = pick(random, world.servers);
     // A failed read during a start looks like corruption, and may make the node a suspect.
     const reads = world.damageLimit.claim(server) ? (['read'] as const) : [];
     failSome(world, random, server, [...reads, 'write', 'create', 'rename']);
   },
-  'sync-error': (world, random) => failSome(world, random, pick(random, world.servers), ['sync']),
+  // A running node hardly reads, so this one is restarted.
+  'read-error': (world, random) => {
+    const server = anyUp(world, random);
+    if (server === null || !world.damageLimit.claim(server)) return;
+    failSome(world, random, server, ['read'], 0.2);
+    restart(server);
+  },
 } satisfies Record<string, Fault>;

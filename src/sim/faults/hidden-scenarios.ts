@@ -39,8 +39,9 @@ function flipMemory(world: FaultWorld, random: Prng): void {
   const followers = servers.filter((server) => server !== leader && isSound(server));
   const level = leader?.replica?.view.clusterLevel ?? 0;
   if (level < LEVEL_WITH.stateChecks || followers.length === 0) return;
-  const victim = pick(random, followers);
-  if (!world.damageLimit.claim(victim)) return;
+  // If a client overwrote the last flipped value in time, its node still uses up the damage limit.
+  const victim = followers.find(({ damage }) => damage.memory) ?? pick(random, followers);
+  if (!victim.damage.memory && !world.damageLimit.claim(victim)) return;
   Object.assign(victim.damage, { log: true, memory: true });
   observer.damaged(victim, { what: 'flipped memory', path: '', offset: 0, length: 0 });
   const key = flipValue(victim.machine!, random);

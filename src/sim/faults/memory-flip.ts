@@ -11,11 +11,12 @@ import { pick } from '../pick.ts';
  * @returns the key; null if there is no value to change
  */
 export function flipValue(machine: StateMachine, random: Prng, key?: string): string | null {
-  const keys = key === undefined ? [...machine.keysFrom('')] : [key];
+  const keys = (key === undefined ? [...machine.keysFrom('')] : [key]).filter(
+    (each) => readValue(machine, each) !== '',
+  );
   if (keys.length === 0) return null;
   const chosen = pick(random, keys);
   const value = readValue(machine, chosen);
-  if (value.length === 0) return null;
   const isFlipped = flipBit(machine, value, random, () => readValue(machine, chosen) !== value);
   return isFlipped ? chosen : null;
 }

@@ -3,9 +3,8 @@ import type { SimServer } from '../server.ts';
 import type { FaultWorld } from './fault.ts';
 
 const SECTOR_BYTES = 512;
-/** The interval at which a disk is checked for an unsynced write, and the number of checks. */
-const CHECK_MS = 0.05;
-const CHECKS_MAX = 200;
+/** How long to wait for a batch of several sectors, and then for any batch. */
+const WAIT_MS = 1000;
 
 export function cutPower(world: FaultWorld, server: SimServer): void {
   if (!server.isUp) return;
@@ -16,21 +15,18 @@ export function cutPower(world: FaultWorld, server: SimServer): void {
 
 /**
  * Calls `act` as soon as the node's log has an unsynced batch of several sectors, which a power cut can
- * tear. If no such batch comes soon, any unsynced write will do. If there is none at all, `act` isn't
+ * tear. If no such batch comes soon, any unsynced batch will do. If there is none at all, `act` isn't
  * called, because a power cut would destroy nothing.
  */
-export function whileWriting(
-  world: FaultWorld,
-  server: SimServer,
-  act: () => void,
-  checks = CHECKS_MAX,
-): void {
+export function whileWriting(world: FaultWorld, server: SimServer, act: () => void): void {
   const { disk, run } = server;
-  const canTear = disk.longestUnsynced((name) => segmentIdOf(name) > 0) > SECTOR_BYTES;
-  if (canTear || (checks === 0 && disk.hasUnsynced)) act();
-  else if (checks > 0) {
-    world.later(CHECK_MS, () => {
-      if (server.isUp && server.run === run) whileWriting(world, server, act, checks - 1);
-    });
-  }
+  const check = (waitedMs: number) => {
+    if (!server.isUp || server.run !== run || waitedMs > 2 * WAIT_MS) return;
+    const bytes = disk.longestUnsynced((name) => segmentIdOf(name) > 0);
+    // No sync is quicker, so no batch is missed.
+    const { minMs } = server.diskDelay;
+    if (bytes > (waitedMs < WAIT_MS ? SECTOR_BYTES : 0)) act();
+    else world.later(minMs, () => check(waitedMs + minMs));
+  };
+  check(0);
 }

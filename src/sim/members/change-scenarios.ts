@@ -25,7 +25,8 @@ function* nothing(): ClientScenario {
 const SCENARIOS: readonly FleetScenario[] = [
   grow,
   replace,
-  replaceLost,
+  (fleet, operator) => replaceLost(fleet, operator, true),
+  (fleet, operator) => replaceLost(fleet, operator, false),
   shrink,
   transfer,
   move,
@@ -52,15 +53,20 @@ function* replace(fleet: Fleet, operator: Operator): ClientScenario {
  * A machine is lost, or its directory already was. A new one takes its place, under the old name and
  * address or under new ones.
  */
-function* replaceLost(fleet: Fleet, operator: Operator): ClientScenario {
+function* replaceLost(fleet: Fleet, operator: Operator, keepsName: boolean): ClientScenario {
   const lost = fleet.members.filter(({ abandoned }) => abandoned);
   const old = pick(operator.random, lost.length > 0 ? lost : fleet.members);
   if (!fleet.occupy(old)) return;
-  yield* rebuild(fleet, operator, old);
+  yield* rebuild(fleet, operator, old, keepsName);
   fleet.leave(old);
 }
 
-function* rebuild(fleet: Fleet, operator: Operator, old: SimServer): ClientScenario {
+function* rebuild(
+  fleet: Fleet,
+  operator: Operator,
+  old: SimServer,
+  keepsName: boolean,
+): ClientScenario {
   if (!old.abandoned) {
     // If a member has never contacted the cluster, its replacement gets the same id. The simulator has
     // one machine per id, so it avoids that case.
@@ -71,7 +77,7 @@ function* rebuild(fleet: Fleet, operator: Operator, old: SimServer): ClientScena
   }
   const { host } = old.member;
   const isLearner = !isVoter(fleet, old);
-  if (!isLearner && operator.random.chance(0.5)) {
+  if (!isLearner && !keepsName) {
     const name = fleet.newName();
     yield* add(fleet, operator, name, name, 'REPLACE', old.name);
     return;
