@@ -1,33 +1,19 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { usageError } from '../src/host/exit.ts';
-import { type Curve, lineChart } from './charts/line-chart.ts';
 import { fill, type LoadResult, runClean, runLoad, type Target, targetAt } from './load/load.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
-import {
-  ms,
-  perSecond,
-  type Report,
-  resultFile,
-  roundsOf,
-  spread,
-  table,
-} from './runner/report.ts';
+import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
 import { startLogging } from './servers/baselines.ts';
 import { BenchCluster } from './servers/cluster.ts';
 import { missingRedisTools, startRedis } from './servers/redis.ts';
 
-const PICTURE = resultFile('latency.svg');
 /** Rates, relative to the throughput of a closed loop. */
 const SHARES = [0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 1, 1.1];
 /** A rate counts as served if at least this share of the commands is answered in time. */
 const SERVED = 0.95;
 const CONNECTIONS = 64;
 const KEYS = 100_000;
-/** The highest p99.9 at half of the saturation that is wanted, relative to the baseline. */
-const TARGET = 3;
 
 export const latency: Benchmark = {
   name: 'latency',
@@ -37,16 +23,14 @@ export const latency: Benchmark = {
     count('seconds', 'S', 'duration of a measurement', 4),
     count('bytes', 'N', 'length of the values', 256),
     text('rates', 'N,N,…', 'commands per second; default: 10 to 110 % of the highest throughput'),
-    text('svg', 'FILE', 'draw the curves; with --save, the default is bench/results/latency.svg'),
   ],
   quick: { rounds: '1', seconds: '1' },
-  examples: ['--svg latency.svg', '--rates 1000,2000,5000,10000', '--bytes 4096'],
+  examples: ['--rates 1000,2000,5000,10000', '--bytes 4096'],
   run: measureAll,
 };
 
 interface System extends Target {
   readonly title: string;
-  readonly color: string;
 }
 
 /** The runs of one system at one rate, by round. */
@@ -82,8 +66,7 @@ async function measureAll(context: BenchContext): Promise<Report> {
   const half = await measureRates(context, systems, halves, asked);
   const after = await cluster.steady();
   const elections = after.term! - before.term!;
-  const report = reportOf({ systems, curve, half, saturation, closed, elections, asked });
-  return withPicture(context, report, { systems, curve, asked });
+  return reportOf({ systems, curve, half, saturation, closed, elections, asked });
 }
 
 /** @throws CliError */
@@ -107,12 +90,12 @@ async function startAll(
 ): Promise<readonly System[]> {
   const log = await startLogging(context, context.port + 60, valueBytes);
   const systems = [
-    { title: 'DKVS x 3', color: '#0969da', run: cluster.run },
-    { title: 'baseline', color: '#57606a', ...targetAt(log.port) },
+    { title: 'DKVS x 3', run: cluster.run },
+    { title: 'baseline', ...targetAt(log.port) },
   ];
   if ((await missingRedisTools(['redis-server'])) !== null) return systems;
   const redis = await startRedis(context, context.port + 50);
-  return [...systems, { title: 'Redis x 1', color: '#cf222e', ...targetAt(redis.port) }];
+  return [...systems, { title: 'Redis x 1', ...targetAt(redis.port) }];
 }
 
 /** @returns the throughput of DKVS in a closed loop. */
@@ -250,12 +233,10 @@ function halfTable(half: readonly Measured[]): readonly string[] {
     spread(tails(one), ms),
     one === half[1] ? '' : spread(ratios(one), (ratio) => ratio.toFixed(2)),
   ]);
-  const ratio = median(ratios(half[0]!));
-  return [
-    ...table([`at half of that, ${perSecond(half[0]!.rate)} / s`, 'p99.9 ms', 'to baseline'], rows),
-    '',
-    `target: at most ${TARGET} times the baseline: ${ratio <= TARGET ? 'met' : 'MISSED'}`,
-  ];
+  return table(
+    [`at half of that, ${perSecond(half[0]!.rate)} / s`, 'p99.9 ms', 'to baseline'],
+    rows,
+  );
 }
 
 const resultsOf = ({ rate, system, runs }: Measured) => ({
@@ -267,41 +248,3 @@ const resultsOf = ({ rate, system, runs }: Measured) => ({
     latenessP99Ms: lateness.percentileMs(99),
   })),
 });
-
-function withPicture(
-  { settings }: BenchContext,
-  report: Report,
-  { systems, curve, asked }: Pick<Findings, 'systems' | 'curve' | 'asked'>,
-): Report {
-  const isWanted = settings.has('svg') || settings.has('save');
-  if (!isWanted) return { ...report, lines: [...report.lines, '', '--svg FILE draws the curves'] };
-  const file = settings.has('svg') ? resolve(settings.text('svg')) : PICTURE;
-  const ofSystem = (system: System, percent: number, isDashed: boolean): Curve => ({
-    title: `${system.title}, p${percent}`,
-    color: system.color,
-    isDashed,
-    points: curve
-      .filter((one) => one.system === system)
-      .map(({ rate, runs }) => [
-        rate,
-        middle(runs, ({ latency }) => latency.percentileMs(percent)),
-      ]),
-  });
-  mkdirSync(dirname(file), { recursive: true });
-  const chart = lineChart({
-    title: 'Latency of a SET by rate',
-    notes: [
-      `${asked.valueBytes} bytes, ${CONNECTIONS} connections; latency since each command was due`,
-      `medians of ${roundsOf(asked.rounds, asked.seconds)}; all processes on one machine`,
-      'baseline: one process that writes and syncs the same bytes before it answers',
-    ],
-    xTitle: 'SETs per second',
-    yTitle: 'latency, ms',
-    curves: systems.flatMap((system) => [
-      ofSystem(system, 99.9, false),
-      ofSystem(system, 50, true),
-    ]),
-  });
-  writeFileSync(file, chart);
-  return { ...report, lines: [...report.lines, '', `drawn: ${basename(file)}`] };
-}

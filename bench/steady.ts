@@ -15,10 +15,6 @@ const SAMPLE_MS = 2000;
 const WARM_UP_SECONDS = 5;
 const INTERVALS = 10;
 const MIB = 1024 * 1024;
-/** The longest that a node's event loop should work without a break, in 9 of 10 seconds. */
-const LOOP_TARGET_MS = 10;
-/** The highest p99.9 during snapshots that is wanted, relative to other times. */
-const SNAPSHOT_TARGET = 2;
 
 export const steady: Benchmark = {
   name: 'steady',
@@ -150,7 +146,6 @@ function report(findings: Findings): Report {
     median(part.map(({ residentMib }) => residentMib)),
   );
   const took = events.taken.map(({ fromMs, toMs }) => toMs - fromMs);
-  const verdict = (isMet: boolean) => (isMet ? 'met' : 'MISSED');
   return {
     lines: [
       ...speedTable(speeds),
@@ -165,14 +160,8 @@ function report(findings: Findings): Report {
       `largest data directory: ${diskMib.toFixed(0)} MiB, limit for this state: ${boundMib.toFixed(0)} MiB`,
       `resident memory of the largest node: ${resident[0]!.toFixed(0)} MiB in the first third, ` +
         `${resident[1]!.toFixed(0)} MiB in the last`,
-      ...(Number.isNaN(ratio)
-        ? []
-        : [
-            `target: p99.9 during snapshots at most ${SNAPSHOT_TARGET} times as long: ` +
-              `${ratio.toFixed(2)}, ${verdict(ratio <= SNAPSHOT_TARGET)}`,
-          ]),
-      `target: event loops work at most ${LOOP_TARGET_MS} ms without a break in 9 of 10 seconds: ` +
-        `${ms(worstMs)}, ${verdict(worstMs <= LOOP_TARGET_MS)}`,
+      ...(Number.isNaN(ratio) ? [] : [`p99.9 during snapshots: ${ratio.toFixed(2)} times as long`]),
+      `in 9 of 10 seconds, event loops work at most ${ms(worstMs)} ms without a break`,
       '',
       ...loops.table,
     ],

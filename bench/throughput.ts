@@ -59,15 +59,6 @@ function isEssential({ command, clients, pipeline, valueBytes }: Case): boolean 
 export const titleOf = ({ command, clients, pipeline }: Case): string =>
   `${command.toUpperCase()} -c ${clients}${pipeline === 1 ? '' : ` -P ${pipeline}`}`;
 
-/** The lowest throughput that is wanted, relative to Redis. */
-const targets: Readonly<Record<string, number>> = {
-  'SET -c 64': 0.8,
-  'SET -c 256': 0.8,
-  'SET -c 64 -P 16': 0.6,
-};
-/** The longest median latency that is wanted for one client, relative to Redis. */
-const P50_TARGET = 1.6;
-
 /** @param only texts like `set -c 64 -d 256`, separated by commas; empty for all cases. */
 export function casesOf(isFull: boolean, only: string): readonly Case[] {
   const wanted = only.split(',').map((text) => ` ${text.toLowerCase()} `.replace(/\s+/g, ' '));
@@ -241,29 +232,11 @@ function report(context: BenchContext, all: readonly Compared[], elections: numb
       ...all
         .filter(({ refused }) => refused !== '')
         .map((one) => `${titleOf(one)}: ${one.refused}`),
-      ...all.flatMap(targetLine),
       `elections: ${elections}`,
     ],
     results: { cases: all, elections },
     failures: [],
   };
-}
-
-/** Whether a case reaches its target, where it has one. */
-function targetLine(entry: Compared): readonly string[] {
-  const { runs, valueBytes, refused } = entry;
-  const title = titleOf(entry);
-  if (valueBytes !== 256 || refused !== '' || runs.redis.length === 0) return [];
-  const ratio = (of: (run: Run) => number) =>
-    median(runs.dkvs.map(of)) / median(runs.redis.map(of));
-  if (title === 'SET -c 1') {
-    const verdict = ratio((run) => run.p50Ms) <= P50_TARGET ? 'met' : 'MISSED';
-    return [`target for ${title}: at most ${P50_TARGET} times the p50 of Redis: ${verdict}`];
-  }
-  const target = targets[title];
-  if (target === undefined) return [];
-  const verdict = ratio((run) => run.perSecond) >= target ? 'met' : 'MISSED';
-  return [`target for ${title}: at least ${target} times the throughput of Redis: ${verdict}`];
 }
 
 const isLoadBusy = ({ runs }: Compared): boolean =>

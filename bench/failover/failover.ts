@@ -17,11 +17,6 @@ const RUN_UP_MAX_MS = 500;
 /** A writer whose command was sent to a frozen leader needs its deadline of 2 s to return. */
 const OUTAGE_MS_MAX = 20_000;
 
-const targets = {
-  KILL: { p50: 40, p99: 150, max: 1000 },
-  STOP: { p50: 1000, p99: 1000, max: 2000 },
-} as const;
-
 export const failover: Benchmark = {
   name: 'failover',
   summary: 'How long do writes fail when the leader dies, and is anything lost?',
@@ -115,10 +110,8 @@ class Failover {
   private report(verdict: LedgerCheck, seconds: number): Report {
     const unavailable = summarize(this.unavailableMs);
     const gap = summarize(this.gapsMs);
-    const target = targets[this.signal];
     const { acknowledged, faults, refused, unknownApplied, unknownNotApplied } = verdict;
     const unknown = unknownApplied + unknownNotApplied;
-    const isMet = (['p50', 'p99', 'max'] as const).every((at) => unavailable[at] <= target[at]);
     const what = this.signal === 'KILL' ? 'killed (kill -9)' : 'frozen (SIGSTOP)';
     return {
       lines: [
@@ -133,8 +126,6 @@ class Failover {
           ],
         ),
         '',
-        `target for the first write: p50 ${target.p50} ms, p99 ${target.p99} ms, ` +
-          `max ${target.max} ms: ${isMet ? 'met' : 'MISSED'}`,
         `writes: ${perSecond(acknowledged)} acknowledged, ${perSecond(unknown)} unknown, ` +
           `${perSecond(refused)} refused as not applied`,
         faults.length === 0
@@ -146,7 +137,6 @@ class Failover {
         unavailable,
         gap,
         phases: Object.fromEntries(this.phases.summaries),
-        isMet,
         verdict,
       },
       failures: faults,

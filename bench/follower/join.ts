@@ -10,8 +10,6 @@ const CLIENTS = 16;
 const VALUE_BYTES = 64 * 1024;
 /** A join is measured in pieces of this length, as long as it takes. */
 const PIECE_S = 5;
-/** How often the 99th percentile may be as long while a node joins. */
-const TARGET = 2;
 
 export const join: Benchmark = {
   name: 'follower join',
@@ -105,8 +103,6 @@ function report(found: readonly Joined[], megabytes: number, rate: number): Repo
           ],
         ],
       ),
-      '',
-      `target: at most ${TARGET} times as long: ${ratio <= TARGET ? 'met' : 'MISSED'}`,
     ],
     results: { joined: found, ratio },
     failures: [],

@@ -15,9 +15,6 @@ const CLIENTS = 64;
 /** After the start of a process, before its memory is measured. */
 const REST_MS = 3000;
 const MIB = 2 ** 20;
-/** The most memory that is wanted, relative to Redis, at a million keys. */
-const TARGET = 1.5;
-const TARGET_KEYS = 1_000_000;
 
 interface System extends Target {
   readonly title: string;
@@ -157,7 +154,6 @@ function report({ settings }: BenchContext, sizes: readonly Size[], drifting: Re
       `${CLIENTS} clients on random keys, ${roundsOf(rounds, seconds)}, taking turns with Redis`,
       '',
       ...speedTable(sizes),
-      ...target(sizes),
       '',
       ...drifting.lines,
     ],
@@ -194,13 +190,4 @@ function speedTable(sizes: readonly Size[]): readonly string[] {
     redis === undefined ? '' : (median(dkvs!.set) / median(redis.set)).toFixed(2),
   ]);
   return table(['keys', 'SET / s', 'GET / s', 'SETs of Redis'], rows);
-}
-
-function target(sizes: readonly Size[]): readonly string[] {
-  const million = sizes.find(({ keys }) => keys === TARGET_KEYS)?.systems;
-  const [dkvs, redis] = million ?? [];
-  if (dkvs === undefined || redis === undefined) return [];
-  const ratio = median(dkvs.bytesPerKey) / redis.bytesPerKey[0]!;
-  const verdict = ratio <= TARGET ? 'met' : 'MISSED';
-  return ['', `target: at most ${TARGET} times the memory of Redis at a million keys: ${verdict}`];
 }

@@ -4,7 +4,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Histogram } from '../load/histogram.ts';
 import { LoadRefused, runLoad } from '../load/load.ts';
 import { Pipe } from '../load/pipe.ts';
-import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { ms, perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
 import { BenchCluster } from '../servers/cluster.ts';
@@ -16,8 +15,6 @@ const RATE = 500;
 /** Between two commands on a large collection. */
 const PAUSE_MS = 50;
 const REDIS_PORT = 50;
-/** How often the 99th percentile of others may be as long. */
-const TARGET = 2;
 /** How often a collection is filled if elections interrupt it. */
 const TRIES_MAX = 5;
 
@@ -201,7 +198,6 @@ async function measure(context: BenchContext): Promise<Report> {
     took.set(command, cells);
     progress(`${command}: ${cells.join(', ')} ms`);
   }
-  const isMet = compared.every(({ ratios }) => median(ratios) <= TARGET);
   return {
     lines: [
       `${perSecond(elements)} elements of 20 bytes in each collection; others send ${perSecond(RATE)} SETs per`,
@@ -216,8 +212,6 @@ async function measure(context: BenchContext): Promise<Report> {
           ms(maxMs),
         ]),
       ),
-      '',
-      `target: at most ${TARGET} times as long: ${isMet ? 'met' : 'MISSED'}`,
       '',
       ...table(
         ['once', ...servers.flatMap(({ title }) => [`${title}, ms`, 'longest of others, ms'])],

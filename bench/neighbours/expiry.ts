@@ -10,8 +10,6 @@ const KEYS = 100_000;
 const VALUE_BYTES = 16;
 /** The slowest speed at which keys are expected to be set before their deadline. */
 const FILL_PER_SECOND = 12_000;
-/** The highest p99 while keys expire that is wanted, relative to the time before. */
-const TARGET = 2;
 const POLL_MS = 100;
 
 export const expiry: Benchmark = {
@@ -81,7 +79,6 @@ function report(before: LoadResult, during: LoadResult, removedMs: number, keys:
       ),
       '',
       `${keys} keys were removed within ${(removedMs / 1000).toFixed(1)} s`,
-      `target: p99 at most ${TARGET} times as long: ${ratio.toFixed(2)}, ${ratio <= TARGET ? 'met' : 'MISSED'}`,
     ],
     results: { ratio, removedMs },
     failures: [],

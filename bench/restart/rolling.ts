@@ -2,15 +2,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '../../src/api/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import { Histogram } from '../load/histogram.ts';
-import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
 import { ms, perSecond, type Report, spread, table } from '../runner/report.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 
 const CLIENTS = 8;
 const VALUE = 'x'.repeat(256);
-/** The 99th percentile that is wanted. */
-const TARGET_MS = 50;
 const TITLES = { none: 'no restart', follower: 'a follower', leader: 'the leader' } as const;
 
 type Restarted = keyof typeof TITLES;
@@ -125,7 +122,6 @@ function report(
     const [p50, p99, max] = [50, 99, 100].map(percentiles);
     return { kind, p50: p50!, p99: p99!, max: max! };
   });
-  const missed = summaries.filter(({ kind, p99 }) => kind !== 'none' && median(p99) > TARGET_MS);
   return {
     lines: [
       `${CLIENTS} clients, ${perSecond(rate)} SETs per second; each node in turn gets SIGTERM and starts again`,
@@ -140,7 +136,6 @@ function report(
         ]),
       ),
       '',
-      `target: p99 of at most ${TARGET_MS} ms: ${missed.length === 0 ? 'met' : 'MISSED'}`,
       `SETs without a reply: ${errors.length}`,
     ],
     results: { restarts: summaries, errors: errors.length },

@@ -11,9 +11,6 @@ import { inScope } from '../runner/undo.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 import { ended, missingRedisTools, type RedisProcess, spawnRedis } from '../servers/redis.ts';
 
-/** The longest restart of one node that is wanted after a million writes. */
-const TARGET_S = 2;
-const TARGET_WRITES = 1_000_000;
 const PIPELINE = 500;
 const FIRST_WRITE_MS = 60_000;
 const REDIS_START_MS = 120_000;
@@ -205,8 +202,6 @@ function report(sizes: readonly Size[], conditions: Conditions): Report {
       seconds(redisS),
     ];
   });
-  const million = sizes.find(({ writes }) => writes === TARGET_WRITES);
-  const isMet = million?.nodes.every(({ caughtUpS }) => caughtUpS < TARGET_S);
   const head = ['SETs', 'node ready', 'caught up', 'CPU', 'MiB', 'all ready', 'first write'];
   return {
     lines: [
@@ -215,12 +210,6 @@ function report(sizes: readonly Size[], conditions: Conditions): Report {
       'seconds since the start of the process: median (min-max)',
       '',
       ...table([...head, 'Redis answers'], rows),
-      ...(isMet === undefined
-        ? []
-        : [
-            '',
-            `target: a node catches up in under ${TARGET_S} s after a million SETs: ${isMet ? 'met' : 'MISSED'}`,
-          ]),
     ],
     results: { ...conditions, sizes },
     failures: [],
