@@ -1,6 +1,7 @@
 # Scrapes three nodes that were started with --http. Their names must be in --http or --address, or be IP
 # addresses. If the cluster has users, create one that may only look:
-#   dkvs acl setuser monitor on '>PASSWORD' +status +info
+#   dkvs acl setuser monitor on '>PASSWORD' +status +info '%R~*'
+# '%R~*' reveals the metrics about all keys. The user still has no command that reads one.
 global:
   scrape_interval: 15s
   # The alert rules are written for this interval. Prometheus's default is a minute.

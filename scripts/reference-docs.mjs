@@ -114,25 +114,21 @@ async function limitsPage() {
     fieldsOf(file, type)
       .filter(({ name }) => typeof values[name] === 'number')
       .map(({ name, comment }) => [
-        code(name),
+        comment,
         amount(name, values[name]),
         type === 'SessionLimits' ? '' : (SETTING_OF_LIMIT[name] ?? ''),
-        comment,
       ]);
-  const limits = (...lists) => table(['limit', 'value', 'setting', 'meaning'], lists.flat());
-  const before = Object.entries(earlier).map(
-    ([name, value]) => `${code(name)} is ${amount(name, value)}`,
-  );
+  const limits = (...lists) => table(['limit', 'value', 'setting'], lists.flat());
+  const before = (name) => amount(name, earlier[name]);
   const fixed = constantsOf(Object.keys(FIXED_LIMITS)).map(([name, value]) => [
-    code(name),
+    FIXED_LIMITS[name],
     amount(name, value),
     '',
-    FIXED_LIMITS[name],
   ]);
   const ofTransactions = [
-    ['transactionCommandsMax', commandsMaxOf(defaultLimits), 'The commands of a transaction.'],
-    ['guardsMax', guardsMaxOf(defaultLimits), 'The keys that a transaction watches.'],
-  ].map(([name, value, meaning]) => [code(name), amount(name, value), '', meaning]);
+    ['The commands of a transaction.', commandsMaxOf(defaultLimits)],
+    ['The keys that a transaction watches.', guardsMaxOf(defaultLimits)],
+  ].map(([meaning, value]) => [meaning, amount('', value), '']);
   return page(
     'Limits',
     '`src/base/limits.ts`, `src/lua/limits.ts` and other constants',
@@ -143,13 +139,14 @@ async function limitsPage() {
     limits(rows('base/limits.ts', 'CommandLimits', defaultLimits), ofTransactions, fixed),
     'An entry delays heartbeats, so it must reach a follower within the election timeout. For the longest entry and the\n' +
       'default timeout, that takes 340 Mbit/s to each follower. On a slower network, raise `--election-timeout`.',
-    `Until all members run [version 0.8](../operating/versions.md), ${before.join(', ')}.`,
+    `Until all members run [version 0.8](../operating/versions.md), a value has at most ${before('valueBytesMax')}, a log entry ${before('entryBytesMax')},\n` +
+      `and a command ${before('commandKeysMax')} keys and ${before('argumentsMax')} arguments.`,
     '## Scripts',
     limits(rows('lua/limits.ts', 'ScriptLimits', Object.values(scriptLimits).at(-1))),
     '## Sessions for exactly-once writes',
     limits(rows('base/limits.ts', 'SessionLimits', sessions)),
     '## Nodes',
-    'A *turn* is one pass of the event loop of a node. A *stranger* is a connection that has not yet sent a known command.',
+    'A *turn* is one pass of the event loop of a node.',
     limits(rows('base/limits.ts', 'Limits', defaultLimits)),
   );
 }

@@ -15,10 +15,14 @@ test('the references are up to date: `npm run docs` generates them', async () =>
   for (const [path, text] of await referencePages()) assert.equal(page(path).text, text, path);
 });
 
-test('the reference of limits has every limit of a node', () => {
+test('the reference of limits describes every limit of a node, without its name in the code', () => {
   const { text } = page('docs/reference/limits.md');
+  const source = page('src/base/limits.ts').text.replaceAll(/\s*\n\s*(\*(?!\/)\s*)?/g, ' ');
   for (const [name, value] of Object.entries({ ...defaultLimits, ...defaultLimits.sessions })) {
-    assert.ok(typeof value !== 'number' || text.includes(`| \`${name}\` |`), name);
+    if (typeof value !== 'number') continue;
+    const comment = new RegExp(`/\\*\\* ([^(*]+)[^*]*\\*/ readonly ${name}:`).exec(source)?.[1];
+    assert.ok(comment !== undefined && text.includes(`| ${comment.trim()}`), name);
+    assert.ok(!text.includes(`| \`${name}\``), name);
   }
 });
 
