@@ -4,6 +4,7 @@ import { describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { freePorts } from '../cli/ports.ts';
+import { page } from '../structure/documents.ts';
 import { until } from '../until.ts';
 
 const directoryOf = (io: FakeIo) => /^The data is in (\S+) /m.exec(io.stdout.text)![1]!;
@@ -46,6 +47,10 @@ describe('dkvs demo', () => {
     assert.match(text, /← "-CLUSTERDOWN .*nothing was applied\\r\\n"/);
     assert.match(text, /truncated 1024 bytes/);
     assert.match(text, /three logs: \d+ entries, byte for byte the same/);
+    const withoutNumbers = (lines: string) => lines.trim().replaceAll(/\d+/g, '0');
+    const quoted = page('README.md').blocks.find(({ language }) => language === 'text')!;
+    for (const line of quoted.lines)
+      assert.ok(withoutNumbers(text).includes(withoutNumbers(line)), line);
     assert.equal(io.listeners, 0);
     assert.equal(existsSync(directoryOf(io)), false);
     assert.deepEqual(processesOf(directoryOf(io)), []);

@@ -46,7 +46,11 @@ describe('the documentation', () => {
         const [file = '', anchor] = link!.split('#');
         const target = file === '' ? path : join(dirname(path), file).replace(/\/$/, '');
         assert.ok(existsSync(join(ROOT, target)), `${path} links to ${link}`);
-        assert.ok(packed(target), `${path} links to ${target}, which is not in the package`);
+        // The guide to the core is about the source, which only a clone has.
+        assert.ok(
+          packed(target) || path.startsWith('src/'),
+          `${path} links to ${target}, which is not in the package`,
+        );
         if (anchor === undefined) continue;
         const headings = [...page(target).text.matchAll(/^#+ (.*)$/gm)].map(([, title]) => title!);
         assert.ok(headings.map(anchorOf).includes(anchor), `${path} links to ${link}`);
@@ -128,6 +132,22 @@ describe('the documentation', () => {
     for (const { text } of [...sourcesBelow('src'), ...examples]) {
       for (const [path] of text.matchAll(/\bdocs\/[\w/-]+\.md/g)) {
         assert.ok(existsSync(join(ROOT, path)), path);
+      }
+    }
+  });
+
+  it('gives the user for metrics the same permissions everywhere', () => {
+    const rules = (path: string) =>
+      /setuser monitor on .*?(\+.*)/i.exec(page(path).text)![1]!.replaceAll("'", '');
+    assert.equal(rules('examples/prometheus.yml'), rules('docs/operating/production.md'));
+  });
+
+  it('recommends only actions that exist, also in messages', async () => {
+    const quoted = /["`]dkvs (wal|member|snapshot) ([a-z]+)/g;
+    for (const { path, text } of [...sourcesBelow('src'), ...allPages()]) {
+      for (const [found, command, action] of text.matchAll(quoted)) {
+        const usage = /^usage: .*?\n\n/ms.exec(await helpOf(command!))![0];
+        assert.ok(usage.split(/\W+/).includes(action!), `${path}: ${found}`);
       }
     }
   });

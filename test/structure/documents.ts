@@ -33,6 +33,7 @@ export function allPages(): readonly Page[] {
     ...readdirSync(ROOT).filter(isPage),
     ...manual.filter(isPage).map((file) => `docs/${file}`),
     'bench/results/experiments.md',
+    'src/raft/README.md',
     'test/README.md',
     'test/mutants/results.md',
   ]

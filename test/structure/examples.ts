@@ -26,13 +26,14 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
+  'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
   'docs/operating/cluster.md': 'test/real/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
   'docs/operating/production.md': 'test/real/securing.test.ts',
   'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
 };
 
-const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby'];
+const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby', 'haproxy', 'yaml'];
 
 /** Commands that change the machine or the checkout, take hours, or need Kubernetes. */
 const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|dkvs sim .*--minutes)\b/m;
