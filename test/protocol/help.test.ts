@@ -18,3 +18,9 @@ test('every command has its syntax, and an unknown word has no help', () => {
   for (const { name, syntax } of commands) assert.ok(helpText(name.split('|'))!.includes(syntax));
   assert.equal(helpText(['nonsense']), null);
 });
+
+test('a topic may be singular, unless that is a command', () => {
+  assert.match(helpText(['list'])!, /^LPUSH /);
+  assert.match(helpText(['hash'])!, /^HSET /);
+  assert.match(helpText(['set'])!, /^SET key /);
+});

@@ -174,6 +174,7 @@ describe('the documentation', () => {
     const { keyBytesMax, valueBytesMax } = defaultLimits;
     const limits = `1 byte to ${keyBytesMax / 1024} KiB, a value up to ${valueBytesMax / 1024 ** 2} MiB`;
     assert.ok(readme.includes(limits), limits);
+    assert.ok(readme.includes(`Version ${manifest.version.replace(/\.\d+$/, '')}:`));
     const [oldest, next] = manifest.engines.node.match(/\d+\.\d+(?=\.0)/g);
     const node = `Node.js ${oldest}, or ${next} and newer`;
     for (const path of ['README.md', 'docs/start/getting-started.md']) {

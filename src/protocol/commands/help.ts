@@ -45,9 +45,11 @@ const firstWord = ({ name }: CommandInfo): string => name.split('|')[0]!;
 export function helpText(words: readonly string[]): string | null {
   if (words.length === 0) return overview();
   const lower = words.map((word) => word.toLowerCase());
+  const typed = lower.join(' ');
   // `keys` is both a topic and a command.
-  const parts = [topicHelp(lower.join(' ')), commandHelp(lower)].filter((part) => part !== '');
-  return parts.length === 0 ? null : parts.join('\n\n');
+  const parts = [topicHelp(typed), commandHelp(lower)].filter((part) => part !== '');
+  // A topic may be typed in the singular, unless that is a command, as `set` is.
+  return parts.join('\n\n') || topicHelp(`${typed}s`) || topicHelp(`${typed}es`) || null;
 }
 
 /** The pages' answer to a typed line; null if the line doesn't ask for help. */
