@@ -67,8 +67,7 @@ export function leaderTick(state: RaftState, nowMs: number, judges: boolean): vo
     becomeFollower(state, nowMs, state.currentTerm, 'lost contact with the quorum');
     return;
   }
-  // L9: the transfer has failed, so the leader accepts proposals again.
-  if (state.transfer !== null && nowMs >= state.transfer.deadlineMs) state.transfer = null;
+  expireTransfer(state, nowMs);
   state.receiving.commitLag.sample(nowMs, state.commitIndex, state.log.lastIndex);
   for (const progress of state.peers) {
     progress.readFailed = false;
@@ -99,4 +98,17 @@ function quorumHeardMs(state: RaftState, nowMs: number): number {
   return state.quorum.reached(nowMs, ({ standing, lastHeardMs }) =>
     standing === 'suspect' && !canRepair ? Number.NEGATIVE_INFINITY : lastHeardMs,
   );
+}
+
+/**
+ * L9: ends a transfer that has failed, so that the leader accepts proposals again. Called with each
+ * heartbeat. A distant target needs one round trip to catch up, and another to ask for votes. An entry
+ * that is appended during the second would cost it the election, so the first doesn't count against it.
+ */
+function expireTransfer(state: RaftState, nowMs: number): void {
+  const { timing, transfer } = state;
+  if (transfer === null) return;
+  if (!transfer.asked) transfer.waitedMs += timing.heartbeatMs;
+  const extraMaxMs = transfer.asked ? timing.electionTimeoutMaxMs - timing.electionTimeoutMinMs : 0;
+  if (nowMs >= transfer.deadlineMs + Math.min(transfer.waitedMs, extraMaxMs)) state.transfer = null;
 }

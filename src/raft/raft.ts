@@ -312,7 +312,7 @@ export class Raft {
 
   /**
    * Hands leadership over (dissertation §3.10). Proposals are refused until another node leads, or
-   * for one minimum election timeout.
+   * for at most one election timeout.
    * @param to null for the most up-to-date follower that responds.
    * @param isUnfit whether the host knows a reason why a follower can't lead.
    * @returns whether a transfer has begun.

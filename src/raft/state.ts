@@ -69,10 +69,12 @@ export interface RaftOptions {
 /** A leadership transfer that is in progress (dissertation §3.10). */
 export interface Transfer {
   readonly to: NodeId;
-  /** If the transfer isn't finished by this time, the leader accepts proposals again. */
+  /** If the transfer isn't finished by this time, it fails (see `expireTransfer`). */
   readonly deadlineMs: number;
   /** Whether the leader has sent TimeoutNow to the target. */
   asked: boolean;
+  /** How long the leader has waited for the target to catch up, in whole heartbeats. */
+  waitedMs: number;
 }
 
 /**

@@ -53,6 +53,8 @@ export interface ReplicaOptions {
   readonly peerAuth: PeerAuth | null;
   readonly limits: Limits;
   readonly raftTiming: RaftTiming;
+  /** Whether this node gets the leadership from nodes without this option (preferred-leader.ts). */
+  readonly prefersLeader?: boolean;
   /**
    * The feature level that this node supports; absent: that of this build. For tests of mixed clusters.
    */

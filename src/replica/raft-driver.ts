@@ -26,6 +26,7 @@ import { DeadlinePause, LONG_WORK_MS } from './deadline-pause.ts';
 import { unreadable } from './failure.ts';
 import { ConnectedMembers } from './peers/connected-members.ts';
 import type { Peers } from './peers/peers.ts';
+import { PreferredLeader } from './preferred-leader.ts';
 import type { Probe } from './probe.ts';
 import { PromisedMessages } from './promised-messages.ts';
 import type { ReplicaContext } from './replica-context.ts';
@@ -68,6 +69,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private readonly promises: PromisedMessages;
   readonly logTime: LogTime;
   private readonly expiryTicks: ExpiryTicks;
+  private readonly preferred: PreferredLeader;
   readonly checks: StateChecks;
   readonly diskCheck: DiskCheck;
   private knownLeader: NodeId = NOBODY;
@@ -106,6 +108,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.snapshots = new SnapshotSchedule(context, this);
     this.logTime = new LogTime(context, this.raft, this.append.bind(this));
     this.expiryTicks = new ExpiryTicks(machine, this, this.logTime);
+    this.preferred = new PreferredLeader(context, this.raft);
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
     this.growth = new GrowthLimit(this.raft, context.room, machine);
@@ -164,6 +167,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.probe?.heard(message);
     if (message.kind === 'AppendEntriesResponse') {
       this.growth.heard(message.from, message.report.diskBytes, nowMs);
+      this.preferred.heard(message, message.report.asksToLead, nowMs);
       this.checks.heard(message.from, message.report, nowMs);
     }
     if (message.kind === 'ReceiveProgress') {
@@ -246,6 +250,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       this.peers.dropBacklogs();
     }
     this.knownLeader = leaderId;
+    this.preferred.leaderChanged(leaderId, this.clock.now());
     const { slowVotesMs } = this;
     if (slowVotesMs !== null) this.context.operatorLog.slowVotes(slowVotesMs);
     this.service.leaderMayHaveChanged();
@@ -325,6 +330,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       syncUs: Math.min(Math.round(storage.lastSyncMs * 1000), heldUs),
       checkIndex: this.checks.reportedIndex,
       checkHash: this.checks.reportedHash,
+      asksToLead: this.preferred.asksToLead,
     };
   }
 

@@ -50,7 +50,7 @@ type Given = Pick<
 >;
 type Optional = Pick<
   NodeOptions,
-  | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits')
+  | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits' | 'prefersLeader')
   | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'trace')
 >;
 

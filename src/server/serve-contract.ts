@@ -43,6 +43,7 @@ export interface ServeSettings extends PeerSecrets {
   readonly log: Log;
   readonly limits: Limits;
   readonly timing: ServeTiming;
+  readonly prefersLeader: boolean;
   readonly follower: FollowerMode;
   /** The master names that SENTINEL MASTERS lists. */
   readonly sentinelMasters: readonly string[];

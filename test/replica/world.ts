@@ -55,6 +55,7 @@ export class Node {
   /** What it is started with next. */
   adminPassword: Uint8Array | null = null;
   adminUser = 'admin';
+  prefersLeader = false;
   /** The configuration that has added it to a running cluster. */
   joined: Uint8Array | null = null;
   /** With these, its next start counts as a process of its own. */
@@ -175,6 +176,7 @@ export class World {
       },
       limits: this.limits,
       raftTiming: defaultTiming,
+      prefersLeader: node.prefersLeader,
       follower: this.follower,
       reads: this.reads,
       featureLevel: node.featureLevel,

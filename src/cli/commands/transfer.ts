@@ -13,6 +13,7 @@ export const command: CliCommand = {
   description: [
     'Without NAME, the member with the longest log takes over. Clients notice a short delay. Before a',
     'planned stop this is not necessary: a leader that gets SIGTERM does the same.',
+    'It lasts until the next election, or until a node with --prefer-leader takes the leadership back.',
   ],
   examples: ['dkvs transfer', 'dkvs transfer n2'],
   options: nodeOptions,

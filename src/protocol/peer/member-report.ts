@@ -18,6 +18,8 @@ export interface MemberReport {
   readonly checkIndex: Index;
   /** The hash of the sender's state after that check. */
   readonly checkHash: number;
+  /** Whether the sender has `--prefer-leader` and is healthy (replica/preferred-leader.ts). */
+  readonly asksToLead: boolean;
 }
 
 /** The report of a build that knows none of the fields. */
@@ -28,6 +30,7 @@ export const NO_REPORT: MemberReport = {
   syncUs: 0,
   checkIndex: INDEX_ZERO,
   checkHash: 0,
+  asksToLead: false,
 };
 
 type ReportCarrier = AppendEntriesResponse | RequestVoteResponse;

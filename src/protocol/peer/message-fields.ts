@@ -104,7 +104,8 @@ const fieldsOf: {
     read.isLoading = fields.since(7).flag(message.isLoading);
     const checkIndex = fields.u64(report.checkIndex);
     const checkHash = fields.u32(report.checkHash) | 0;
-    read.report = { clockMs, diskBytes, heldUs, syncUs, checkIndex, checkHash };
+    const asksToLead = fields.since(9).flag(report.asksToLead);
+    read.report = { clockMs, diskBytes, heldUs, syncUs, checkIndex, checkHash, asksToLead };
     return read;
   },
   TimeoutNow: addressed,

@@ -26,6 +26,7 @@ export function startTransfer(
     to: heir.peer,
     deadlineMs: nowMs + state.timing.electionTimeoutMinMs,
     asked: false,
+    waitedMs: 0,
   };
   continueTransfer(state);
   return true;

@@ -48,6 +48,7 @@ export class NodeFigures {
   /** Statistics about the process; null if the node has no process of its own. */
   readonly host: HostFigures | null;
   readonly events: RecentEvents;
+  readonly prefersLeader: boolean;
   private readonly view: ViewParts;
   private readonly storage: Storage;
   private readonly machine: StateMachine;
@@ -65,6 +66,7 @@ export class NodeFigures {
   ) {
     this.host = options.host ?? null;
     this.events = new RecentEvents(options.clock);
+    this.prefersLeader = options.prefersLeader === true;
     this.view = view;
     this.storage = storage;
     this.machine = machine;

@@ -198,6 +198,12 @@ export class OperatorLog {
     this.log({ level: 'warn', event: 'slow-votes', message, fields: { tookMs }, news });
   }
 
+  preferredLeader(member: NodeId): void {
+    const name = this.nameOf(member);
+    const message = `Transferring the leadership to ${name}, which has --prefer-leader`;
+    this.log({ level: 'info', event: 'preferred-leader', message, fields: { member: name } });
+  }
+
   /**
    * Reports a change in how much disk space is left.
    * @param segmentBytes the space that the next file of the log needs

@@ -25,6 +25,7 @@ export function statusJson(view: NodeView): string {
     snapshotIndex: figures.snapshot?.index ?? 0,
     phase: view.phase,
     startsAlone: figures.startsAlone,
+    prefersLeader: figures.prefersLeader,
     leader: view.leader?.name ?? null,
     clusterId: view.clusterId,
     revision: figures.revision,

@@ -105,6 +105,10 @@ export const serveOptions: readonly OptionSpec[] = [
     `maximum size of a value (default: ${defaultLimits.valueBytesMax}; ` +
       `${defaultLimits.earlier.valueBytesMax} until all members run version 0.8)`,
   ),
+  flag(
+    'prefer-leader',
+    'take the leadership from nodes without this flag, when healthy and caught up',
+  ),
   flag('allow-flushall', 'allow clients of this node to delete all keys with FLUSHALL and FLUSHDB'),
   option(`log-level ${LOG_LEVELS.join('|')}`, 'minimum log level', 'info'),
 ];
@@ -185,6 +189,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
       allowFlushall: settings.flag('allow-flushall'),
       clientsMax: settings.count('max-clients', 1, 1_000_000),
     },
+    prefersLeader: settings.flag('prefer-leader'),
     timing: { heartbeatMs, electionTimeoutMs },
     follower: followerModeOf(settings),
     sentinelMasters: sentinelMastersOf(settings),

@@ -23,7 +23,7 @@ describe('L9: a leadership transfer ends within an election timeout', () => {
     stage.beginTerm();
     pass(stage, 10_000);
     const deadlineMs = electionTimeoutMinMs;
-    stage.state(1).transfer = { to: nodeId(2), deadlineMs, asked: true };
+    stage.state(1).transfer = { to: nodeId(2), deadlineMs, asked: true, waitedMs: 0 };
     stage.step(1);
     pass(stage, electionTimeoutMaxMs);
     return stage;
@@ -31,7 +31,7 @@ describe('L9: a leadership transfer ends within an election timeout', () => {
 
   test('accepts an aborted transfer, followed by another one', () => {
     const stage = handingOver();
-    stage.state(1).transfer = { to: nodeId(3), deadlineMs: 12_000, asked: false };
+    stage.state(1).transfer = { to: nodeId(3), deadlineMs: 12_000, asked: false, waitedMs: 0 };
     pass(stage, electionTimeoutMaxMs);
     stage.state(1).transfer = null;
     pass(stage, 10_000);

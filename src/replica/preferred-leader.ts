@@ -1,0 +1,112 @@
+import { type Incarnation, NOBODY, type NodeId } from '../base/ids.ts';
+import type { AppendEntriesResponse } from '../raft/messages.ts';
+import type { Raft } from '../raft/raft.ts';
+import { SILENT_AFTER_MS } from './node-view.ts';
+import type { ReplicaContext } from './replica-context.ts';
+
+/** How long a member must be healthy and caught up before it gets the leadership. */
+const WAIT_MS = 5000;
+/** Each setback doubles the wait, up to this. A member that has led for so long has none left. */
+const WAIT_MAX_MS = 3_600_000;
+/** Setbacks are forgotten after this time without one. */
+const FORGOTTEN_MS = 24 * WAIT_MAX_MS;
+
+/** A process that has asked to lead, without a break. */
+interface Applicant {
+  readonly incarnation: Incarnation;
+  readonly sinceMs: number;
+  heardMs: number;
+}
+
+/**
+ * Implements `--prefer-leader`. Elections ignore it. A healthy follower with the flag asks to lead in its
+ * acknowledgements, and after a wait, a leader without the flag transfers the leadership to it.
+ *
+ * A *setback* is a lost leadership or a failed transfer. Each node counts those of the others, because a
+ * node that crashes would forget its own, and any of them may be the next leader.
+ */
+export class PreferredLeader {
+  private readonly context: ReplicaContext;
+  private readonly raft: Raft;
+  private readonly applicants = new Map<NodeId, Applicant>();
+  private readonly setbacks = new Map<NodeId, { readonly count: number; readonly atMs: number }>();
+  private leader: NodeId = NOBODY;
+  private leadsSinceMs = 0;
+  /** The target of this node's last transfer, which counts as failed until that member leads. */
+  private target: NodeId = NOBODY;
+
+  constructor(context: ReplicaContext, raft: Raft) {
+    this.context = context;
+    this.raft = raft;
+  }
+
+  /** Whether this node has the flag, and nothing in its own condition speaks against leading. */
+  get asksToLead(): boolean {
+    const { options, room, view } = this.context;
+    return (
+      options.prefersLeader === true &&
+      view.phase === 'running' &&
+      view.isCurrent &&
+      view.storageSpace === 'ok' &&
+      room.growthBytes > 0 &&
+      view.figures.diskSpeed.condition === 'ok' &&
+      !view.figures.checks.differing.includes(view.self.name)
+    );
+  }
+
+  /** Called with each acknowledgement, after the core has handled it. */
+  heard({ from, incarnation }: AppendEntriesResponse, asksToLead: boolean, nowMs: number): void {
+    if (!asksToLead || this.context.options.prefersLeader === true || !this.isCaughtUp(from)) {
+      this.applicants.delete(from);
+      return;
+    }
+    const known = this.applicants.get(from);
+    const silenceMaxMs = Math.max(SILENT_AFTER_MS, this.raft.status.timing.electionTimeoutMinMs);
+    if (known?.incarnation !== incarnation || nowMs - known.heardMs > silenceMaxMs) {
+      this.applicants.set(from, { incarnation, sinceMs: nowMs, heardMs: nowMs });
+      return;
+    }
+    known.heardMs = nowMs;
+    const waitMs = Math.min(WAIT_MS * 2 ** this.setbacksOf(from, nowMs), WAIT_MAX_MS);
+    if (nowMs - known.sinceMs >= waitMs) this.transferTo(from, nowMs);
+  }
+
+  /** @param leader NOBODY while none is known, which may be a problem of this node alone */
+  leaderChanged(leader: NodeId, nowMs: number): void {
+    this.applicants.clear();
+    if (leader === NOBODY || leader === this.leader) return;
+    if (leader === this.target) this.addSetbacks(leader, -1, nowMs);
+    if (nowMs - this.leadsSinceMs >= WAIT_MAX_MS) this.setbacks.delete(this.leader);
+    else if (this.leader !== NOBODY) this.addSetbacks(this.leader, 1, nowMs);
+    this.leader = leader;
+    this.leadsSinceMs = nowMs;
+    this.target = NOBODY;
+  }
+
+  /** Whether the follower would have the whole log before a transfer times out. */
+  private isCaughtUp(follower: NodeId): boolean {
+    const { status } = this.raft;
+    const progress = status.role === 'leader' ? status.progressOf(follower) : null;
+    return progress?.state === 'replicate' && progress.lag.ms < status.timing.electionTimeoutMinMs;
+  }
+
+  private transferTo(member: NodeId, nowMs: number): void {
+    const { context, raft } = this;
+    // An operator may be waiting for this leader to finish a change of the members.
+    if (raft.changeRefusal !== null || !raft.transferLeadership(nowMs, member)) return;
+    this.applicants.clear();
+    this.target = member;
+    this.addSetbacks(member, 1, nowMs);
+    context.operatorLog.preferredLeader(member);
+  }
+
+  private setbacksOf(member: NodeId, nowMs: number): number {
+    const known = this.setbacks.get(member);
+    return known === undefined || nowMs - known.atMs >= FORGOTTEN_MS ? 0 : known.count;
+  }
+
+  private addSetbacks(member: NodeId, more: number, nowMs: number): void {
+    const count = Math.max(0, this.setbacksOf(member, nowMs) + more);
+    this.setbacks.set(member, { count, atMs: nowMs });
+  }
+}
