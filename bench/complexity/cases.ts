@@ -196,3 +196,59 @@ export const ratios: readonly Ratio[] = [
   { family: sets, size: 1000, commands: 'SUNIONSTORE c a b' },
   { family: lists, size: 1000, commands: 'SORT a' },
 ];
+
+/** Commands that work on many elements of the key `a` at once, and may destroy it. */
+export interface Stall {
+  readonly fill: Family['fill'];
+  readonly commands: string;
+  /** Stands for commands that are too long to show. */
+  readonly title?: string;
+}
+
+const stallsOn = (fill: Family['fill'], ...all: string[]): Stall[] =>
+  all.map((commands) => ({ fill, commands }));
+
+/** A stream whose entries are all pending in `group`, and new to `new`. */
+const pendingStream = (size: number): string[] => [
+  ...times(size, (i) => `XADD a ${1_700_000_000_000 + i}-0 field ${VALUE}`),
+  ...['XGROUP CREATE a group 0', 'XGROUP CREATE a new 0'],
+  ...times(Math.ceil(size / 1000), () => 'XREADGROUP GROUP group ann COUNT 1000 STREAMS a >'),
+];
+
+export const stalls: readonly Stall[] = [
+  ...stallsOn(
+    pendingStream,
+    ...['XREADGROUP GROUP group bob COUNT 1 CLAIM 0 STREAMS a >', 'XGROUP DELCONSUMER a group ann'],
+    ...['XGROUP DESTROY a group', 'XTRIM a MAXLEN ^', 'XTRIM a MAXLEN ^ DELREF'],
+    ...['XGROUP DESTROY a new; XTRIM a MAXLEN ^ ACKED', 'XPENDING a group IDLE 9999999 - + 1 ann'],
+    ...[
+      'XREADGROUP GROUP new bob COUNT ^ STREAMS a >',
+      'XREADGROUP GROUP group ann COUNT ^ STREAMS a 0',
+    ],
+    'XAUTOCLAIM a group bob 0 0 COUNT ^ JUSTID',
+  ),
+  ...stallsOn(
+    (size) => adding('ZADD a', size, (i) => `${scattered(i)} member:${i}`),
+    ...[
+      'ZREMRANGEBYSCORE a 0 +inf',
+      'ZREMRANGEBYRANK a 0 ^',
+      'ZPOPMIN a ^',
+      'ZRANGESTORE c a 0 -1',
+    ],
+  ),
+  ...stallsOn(
+    (size) => adding('RPUSH a', size, (i) => (i % 2 === 0 ? 'same' : `element:${i}`)),
+    ...['LTRIM a ^ -1', 'LREM a 0 same', 'LPOP a ^'],
+  ),
+  ...stallsOn((size) => adding('SADD a', size, (i) => `member:${i}`), 'SPOP a ^'),
+  {
+    title: 'BITOP OR of 1 MB and 364 missing keys',
+    fill: () => ['SETBIT a 8000000 1'],
+    commands: `BITOP OR c a${' missing'.repeat(364)}`,
+  },
+  {
+    title: '100 times HSET and HDEL beside a field of 1 MB',
+    fill: () => [`HSET a doc ${'x'.repeat(1_000_000)}`],
+    commands: times(100, () => 'HSET a lock 1; HDEL a lock').join('; '),
+  },
+];

@@ -8,10 +8,11 @@ import { perSecond, type Report, table } from '../runner/report.ts';
 import { type Checkout, checkOut, here } from '../servers/checkout.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 import { missingRedisTools, startRedis } from '../servers/redis.ts';
-import { type Family, families, ratios, removal, unrelated } from './cases.ts';
+import { type Family, families, ratios, removal, stalls, unrelated } from './cases.ts';
 import { type Costs, causesOfGrowth, GROWTH_MAX } from './growth.ts';
 import { type Effort, measure, type Requests, requestsOf, unlessUnknown } from './measure.ts';
 import { MeteredServer } from './metered-server.ts';
+import { measureStalls } from './stalls.ts';
 
 /** For the first size. V8 compiles the code of a command only once, so later sizes need no long
  *  warm-up. */
@@ -35,10 +36,11 @@ export const complexity: Benchmark = {
     ),
     text('sizes', 'LIST', 'numbers of elements', '1000,10000,100000'),
     count('unrelated', 'N', 'hashes of 1 KiB beside the smallest size', 70_000),
+    count('stall-size', 'N', 'elements for the table of stalls', 200_000),
     text('against', 'COMMIT', 'also measure this commit'),
   ],
-  quick: { sizes: '100,1000,10000', unrelated: '5000' },
-  examples: ['--only ratios --against HEAD~5', "--only 'LREM|SETBIT'"],
+  quick: { sizes: '100,1000,10000', unrelated: '5000', 'stall-size': '20000' },
+  examples: ['--only ratios --against HEAD~5', '--only stalls', "--only 'LREM|SETBIT'"],
   run,
 };
 
@@ -57,7 +59,9 @@ async function run(context: BenchContext): Promise<Report> {
   const cases = families
     .flatMap(casesOf)
     .filter(({ family, title }) => only.test(`growth ${family.name} ${title}`));
-  if (compared.length + cases.length === 0) throw usageError(`no case matches ${only.source}`);
+  const stalling = stalls.filter(({ title, commands }) => only.test(`stalls ${title ?? commands}`));
+  if (compared.length + stalling.length + cases.length === 0)
+    throw usageError(`no case matches ${only.source}`);
   const missing = await missingRedisTools(['redis-server']);
   if (missing !== null) throw new CliError(ExitCode.Other, missing);
   const against = settings.has('against')
@@ -66,6 +70,8 @@ async function run(context: BenchContext): Promise<Report> {
   const servers = await startServers(context, against);
   const parts: Part[] = [];
   if (compared.length > 0) parts.push(await measureRatios(context, servers, compared));
+  const stallSize = settings.count('stall-size', 2, 10_000_000);
+  if (stalling.length > 0) parts.push(await measureStalls(context, servers, stalling, stallSize));
   if (cases.length > 0) parts.push(await measureGrowth(context, servers, cases, sizes));
   return {
     lines: [

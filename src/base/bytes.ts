@@ -52,23 +52,21 @@ export function equalBytes(
   bFrom: number,
   length: number,
 ): number {
-  let i = 0;
-  while (i < length && a[aFrom + i] === b[bFrom + i]) {
-    if (++i === COMPARED_BY_BYTES_MAX)
-      i += equalWordBytes(viewOf(a), aFrom + i, viewOf(b), bFrom + i, length - i);
-  }
-  return i;
+  const first = Math.min(length, COMPARED_BY_BYTES_MAX);
+  for (let i = 0; i < first; i++) if (a[aFrom + i] !== b[bFrom + i]) return i;
+  return first === length ? length : equalByWords(viewOf(a), aFrom, viewOf(b), bFrom, length);
 }
 
-function equalWordBytes(
+function equalByWords(
   a: DataView,
   aFrom: number,
   b: DataView,
   bFrom: number,
   length: number,
 ): number {
-  let i = 0;
+  let i = COMPARED_BY_BYTES_MAX;
   while (i + 4 <= length && a.getInt32(aFrom + i, true) === b.getInt32(bFrom + i, true)) i += 4;
+  while (i < length && a.getUint8(aFrom + i) === b.getUint8(bFrom + i)) i++;
   return i;
 }
 

@@ -21,6 +21,8 @@ import { COSTS, type Costs } from './costs.ts';
 /** The bytes for one unit if each takes several operations, or new memory. So the limit on an entry's
  *  work also bounds the memory that it can take. Other bytes are cheaper (`Costs.bytesPerUnit`). */
 export const BYTES_PER_UNIT = 256;
+/** A comparison always pays for this many bytes, because it has to load them into the CPU's cache. */
+const FIRST_COMPARED_BYTES = 16;
 /** Searching for an element and changing it takes as long as passing this many. */
 const PASSED_PER_CHANGE = 16;
 
@@ -131,6 +133,12 @@ export class Work {
   measureStored(bytes: number, growth: number, units: number): void {
     const added = Math.max(0, Math.min(bytes, growth));
     this.measureBytes(bytes - added, units + added / BYTES_PER_UNIT);
+  }
+
+  /** Counts a comparison of this many bytes, which ended after the first `equal` ones. */
+  measureComparison(bytes: number, equal: number): void {
+    const slow = this.costs.hasSurcharges ? bytes : Math.min(bytes, FIRST_COMPARED_BYTES);
+    this.measureBytes(Math.max(0, equal - slow), slow / BYTES_PER_UNIT);
   }
 
   /** Like `measure`, for work that earlier feature levels don't count. It sends heartbeats there too. */

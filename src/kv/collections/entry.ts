@@ -126,7 +126,7 @@ export class Entry {
     if (this.valueFrom - at !== name.length) return false;
     const { bytes, work } = this;
     const equal = equalBytes(bytes, at, name, 0, name.length);
-    work?.measureBytes(work.costs.hasSurcharges ? name.length : equal);
+    work?.measureComparison(name.length, equal);
     return equal === name.length;
   }
 
