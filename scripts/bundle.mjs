@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { withConstants } from './constants.mjs';
 
 /** What programs import, by `exports` in package.json. */
 export const LIBRARY = {
@@ -46,7 +47,7 @@ export async function program(root) {
   rmSync(join(root, 'build', 'bundles', 'compiled'), { recursive: true, force: true });
   return files.map(({ path, text }) => ({
     path,
-    text: path.endsWith('.cjs') ? identified(text) : text,
+    text: path.endsWith('.cjs') ? identified(withConstants(text)) : text,
   }));
 }
 

@@ -18,7 +18,11 @@ const CEILING_AT = TIME_AT + 6;
 const HAS_CEILING = 0x80;
 const MANTISSA_BITS = 10;
 const EXPONENT_MAX = 31;
+const MANTISSAS = 1 << MANTISSA_BITS;
 const CEILING_UNIT_BYTES = 16;
+
+/** For an exponent up to EXPONENT_MAX. `**` is a call of `pow`, which is too slow for each command. */
+const powerOfTwo = (exponent: number): number => (1 << exponent) >>> 0;
 
 /**
  * Reads the leader's time from a command's payload.
@@ -49,7 +53,7 @@ export function writeTime(bytes: Uint8Array, at: number, timeMs: number): void {
 export function ceilingOf(bytes: Uint8Array, at: number): number {
   if (!hasTime(bytes[at]) || !hasCeiling(bytes, at)) return Number.POSITIVE_INFINITY;
   const packed = bytes[at + CEILING_AT]! | ((bytes[at + CEILING_AT + 1]! - HAS_CEILING) << 8);
-  return (packed % 2 ** MANTISSA_BITS) * 2 ** (packed >> MANTISSA_BITS) * CEILING_UNIT_BYTES;
+  return (packed % MANTISSAS) * powerOfTwo(packed >> MANTISSA_BITS) * CEILING_UNIT_BYTES;
 }
 
 /**
@@ -61,9 +65,9 @@ export function writeCeiling(bytes: Uint8Array, at: number, ceilingBytes: number
   const place = at + CEILING_AT;
   if (!hasTime(bytes[at]) || bytes[place] !== 0 || bytes[place + 1] !== 0) return;
   const units = ceilingBytes / CEILING_UNIT_BYTES;
-  if (units >= 2 ** (MANTISSA_BITS + EXPONENT_MAX)) return;
-  const exponent = 32 - Math.clz32(units / 2 ** MANTISSA_BITS);
-  const packed = Math.floor(units / 2 ** exponent) | (exponent << MANTISSA_BITS);
+  if (units >= MANTISSAS * powerOfTwo(EXPONENT_MAX)) return;
+  const exponent = 32 - Math.clz32(units / MANTISSAS);
+  const packed = Math.floor(units / powerOfTwo(exponent)) | (exponent << MANTISSA_BITS);
   bytes[place] = packed & 0xff;
   bytes[place + 1] = (packed >> 8) | HAS_CEILING;
 }

@@ -14,37 +14,32 @@ export interface Native {
   writeByteString(into: Uint8Array, at: number, text: string): number;
 }
 
-/** Tables of the "slicing by eight" algorithm: the effect of a byte on the checksum, up to seven
- *  bytes later. */
-const crc0 = new Int32Array(256).map((_, byte) => {
+/** The tables of the "slicing by eight" algorithm: at 256 × N + byte, the effect of a byte on the
+ *  checksum N bytes later. They share one array, because V8 checks each array in each round. */
+const crcTables = new Int32Array(8 * 256);
+for (let byte = 0; byte < 256; byte++) {
   let c = byte;
   for (let bit = 0; bit < 8; bit++) c = c & 1 ? (c >>> 1) ^ 0xedb88320 : c >>> 1;
-  return c;
-});
-const crc1 = oneLater(crc0);
-const crc2 = oneLater(crc1);
-const crc3 = oneLater(crc2);
-const crc4 = oneLater(crc3);
-const crc5 = oneLater(crc4);
-const crc6 = oneLater(crc5);
-const crc7 = oneLater(crc6);
-
-function oneLater(table: Int32Array): Int32Array {
-  return table.map((c) => crc0[c & 0xff]! ^ (c >>> 8));
+  crcTables[byte] = c;
+}
+for (let at = 256; at < crcTables.length; at++) {
+  const c = crcTables[at - 256]!;
+  crcTables[at] = crcTables[c & 0xff]! ^ (c >>> 8);
 }
 
 export const portableNative: Native = {
   crc32(bytes, from, to, seed) {
+    const tables = crcTables;
     let c = ~seed;
     let i = from;
     for (; i + 8 <= to; i += 8) {
       c ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24);
-      const first = crc7[c & 0xff]! ^ crc6[(c >>> 8) & 0xff]!;
-      const second = crc5[(c >>> 16) & 0xff]! ^ crc4[c >>> 24]!;
-      const third = crc3[bytes[i + 4]!]! ^ crc2[bytes[i + 5]!]!;
-      c = first ^ second ^ third ^ crc1[bytes[i + 6]!]! ^ crc0[bytes[i + 7]!]!;
+      const first = tables[0x700 + (c & 0xff)]! ^ tables[0x600 + ((c >>> 8) & 0xff)]!;
+      const second = tables[0x500 + ((c >>> 16) & 0xff)]! ^ tables[0x400 + (c >>> 24)]!;
+      const third = tables[0x300 + bytes[i + 4]!]! ^ tables[0x200 + bytes[i + 5]!]!;
+      c = first ^ second ^ third ^ tables[0x100 + bytes[i + 6]!]! ^ tables[bytes[i + 7]!]!;
     }
-    for (; i < to; i++) c = crc0[(c ^ bytes[i]!) & 0xff]! ^ (c >>> 8);
+    for (; i < to; i++) c = tables[(c ^ bytes[i]!) & 0xff]! ^ (c >>> 8);
     return ~c >>> 0;
   },
   isZero(bytes, from, to) {

@@ -27,7 +27,7 @@ function checkRecords({ records }: Stream, key: string): number {
   const said = new Map<number, string[]>(Object.values(Kind).map((kind) => [kind, []]));
   for (const { bytes, keyFrom, valueFrom, to } of records.entries()) {
     const kind = bytes[keyFrom]! >> 4;
-    const inKey = new PartReader(bytes, keyFrom, true);
+    const inKey = new PartReader(bytes, keyFrom);
     const inValue = new PartReader(bytes, valueFrom);
     const say = (...words: readonly unknown[]) => said.get(kind)!.push(words.join(' '));
     if (kind === Kind.Group) groups.add(inValue.number());

@@ -57,6 +57,7 @@ test('bytes cost little unless they take new memory, and nothing unless they are
   assert.ok(costOf(kv, `HSET h f ${'v'.repeat(100_000)}`).units > 100_000 / 256);
   const unitsMax = {
     [`LPOS l ${element(100)}`]: 11,
+    'SORT l ALPHA LIMIT 0 1': 700,
     'SETBIT s 0 0': 1,
     'SETBIT s 0 1': 110,
     'APPEND s x': 110,

@@ -33,7 +33,7 @@ export class StreamCommands {
     const consumers = new Map<string, string>();
     for (const packed of this.others) {
       for (const entry of packedEntries(packed, 0)) {
-        const key = new PartReader(entry.bytes, entry.keyFrom, true);
+        const key = new PartReader(entry.bytes, entry.keyFrom);
         const value = new PartReader(entry.bytes, entry.valueFrom);
         switch (kindOf(entry)) {
           case Kind.Header: {

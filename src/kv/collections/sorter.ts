@@ -1,7 +1,6 @@
 import { shortLived } from '../../base/arena.ts';
 import { ByteWriter, copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { DOUBLE_BYTES, writeDouble } from '../../base/double.ts';
-import { BYTES_PER_UNIT } from '../work.ts';
 import type { BlockAge } from './block-age.ts';
 import type { BlockTree } from './block-tree.ts';
 import { Entry, entryBytes, NO_DEADLINE, writeEntryHead } from './entry.ts';
@@ -104,7 +103,7 @@ export class Sorter {
   private begin(keyLength: number, valueLength: number): number {
     const { batch } = this;
     const length = entryBytes(keyLength, valueLength, NO_DEADLINE);
-    this.age.work.measure(SORT_UNITS + length / BYTES_PER_UNIT);
+    this.age.work.measureBytes(length, SORT_UNITS);
     batch.reserve(length);
     return writeEntryHead(batch.bytes, batch.length, keyLength, valueLength, NO_DEADLINE);
   }

@@ -309,7 +309,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
       this.clients.ended(this);
       return;
     }
-    const { clientPauseOutputBytes } = this.clients.limits;
+    const { clientPauseOutputBytes } = this.clients.fullLimits;
     if (this.paused && this.unsentBytes <= clientPauseOutputBytes) this.replies.widen();
     if (this.paused || this.dispatcher.postponed?.kind === 'held') this.process();
     this.account();
@@ -466,7 +466,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   }
 
   private isFull(): boolean {
-    return this.unsentBytes > this.clients.limits.clientPauseOutputBytes || this.replies.isFull;
+    return this.unsentBytes > this.clients.fullLimits.clientPauseOutputBytes || this.replies.isFull;
   }
 
   private pauseOrResume(): void {

@@ -48,9 +48,10 @@ export class Proposals {
    *  leadership, or has no room in its log. */
   propose(request: Request): boolean {
     const { log } = this.view;
-    const lacking = log?.growth.lackSpaceFor(request.record, log.now()) ?? [];
+    const nowMs = log?.now() ?? 0;
+    const lacking = log?.growth.lackSpaceFor(request.record, nowMs) ?? [];
     if (lacking.length > 0 && !this.refuse(request, lacking)) return true;
-    if (log?.growth.sparesLogFrom(request.record, log.now()) === true) {
+    if (log?.growth.sparesLogFrom(request.record, nowMs) === true) {
       request.answer(deletesOnly());
       return true;
     }

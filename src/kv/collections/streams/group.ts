@@ -329,7 +329,7 @@ const optional = (value: number): number | null => (value === 0 ? null : value -
 
 function consumerIn(entry: Entry): Consumer {
   const { bytes, keyFrom, valueFrom } = entry;
-  const key = new PartReader(bytes, keyFrom, true);
+  const key = new PartReader(bytes, keyFrom);
   key.number();
   const value = new PartReader(bytes, valueFrom);
   const name = entry.name.slice(key.at - keyFrom);

@@ -11,6 +11,7 @@ export const PendingPart = { Consumer: 0, DeliveredMs: 1 } as const;
 export type PendingPart = (typeof PendingPart)[keyof typeof PendingPart];
 
 const RADIX = 2048;
+const USUAL_RECORD_BYTES = 22;
 
 /**
  * Builds the records that many pending entries have in an index: by consumer, or by idle time. Their keys
@@ -21,7 +22,7 @@ export class IndexKeys {
   private readonly age: BlockAge;
   private readonly prefix: Uint8Array;
   private readonly part: PendingPart;
-  private readonly packed = new ByteWriter();
+  private readonly packed: ByteWriter;
   /** For each record, where it starts in `packed`, and the number by which it is sorted. */
   private readonly starts: Uint32Array;
   private readonly numbers: Float64Array;
@@ -34,6 +35,7 @@ export class IndexKeys {
     this.age = age;
     this.prefix = prefix;
     this.part = part;
+    this.packed = new ByteWriter(USUAL_RECORD_BYTES * countMax);
     this.starts = new Uint32Array(countMax);
     this.numbers = new Float64Array(countMax);
   }

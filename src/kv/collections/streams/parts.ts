@@ -19,6 +19,8 @@ const HYPHEN = 0x2d;
 const numbers = new Uint8Array(16 * NUMBER_BYTES_MAX);
 /** Splits an ID into words, which is quicker than arithmetic with bigints. */
 const idWords = new DataView(new ArrayBuffer(16));
+/** The ID in `idWords`. A command usually needs several keys with the same ID. */
+let splitId: StreamId = 0n;
 
 /** Joins parts into a short-lived array. Bytes have no length, so they can only come last. */
 export function join(...parts: readonly Part[]): Uint8Array {
@@ -51,17 +53,18 @@ export class PartReader {
   at: number;
   private readonly bytes: Uint8Array;
 
-  /** @param isKey whether the bytes are a key, whose first byte also holds its kind (`keyOf`) */
-  constructor(bytes: Uint8Array, at: number, isKey = false) {
+  constructor(bytes: Uint8Array, at: number) {
     this.bytes = bytes;
     this.at = at;
-    this.mask = isKey ? 15 : 255;
   }
 
-  private mask: number;
-
   number(): number {
-    return Number(this.half());
+    const { bytes } = this;
+    const end = numberEnd(bytes, this.at);
+    let value = 0;
+    for (let at = this.at + 1; at < end; at++) value = value * 256 + bytes[at]!;
+    this.at = end;
+    return value;
   }
 
   id(): StreamId {
@@ -84,9 +87,7 @@ export class PartReader {
 
   private half(): number | bigint {
     const { bytes } = this;
-    const length = bytes[this.at++]! & this.mask;
-    this.mask = 255;
-    const end = this.at + length;
+    const end = numberEnd(bytes, this.at++);
     let high = 0;
     while (end - this.at > 4) high = high * 256 + bytes[this.at++]!;
     let low = 0;
@@ -103,8 +104,11 @@ const writeHalf = (text: Uint8Array, at: number, half: number | bigint): number 
 
 function writeId(bytes: Uint8Array, at: number, id: StreamId): number {
   if (id === 0n) return writeWords(bytes, writeWords(bytes, at, 0, 0), 0, 0);
-  idWords.setBigUint64(0, msOf(id));
-  idWords.setBigUint64(8, id);
+  if (id !== splitId) {
+    splitId = id;
+    idWords.setBigUint64(0, msOf(id));
+    idWords.setBigUint64(8, id);
+  }
   const sequenceAt = writeWords(bytes, at, idWords.getUint32(0), idWords.getUint32(4));
   return writeWords(bytes, sequenceAt, idWords.getUint32(8), idWords.getUint32(12));
 }

@@ -18,7 +18,7 @@ export interface Pending {
 export const BY_IDLE_TIME = 0;
 
 export function pendingIn({ bytes, keyFrom, valueFrom }: Entry): Pending {
-  const key = new PartReader(bytes, keyFrom, true);
+  const key = new PartReader(bytes, keyFrom);
   key.number();
   const value = new PartReader(bytes, valueFrom);
   const id = key.id();
@@ -32,14 +32,14 @@ export function deliveredMsIn({ bytes, valueFrom }: Entry): number {
 }
 
 export function heldId({ bytes, keyFrom }: Entry): StreamId {
-  const key = new PartReader(bytes, keyFrom, true);
+  const key = new PartReader(bytes, keyFrom);
   key.number();
   key.number();
   return key.id();
 }
 
 export function idleId({ bytes, keyFrom }: Entry): StreamId {
-  const key = new PartReader(bytes, keyFrom, true);
+  const key = new PartReader(bytes, keyFrom);
   for (let numbers = 3; numbers > 0; numbers--) key.number();
   return key.id();
 }

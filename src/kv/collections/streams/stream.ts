@@ -144,16 +144,15 @@ const entryKey = (id: StreamId): Uint8Array => keyOf(Kind.Entry, id);
 const isEntry = ({ bytes, keyFrom }: Entry): boolean => bytes[keyFrom]! >= ENTRIES[0]!;
 
 /** Reads the ID of an entry. */
-export const idIn = ({ bytes, keyFrom }: Entry): StreamId =>
-  new PartReader(bytes, keyFrom, true).id();
+export const idIn = ({ bytes, keyFrom }: Entry): StreamId => new PartReader(bytes, keyFrom).id();
 
 /** Reads the ID of an entry as text. */
 export const idTextIn = ({ bytes, keyFrom }: Entry): string =>
-  new PartReader(bytes, keyFrom, true).idText();
+  new PartReader(bytes, keyFrom).idText();
 
 /** Writes the ID of an entry as text to the start of `text`. @returns its length */
 export const writeIdText = ({ bytes, keyFrom }: Entry, text: Uint8Array): number =>
-  new PartReader(bytes, keyFrom, true).writeIdText(text);
+  new PartReader(bytes, keyFrom).writeIdText(text);
 
 /** The fields and values of an entry as byte strings, each name before its value. */
 export function fieldsIn({ valueBytes }: Entry): string[] {

@@ -77,49 +77,59 @@ export interface IdSet {
  *  an ID, which is the same for most entries. */
 class Candidates implements IdSet {
   private ids: StreamId[];
-  /** The positions in `ids` of removed IDs. They leave the list when they are half of it. */
-  private readonly removed = new Set<number>();
+  /** 1 at the position of each removed ID. They leave the list when they are half of it. */
+  private readonly removed: Uint8Array;
+  private removedCount = 0;
+  /** The result of the last search. Most searches are for the same ID or the next one. */
+  private latest = 0;
 
   constructor(ids: readonly StreamId[]) {
     this.ids = ids
       .toSorted((a, b) => (a < b ? -1 : Number(a > b)))
       .filter((id, i, all) => id !== all[i - 1]);
+    this.removed = new Uint8Array(this.ids.length);
   }
 
   get isEmpty(): boolean {
-    return this.ids.length === this.removed.size;
+    return this.ids.length === this.removedCount;
   }
 
   has(id: StreamId): boolean {
     const at = this.positionOf(id);
-    return this.ids[at] === id && !this.removed.has(at);
+    return this.ids[at] === id && this.removed[at] === 0;
   }
 
   remove(id: StreamId): void {
     const { ids, removed } = this;
-    if (this.has(id)) removed.add(this.positionOf(id));
-    if (2 * removed.size < ids.length) return;
-    this.ids = ids.filter((_, at) => !removed.has(at));
-    removed.clear();
+    if (this.has(id)) {
+      removed[this.positionOf(id)] = 1;
+      this.removedCount++;
+    }
+    if (2 * this.removedCount < ids.length) return;
+    this.ids = ids.filter((_, at) => removed[at] === 0);
+    removed.fill(0, 0, ids.length);
+    this.removedCount = 0;
   }
 
   removeAbove(idMax: StreamId): void {
     const { ids } = this;
     while (ids.length > 0 && ids.at(-1)! > idMax) {
       ids.pop();
-      this.removed.delete(ids.length);
+      this.removedCount -= this.removed[ids.length]!;
     }
   }
 
   /** The position of an ID in the list, or where it would belong. */
   private positionOf(id: StreamId): number {
     const { ids } = this;
+    if (ids[this.latest] === id || ids[++this.latest] === id) return this.latest;
     let [low, high] = [0, ids.length];
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
       if (ids[middle]! < id) low = middle + 1;
       else high = middle;
     }
+    this.latest = low;
     return low;
   }
 
