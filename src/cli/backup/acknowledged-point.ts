@@ -8,6 +8,7 @@ import {
   ASK_MS,
   askAll,
   leaderAmong,
+  type MemberReport,
   type MemberStatus,
   reachedAt,
   refusalIn,
@@ -21,13 +22,14 @@ const PAUSE_MS = 50;
  * Finds a log index that covers every write acknowledged before the call. The node that seems to
  * lead runs a read through its log and then, on the same connection, reports its index. The read
  * succeeds only on the real leader, and its entry comes after every acknowledged write.
+ * @returns the index, and what the members have said, which spares the caller two round trips
  * @throws CliError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
  */
 export async function acknowledgedPoint(
   client: Client,
   seeds: readonly string[],
   deadlineMs: number,
-): Promise<number> {
+): Promise<{ readonly point: number; readonly reports: readonly MemberReport[] }> {
   const untilMs = performance.now() + deadlineMs;
   for (;;) {
     const reports = await askAll(client, seeds, Math.max(1, untilMs - performance.now()));
@@ -37,7 +39,7 @@ export async function acknowledgedPoint(
     // Silent addresses may have used up the time, which is no reason not to ask a leader that answers.
     const leftMs = Math.max(untilMs - performance.now(), Math.min(deadlineMs, ASK_MS));
     const point = leader === null ? null : await pointAt(client, leader, leftMs);
-    if (point !== null) return point;
+    if (point !== null) return { point, reports };
     if (performance.now() + PAUSE_MS >= untilMs) {
       throw new CliError(
         ExitCode.Unavailable,

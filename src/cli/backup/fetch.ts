@@ -10,6 +10,7 @@ import { isAccessError } from '../client-errors.ts';
 import {
   askAll,
   askStatus,
+  type MemberReport,
   type MemberStatus,
   reachedAt,
   whyNoMember,
@@ -87,12 +88,13 @@ export class BackupFetcher {
   /** Reads the backup into the sink. @throws CliError, and whatever the sink throws. */
   async run(): Promise<FetchedBackup> {
     const { client, seeds, timeoutMs, progress, sink } = this.options;
-    const point = await acknowledgedPoint(client, seeds, timeoutMs);
+    const { point, reports } = await acknowledgedPoint(client, seeds, timeoutMs);
     const failed = new Set<string>();
     let why = '';
     for (let round = 1; ; ) {
       this.checkStopped();
-      const node = await this.choose(failed);
+      const isFirst = round === 1 && failed.size === 0;
+      const node = this.choose(isFirst ? reports : await askAll(client, seeds, timeoutMs), failed);
       if (node === null && round >= ROUNDS_MAX) throw this.noNode(why);
       if (node === null) {
         round++;
@@ -119,9 +121,11 @@ export class BackupFetcher {
    * Chooses a node that hasn't failed yet.
    * @throws CliError if no member has the name that the user gave.
    */
-  private async choose(failed: ReadonlySet<string>): Promise<MemberStatus | null> {
-    const { client, seeds, node, timeoutMs } = this.options;
-    const reports = await askAll(client, seeds, timeoutMs);
+  private choose(
+    reports: readonly MemberReport[],
+    failed: ReadonlySet<string>,
+  ): MemberStatus | null {
+    const { node } = this.options;
     const statuses = reports.map(({ status }) => status);
     // Any node that answers lists all members, so one answer shows whether the requested name exists.
     const isAnswered = statuses.some(({ role }) => role !== 'unreachable');
