@@ -52,6 +52,7 @@ export function readMutants(directory = PATCHES) {
       scenario: field('Scenario'),
       alone,
       isCore,
+      isSimulated: field('Suite') === null || field('Hunted by') !== null,
     };
   });
 }
@@ -150,7 +151,9 @@ class Run {
     try {
       const copy = await this.#lab.plant(mutant);
       const { clusters, cores } = this.#lab.ciSeeds;
-      row.withAssertions = await this.#hunt(mutant, copy, mutant.isCore ? cores : clusters);
+      row.withAssertions = await (mutant.suite === null
+        ? this.#runSeeds(mutant, copy, mutant.isCore ? cores : clusters, 'all')
+        : this.#lab.runSuite(copy, mutant.suite));
       if (this.#isThorough) await this.#huntDisarmed(row, copy);
       this.#lab.remove(copy);
     } catch (error) {
@@ -175,13 +178,10 @@ class Run {
     await this.#lab.disarm(copy);
     // If no assertion has failed, the seeds run the same without them.
     const mayDiffer = row.suite !== null || row.withAssertions.judge?.includes('assertion');
-    row.without = mayDiffer ? await this.#hunt(row, copy, THOROUGH_SEEDS) : row.withAssertions;
+    if (!mayDiffer) row.without = row.withAssertions;
+    else if (row.isSimulated) row.without = await this.#runSeeds(row, copy, THOROUGH_SEEDS, 'all');
+    else row.without = await this.#lab.runSuite(copy, row.suite);
     if (row.alone) row.clients = await this.#runSeeds(row, copy, THOROUGH_SEEDS, 'LIN');
-  }
-
-  #hunt(mutant, copy, seedsMax) {
-    if (mutant.suite !== null) return this.#lab.runSuite(copy, mutant.suite);
-    return this.#runSeeds(mutant, copy, seedsMax, 'all');
   }
 
   async #runSeeds({ name, isCore, scenario }, copy, seedsMax, judges) {

@@ -80,9 +80,13 @@ const roundOf = ({ messages }: Harness): ReadRound =>
 
 describe('the members', () => {
   /** Three members, and nodes 4 and 5 that aren't yet. */
-  function cluster(): Harness {
+  function cluster(featureLevel = 1): Harness {
     const firstConfiguration = encodeConfiguration(first(1, 2, 3));
-    const harness = Harness.started({ nodes: 5, members: 3, firstConfiguration });
+    const harness = new Harness({ nodes: 5, members: 3, firstConfiguration });
+    for (const node of harness.nodes) {
+      node.featureLevel = featureLevel;
+      harness.start(node.id);
+    }
     harness.elect(1);
     return harness;
   }
@@ -110,6 +114,20 @@ describe('the members', () => {
     harness.heal();
     harness.run(500);
     for (const id of [1, 2, 3, 4]) assert.equal(membership(harness, id), '1,2,3,4||');
+  });
+
+  it('keep the feature level down with an old build, even without a vote', () => {
+    const harness = cluster(7);
+    const { id: _, ...four } = memberOf(4);
+    harness.isolate(4);
+    change(harness, withLearner(current(harness), four));
+    for (const id of ids(2, 3)) harness.act(1, (raft) => raft.peerSupports(id, 7));
+    for (const level of [6, 7]) {
+      harness.act(1, (raft) => raft.peerSupports(nodeId(4), level));
+      harness.run(500);
+      assert.equal(membership(harness, 1), '1,2,3||4');
+      assert.equal(harness.raft(1).status.log.clusterLevel, level);
+    }
   });
 
   it('confirm reads only if they have a vote', () => {

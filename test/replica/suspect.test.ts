@@ -59,6 +59,17 @@ test('a follower with a corrupt log reports it, is repaired, and gets its vote b
   assert.ok(!isSuspect(victim), 'and that it is one is durable');
 });
 
+test('a suspect that restarts before it is repaired is still one', { skip: slow }, () => {
+  const world = started(3);
+  const [victim] = world.followers as [Node];
+  rot(world, victim, 6);
+  world.start(victim);
+  world.kill(victim);
+  world.start(victim);
+  assert.ok(isSuspect(victim));
+  assert.ok(world.until(() => logged(victim, 'reinstated').length === 1));
+});
+
 test('a former leader that finds its log corrupt at its start follows, and is repaired', () => {
   const world = started(3);
   const victim = world.leader!;

@@ -235,6 +235,17 @@ test('a second received snapshot replaces the first, unless its installation has
   }
 });
 
+test('a received snapshot keeps a vote that still waits for the disk', () => {
+  const { disk, later, run } = grown();
+  const sent = leaderFile(90, 3);
+  receive(run, sent);
+  run.persist({ entries: entries(41, 41, 1) });
+  run.persist({ hardState: vote(3, 2) });
+  run.persistNow({ reset: sent.snapshot });
+  const { currentTerm, votedFor } = open({ disk, later }, limits).storage.state;
+  assert.deepEqual([currentTerm, votedFor], [3, 2]);
+});
+
 test("a received snapshot aborts the node's own unfinished one", () => {
   for (let steps = 0; steps < 8; steps++) {
     const { disk, later, run } = grown();
