@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { amount, slow } from '../amount.ts';
+import { inTransaction } from '../kv/generated/requests.ts';
 import { type SimClient, show, smallLimits, World } from './world.ts';
 
 // Everything is 128 times smaller than on a real node: disks of 100 MB, and a list of 25 MB.
@@ -9,9 +10,11 @@ const KIB = 1024;
 const CAPACITY = 800 * KIB;
 const ELEMENT = 'x'.repeat(8 * KIB);
 const limits = { ...smallLimits, historyBytesMax: 64 * KIB, snapshotLogBytesMin: 512 * KIB };
+/** An entry may fill three quarters of a segment, as on a real node. */
+const withLongEntries = { ...limits, entryBytesMax: 96 * KIB, batchBytesMax: 104 * KIB };
 
-function withList(seed: number, featureLevel?: number) {
-  const world = new World(seed, 3, limits);
+function withList(seed: number, featureLevel?: number, own = limits) {
+  const world = new World(seed, 3, own);
   for (const node of world.nodes) {
     node.disk.capacityBytes = CAPACITY;
     node.featureLevel = featureLevel ?? node.featureLevel;
@@ -88,6 +91,38 @@ describe('a cluster that has too much data for its disks lets DEL through, and r
       for (let i = 0; i < 120; i++) assert.equal(ask('PUBLISH', 'news', ELEMENT), ':0');
       assert.equal(ask('LLEN', 'list'), ':24');
       assert.ok(world.nodes.every(({ failure }) => failure === null));
+    });
+  }
+});
+
+describe('messages leave the room for deletes free', { skip: slow }, () => {
+  const publish = ['PUBLISH', 'news', ELEMENT];
+  const eleven = Array<string[]>(11).fill(publish);
+  const [long, shorter] = [inTransaction(eleven), inTransaction(eleven.slice(5))];
+  /** Requests that are sent at once, in turns. The shorter ones leave just over half a segment free. */
+  const BURSTS = {
+    'in transactions': [[long], [shorter]],
+    'in transactions with a delete': [[inTransaction([['DEL', 'missing'], ...eleven])]],
+    'in pipelines': [eleven, eleven.slice(5)],
+  };
+  for (const [how, bursts] of Object.entries(BURSTS)) {
+    test(how, () => {
+      const { world, client } = withList(2, 7, withLongEntries);
+      const sendAll = (requests: readonly string[][]) => {
+        const count = client.replies.length + requests.length;
+        for (const request of requests) client.send(...request);
+        assert.ok(world.until(() => client.replies.length === count));
+        return show(client.replies.at(-1)!);
+      };
+      const flood = () => Array.from({ length: 12 }, (_, i) => sendAll(bursts[i % bursts.length]!));
+      push(client, 24);
+      assert.equal(client.ask('COPY', 'list', 'copy'), ':1');
+      world.run(100);
+      assert.match(flood().at(-1)!, /kept for deletes/);
+      assert.equal(client.ask('DEL', 'copy'), ':1');
+      world.run(3000);
+      assert.equal(client.ask('SET', 'again', '1'), '+OK');
+      for (const reply of flood()) assert.doesNotMatch(reply, /^-/);
     });
   }
 });

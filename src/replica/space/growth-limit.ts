@@ -9,11 +9,16 @@ import type { Progress } from '../../raft/progress.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
 import { type DiskRoom, ROOM_FOR_DELETES } from './disk-room.ts';
-import { mayShrink } from './may-shrink.ts';
+import { ballastBytes, mayShrink } from './may-shrink.ts';
 
 const NONE: readonly NodeId[] = [];
 /** The available disk space of the members is computed again after this time. */
 const MEASURE_MS = 10;
+/** While the data is too large for the disks, other entries than deletes may have this fraction of a
+ *  segment in flight. */
+const STEP_SHARE = 1 / 8;
+/** An entry still counts as a delete if this fraction of a segment in it deletes nothing. */
+const BALLAST_SHARE = 1 / 256;
 
 type Machine = Pick<StateMachine, 'lastApplied' | 'dataBytes'>;
 
@@ -49,7 +54,9 @@ export class GrowthLimit {
   /** The largest size that the data may reach, and until when this cached value is valid. */
   private ceilingBytes = 0;
   private ceilingUntilMs = Number.NEGATIVE_INFINITY;
-  /** Whether only deletes may enter the log, and until when this cached value is valid. */
+  /** Whether the data is too large for a majority of the disks, whether only deletes may enter the log,
+   *  and until when these cached values are valid. */
+  private isOutgrown = false;
   private isSparing = false;
   private sparingUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -86,23 +93,30 @@ export class GrowthLimit {
    * Whether the record must be refused because the log's remaining room is needed for deletes. That
    * applies when the data is too large for a majority of the disks, and at least one member has room only
    * for deletes. A member that filled its disk couldn't take the snapshot that frees space after the
-   * deletes.
+   * deletes. Until a member reports that, the log grows only in steps that can't jump over that room.
    */
   sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
     if (this.raft.status.role !== 'leader') return false;
     if (nowMs >= this.sparingUntilMs) {
-      this.isSparing = this.needsRoomForDeletes(nowMs);
+      this.isOutgrown = !this.room.holdsData(this.likelyDiskBytes(nowMs));
+      this.isSparing = this.isOutgrown && this.needsRoomForDeletes(nowMs);
       this.sparingUntilMs = nowMs + MEASURE_MS;
     }
-    if (!this.isSparing) return false;
+    if (!this.isOutgrown) return false;
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
-    return typeof command !== 'string' && !mayShrink(command);
+    if (typeof command === 'string') return false;
+    const { limits, uncommittedBytes } = this.raft.status;
+    if (
+      mayShrink(command) &&
+      ballastBytes(command, record.length) <= BALLAST_SHARE * limits.segmentBytes
+    )
+      return false;
+    return this.isSparing || record.length + uncommittedBytes > STEP_SHARE * limits.segmentBytes;
   }
 
   private needsRoomForDeletes(nowMs: number): boolean {
     const disks = [...this.reports.keys()].map((member) => this.diskOf(member, nowMs));
-    if (![this.room.usableBytes, ...disks].includes(ROOM_FOR_DELETES)) return false;
-    return !this.room.holdsData(this.likelyDiskBytes(nowMs));
+    return [this.room.usableBytes, ...disks].includes(ROOM_FOR_DELETES);
   }
 
   /** Writes into the record how large the data may become. Must follow `stampTime`. */

@@ -20,3 +20,16 @@ export function mayShrink(command: Command): boolean {
   const isRead = 'isRead' in definition && definition.isRead === true;
   return !isRead && !NO_DELETES.includes(command.kind);
 }
+
+/** These may be needed for deleting, but not with long arguments. */
+const ONLY_IF_SHORT: readonly Command['kind'][] = ['set', 'setex', 'script|load'];
+
+/** How many of a command's `bytes` in the log delete nothing. */
+export function ballastBytes(command: Command, bytes: number): number {
+  if (command.kind !== 'transaction')
+    return mayShrink(command) && !ONLY_IF_SHORT.includes(command.kind) ? 0 : bytes;
+  return command.operations.reduce((sum, operation) => {
+    const inner = commandIn(operation) as Command | null;
+    return sum + (inner === null ? 0 : ballastBytes(inner, operation.length));
+  }, 0);
+}
