@@ -79,6 +79,8 @@ const rules = {
   // Scripts.
 
   luaEdition: NEWEST_EDITION as Edition,
+  /** The work of a script's commands counts once against its entry, and not again as steps. */
+  scriptsPayOnce: true,
   /** TIME counts microseconds, and never returns the same time twice. */
   risingScriptTime: true,
   /** The cache evicts the least recently used script, instead of the oldest. */

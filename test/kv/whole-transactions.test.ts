@@ -90,6 +90,19 @@ describe('a transaction', () => {
     assert.equal(kv.plain('GET a'), '2');
   });
 
+  it('pays once for the commands of its scripts', () => {
+    const kv = newKv();
+    kv.run(`RPUSH q${' 1'.repeat(2000)}`);
+    const [direct, scripted] = ['SORT q STORE a', lua("redis.call('SORT', 'q', 'STORE', 'b')")].map(
+      (line) => {
+        const { work } = kv.machine;
+        exec(kv, line);
+        return kv.machine.work - work;
+      },
+    );
+    assert.ok(scripted! < 1.2 * direct!, `${scripted} and ${direct} units`);
+  });
+
   it('is split at level 8, as by the builds of that level', () => {
     const kv = newKv({}, 8);
     assert.deepEqual(exec(kv, 'INCR a', TOO_LONG), [1, kv.plain(TOO_LONG)]);

@@ -18,6 +18,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     oneReplyBudget: false,
     wholeTransactions: false,
     fullSavepoints: false,
+    scriptsPayOnce: false,
   },
   8: {
     markedResults: false,

@@ -96,6 +96,8 @@ export class ScriptHost implements ScriptEngine {
   private lacksMemory = false;
   /** The size of the data when the script started. */
   private bytesBefore = 0;
+  /** The steps of the current script that stand for work which its commands have counted already. */
+  private paidSteps = 0;
   private lastEntry = new EntryScripts(INDEX_ZERO);
 
   constructor(state: CommandContext) {
@@ -149,6 +151,7 @@ export class ScriptHost implements ScriptEngine {
     this.isReadOnly = call.isReadOnly || flags?.['no-writes'] === true;
     this.lacksMemory = state.isOutOfMemory && flags?.['allow-oom'] !== true;
     this.bytesBefore = state.dataBytes;
+    this.paidSteps = 0;
     const { keys, argv } = call;
     const seed = this.nextSeed();
     let reply: Reply = error('ERR the script did not run');
@@ -156,7 +159,7 @@ export class ScriptHost implements ScriptEngine {
     state.runsScript = true;
     state.attempt(() => {
       const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: state.heldBytes });
-      state.spend(result.steps / STEPS_PER_UNIT);
+      state.spend(Math.max(0, result.steps - this.paidSteps) / STEPS_PER_UNIT);
       const isTooLong = state.isTooLong(result.reply);
       reply = isTooLong ? replyTooLong(state.limits.replyBytesMax) : result.reply;
       return result.hasReturned && !isTooLong;
@@ -213,7 +216,9 @@ export class ScriptHost implements ScriptEngine {
       reply = this.replyTo(args);
     });
     if (state.runsTransaction) stopAtLimit(reply);
-    machine.step(COMMAND_STEPS + Math.ceil(units * STEPS_PER_UNIT));
+    const steps = Math.ceil(units * STEPS_PER_UNIT);
+    if (state.rules.scriptsPayOnce) this.paidSteps += steps;
+    machine.step(COMMAND_STEPS + steps);
     machine.memory.setHostBytes(state.heldBytes);
     return reply;
   }
