@@ -8,7 +8,9 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
 import { ROOT } from '../structure/sources.ts';
 import { mayMiss, missingTool } from '../tools.ts';
@@ -25,7 +27,7 @@ const MAIN = join('src', 'cli', 'main');
 /** Why a released build can't be made here, for the options of a test; false if it can. */
 export function missingRelease(release: Release): string | false {
   if (existsSync(join(folder, release))) return false;
-  const missing = missingTool('git');
+  const missing = missingTool('git') || missingTool('tar');
   if (missing !== false) return missing;
   try {
     git('cat-file', '-e', `${release}^{commit}`);
@@ -48,11 +50,31 @@ export async function buildRelease(release: Release): Promise<Command> {
       const hasBundle = existsSync(join(unfinished, 'bin', 'program.mjs'));
       await (hasBundle ? bundleAsFunction(unfinished, release) : bundle(unfinished));
       renameSync(unfinished, checkout);
+    } catch (error) {
+      // Another test file may have finished the same build first.
+      if (!existsSync(checkout)) throw error;
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
     }
   }
   return [process.execPath, join(checkout, 'bin', 'dkvs.mjs')];
+}
+
+/** Bundles some modules of a released build. @param paths below src/ @returns all that they export */
+export async function importFromRelease<T>(release: Release, paths: readonly string[]): Promise<T> {
+  await buildRelease(release);
+  const contents = paths.map((path) => `export * from './${path}';`).join('\n');
+  const outfile = join(mkdtempSync(join(tmpdir(), 'dkvs-released-')), 'modules.mjs');
+  const stdin = { contents, resolveDir: join(folder, release, 'src') };
+  await build({
+    stdin,
+    outfile,
+    bundle: true,
+    format: 'esm',
+    target: 'node20.19',
+    logLevel: 'error',
+  });
+  return import(pathToFileURL(outfile).href);
 }
 
 /**

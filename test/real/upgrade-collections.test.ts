@@ -11,8 +11,10 @@ import { type Cluster, withCluster } from './cluster.ts';
 import { type Command, DKVS } from './program.ts';
 import { buildRelease, missingRelease, RELEASES } from './upgrade-build.ts';
 
-const THIRD = RELEASES[2];
-const THIRD_LEVEL = 7;
+const LEVELS = [
+  [RELEASES[2], 7],
+  [RELEASES[3], 8],
+] as const;
 const WORKERS = 3;
 /** Rounds of each worker between two steps of the upgrade. The collections soon become large ones. */
 const ROUNDS = 15;
@@ -38,6 +40,8 @@ const textOf = (reply: RespValue): string => show(reply).slice(1);
  *  in a session, so each takes effect once, however often its node is killed. */
 class Worker {
   rounds = 0;
+  private splits = 0;
+  private isUndone = false;
   private readonly client: Client;
   private readonly name: string;
   private readonly sha: string;
@@ -61,10 +65,23 @@ class Worker {
     ]);
     await assert.rejects(this.client.command(['EVAL', FAIL, '1', this.key('list')]), /on purpose/);
     await this.expect(`$${member}`, 'LPOP', this.key('jobs'));
+    await this.reachLimit();
     this.rounds = round;
   }
 
+  /** Sends a transaction that all nodes split below feature level 9, and all undo from then on. */
+  private async reachLimit(): Promise<void> {
+    const key = this.key('split');
+    const request = ['TRANSACTION', '2', 'INCR', key, '4', 'SETRANGE', key, '99999999', 'x'];
+    const reply = await this.client.command(request).then(show, String);
+    this.isUndone ||= reply.includes('EXECABORT');
+    if (this.isUndone) assert.match(reply, /limit valueBytesMax/);
+    else assert.match(reply, new RegExp(`:${++this.splits}\\b.*exceeds maximum`));
+  }
+
   async verify(): Promise<void> {
+    assert.ok(this.isUndone);
+    await this.expect(`$${this.splits}`, 'GET', this.key('split'));
     const sizes = { hash: 'HLEN', stream: 'XLEN', list: 'LLEN', set: 'SCARD', zset: 'ZCARD' };
     for (const [type, command] of Object.entries(sizes)) {
       await this.expect(`:${this.rounds}`, command, this.key(type));
@@ -117,58 +134,61 @@ async function agree(cluster: Cluster): Promise<void> {
 const levelOf = async (cluster: Cluster) =>
   (await cluster.runningStatus(await cluster.leader())).clusterLevel;
 
-describe('a cluster of the third released build', { skip: missingRelease(THIRD) }, () => {
-  it('keeps its collections, scripts and sessions when it is upgraded under load', async (t) => {
-    const old = checked(await buildRelease(THIRD));
-    const upgraded = new Set<string>();
-    const program = (name: string) => (upgraded.has(name) ? checked(DKVS) : old);
-    await withCluster({ program, flags: () => ['--follower=proxy'] }, async (cluster) => {
-      const ask = (...args: string[]) => cluster.client.command(args);
-      const upgrade = async (name: string, end: 'kill' | 'stop') => {
-        await cluster[end](name);
-        upgraded.add(name);
-        await cluster.start(name);
-        await cluster.caughtUp([name]);
-      };
-      const sha = textOf(await ask('SCRIPT', 'LOAD', RECORD));
-      const session = textOf(await ask('ONCE', 'OPEN'));
-      const once = (sequence: number) => ask('ONCE', session, `${sequence}`, 'RPUSH', 'once', 'x');
-      assert.equal(show(await once(1)), ':1');
-      const workers = Array.from(
-        { length: WORKERS },
-        (_, at) => new Worker(connect(cluster.addresses, ONCE), `worker${at}`, sha),
-      );
-      t.after(() => {
-        for (const worker of workers) worker.close();
-      });
-      await underLoad(workers, async () => {});
+for (const [release, level] of LEVELS) {
+  describe(`a cluster of version 0.${level}`, { skip: missingRelease(release) }, () => {
+    it('keeps its collections, scripts and sessions when it is upgraded under load', async (t) => {
+      const old = checked(await buildRelease(release));
+      const upgraded = new Set<string>();
+      const program = (name: string) => (upgraded.has(name) ? checked(DKVS) : old);
+      await withCluster({ program, flags: () => ['--follower=proxy'] }, async (cluster) => {
+        const ask = (...args: string[]) => cluster.client.command(args);
+        const upgrade = async (name: string, end: 'kill' | 'stop') => {
+          await cluster[end](name);
+          upgraded.add(name);
+          await cluster.start(name);
+          await cluster.caughtUp([name]);
+        };
+        const sha = textOf(await ask('SCRIPT', 'LOAD', RECORD));
+        const session = textOf(await ask('ONCE', 'OPEN'));
+        const once = (sequence: number) =>
+          ask('ONCE', session, `${sequence}`, 'RPUSH', 'once', 'x');
+        assert.equal(show(await once(1)), ':1');
+        const workers = Array.from(
+          { length: WORKERS },
+          (_, at) => new Worker(connect(cluster.addresses, ONCE), `worker${at}`, sha),
+        );
+        t.after(() => {
+          for (const worker of workers) worker.close();
+        });
+        await underLoad(workers, async () => {});
 
-      // Each build leads the other one for a while.
-      const last = await cluster.leader();
-      const [first, second] = cluster.others(last) as [string, string];
-      await underLoad(workers, () => upgrade(first, 'kill'));
-      await agree(cluster);
-      await underLoad(workers, () => cluster.makeLeader(first));
-      await underLoad(workers, () => upgrade(second, 'stop'));
-      await agree(cluster);
-      assert.equal(await levelOf(cluster), THIRD_LEVEL);
-      await underLoad(workers, () => cluster.makeLeader(last));
-      await underLoad(workers, async () => {
-        await upgrade(last, 'kill');
-        await cluster.levelRaised();
-      });
-      assert.equal(await levelOf(cluster), FEATURE_LEVEL);
-      await agree(cluster);
+        // Each build leads the other one for a while.
+        const last = await cluster.leader();
+        const [first, second] = cluster.others(last) as [string, string];
+        await underLoad(workers, () => upgrade(first, 'kill'));
+        await agree(cluster);
+        await underLoad(workers, () => cluster.makeLeader(first));
+        await underLoad(workers, () => upgrade(second, 'stop'));
+        await agree(cluster);
+        assert.equal(await levelOf(cluster), level);
+        await underLoad(workers, () => cluster.makeLeader(last));
+        await underLoad(workers, async () => {
+          await upgrade(last, 'kill');
+          await cluster.levelRaised();
+        });
+        assert.equal(await levelOf(cluster), FEATURE_LEVEL);
+        await agree(cluster);
 
-      // The nodes start from snapshots, and have what the released build has stored.
-      await cluster.killAll();
-      await cluster.startAll();
-      for (const name of cluster.names) assert.match(cluster.log(name), /Recovered a snapshot/);
-      assert.equal(show(await once(1)), ':1');
-      assert.equal(show(await once(2)), ':2');
-      await underLoad(workers, async () => {});
-      for (const worker of workers) await worker.verify();
-      await agree(cluster);
+        // The nodes start from snapshots, and have what the released build has stored.
+        await cluster.killAll();
+        await cluster.startAll();
+        for (const name of cluster.names) assert.match(cluster.log(name), /Recovered a snapshot/);
+        assert.equal(show(await once(1)), ':1');
+        assert.equal(show(await once(2)), ':2');
+        await underLoad(workers, async () => {});
+        for (const worker of workers) await worker.verify();
+        await agree(cluster);
+      });
     });
   });
-});
+}
