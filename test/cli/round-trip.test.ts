@@ -7,6 +7,7 @@ import { installNodeNative } from '../../src/host/native.ts';
 import { replicatedCommand, replicatedCommands } from '../../src/kv/commands/definitions.ts';
 import { amount, slow } from '../amount.ts';
 import { START_MS } from '../kv/generated/data.ts';
+import { maximalScenario } from '../kv/generated/maxima.ts';
 import {
   drawScenario,
   extremeScenario,
@@ -92,6 +93,10 @@ describe('export and import keep the states of the generator', { skip: slow }, (
   }
 
   it('after extreme operands', () => check(replicatedCommands.length, extremeScenario));
+  it('after the largest operands', () =>
+    check(amount('DKVS_MAXIMAL_SEEDS', 3, 3, SEEDS_PER_ROUND), (seed) =>
+      maximalScenario(13 * seed + 1),
+    ));
   it('after random requests', () =>
     check(amount('DKVS_GENERATED_ROUNDS', 1, 1, 8) * SEEDS_PER_ROUND, drawScenario));
 });

@@ -52,7 +52,6 @@ const GREEDY: readonly string[] = [
         `local t = {} for i = 1, 5000 do t[i] = 'element' end
          for i = 1, 100 do redis.call('RPUSH', 'l', unpack(t)) end
          ${fill("redis.call('LRANGE', 'l', 0, -1)")}`,
-        "local s = ('x'):rep(8000) for i = 1, 1e9 do redis.call('SET', s .. i, '') end",
       ]
     : []),
 ];
@@ -102,6 +101,18 @@ describe(`with a heap of ${HEAP_MIB} MiB`, () => {
       assert.equal(result!.hasChanged, false);
     });
   }
+
+  it('long keys count against a script at level 8, whose undo keeps them on the heap', {
+    skip: slow,
+  }, async () => {
+    const script = evalOf(
+      "local s = ('x'):rep(8000) for i = 1, 1e9 do redis.call('SET', i .. s, '') end",
+    );
+    const [[before], [now]] = [await apply([script], 8), await apply([script])];
+    assert.match(before!.outcome, /bytes of memory/);
+    assert.match(now!.outcome, /allocates more than/);
+    assert.ok(!before!.hasChanged && !now!.hasChanged);
+  });
 
   it('a reply with gigabytes of errors is harmless at level 7, and the changes stay', {
     skip: slow,

@@ -9,7 +9,11 @@ export type Build = typeof import('../../../src/kv/state-machine.ts') &
   typeof import('../../../src/kv/commands/command.ts') &
   typeof import('../../../src/kv/commands/definitions.ts');
 
-const MODULES = ['kv/state-machine.js', 'kv/commands/command.js', 'kv/commands/definitions.js'];
+export const MODULES = [
+  'kv/state-machine.js',
+  'kv/commands/command.js',
+  'kv/commands/definitions.js',
+];
 
 /** The compiled source of this build. */
 export const THIS_BUILD = fileURLToPath(new URL('../../../src/', import.meta.url));
@@ -22,17 +26,53 @@ export async function loadBuild(folder: string): Promise<Build> {
 
 /** What a copy with counters has really done. Unlike time and heap, it is the same in every run. */
 export interface Counters {
-  /** Rounds of all loops. */
+  /** Rounds of all loops, and what `countCopies` adds. */
   rounds: number;
+  /** The rounds of the longest single copy, which nothing can interrupt. */
+  longestCopy: number;
+  /** Beyond this many, a loop counts as endless. */
+  roundsMax: number;
   /** The most elements that an array, a set or a map of src/kv had when it grew. */
   elementsMax: number;
 }
 
-/** Far more than small limits allow between two resets of the counters. */
-const ROUNDS_MAX = 30_000_000;
+/** Copying this many bytes takes about as long as a round of a loop. */
+const BYTES_PER_ROUND = 16;
+
+/** Counts the bytes that the engine's own loops copy. @returns a function that ends this */
+export function countCopies(counters: Counters): () => void {
+  const { prototype } = Uint8Array;
+  const { copyWithin, set, slice } = prototype;
+  const count = (bytes: number) => {
+    const rounds = Math.floor(bytes / BYTES_PER_ROUND);
+    counters.rounds += rounds;
+    counters.longestCopy = Math.max(counters.longestCopy, rounds);
+  };
+  const counting = {
+    set(this: Uint8Array, source: ArrayLike<number>, at?: number) {
+      count(source.length);
+      set.call(this, source, at);
+    },
+    slice(this: Uint8Array, from?: number, to?: number) {
+      const copy = slice.call(this, from, to);
+      count(copy.length);
+      return copy;
+    },
+    copyWithin(this: Uint8Array, at: number, from: number, to: number = this.length) {
+      count(to - from);
+      return copyWithin.call(this, at, from, to);
+    },
+  };
+  // The originals are inherited, so these only hide them.
+  for (const [name, value] of Object.entries(counting))
+    Object.defineProperty(prototype, name, { value, configurable: true, writable: true });
+  return () => {
+    for (const name of Object.keys(counting)) Reflect.deleteProperty(prototype, name);
+  };
+}
 
 const COUNTERS = `
-export const counters = { rounds: 0, elementsMax: 0 };
+export const counters = { rounds: 0, longestCopy: 0, roundsMax: Infinity, elementsMax: 0 };
 export function endless() {
   counters.rounds = 0;
   throw new Error('a loop seems to have no end');
@@ -51,7 +91,7 @@ const parentheses = (depth: number): string =>
 const LOOP_START = /\b(?:for|while) \(/g;
 /** A semicolon follows directly only at the end of `do … while`. */
 const LOOP_HEAD = new RegExp(`\\b(for|while) (${parentheses(6)})(;?)`, 'g');
-const ROUND = `++counters$.rounds > ${ROUNDS_MAX}`;
+const ROUND = '++counters$.rounds > counters$.roundsMax';
 const GROWTH = /(?<![\w.)\]?])([\w.]+)\.(push|add|set)\(/g;
 
 /** Copies the state machine of this build into a folder, adds counters, and loads it. */

@@ -9,7 +9,6 @@ import { RESP_MEASURE } from '../../../src/kv/commands/reply-size.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import { removalsAfter, StateMachine } from '../../../src/kv/state-machine.ts';
-import { RETURNED_BYTES_MAX as SCRIPT_REPLY_BYTES_MAX } from '../../../src/lua/limits.ts';
 import { OTHER_HASH_KEY, restoreState, takeAll } from '../snapshots.ts';
 import type { Build, Counters } from './build.ts';
 import { LogWriter } from './log-writer.ts';
@@ -22,6 +21,14 @@ const ROUNDS_PER_UNIT = 1000;
  *  number of expired keys and fields. */
 const FREE_ROUNDS = 8000;
 const ROUNDS_PER_RECORD_BYTE = 4;
+/** A node may be silent for this many rounds, besides a few passes over its record and over one value. */
+const SILENT_ROUNDS = 600_000;
+const SILENT_ROUNDS_PER_VALUE_BYTE = 2;
+/** Far more than the limits allow between two resets of the counters. */
+const roundsMaxOf = ({ valueBytesMax }: Limits): number => 30_000_000 + 100 * valueBytesMax;
+/** The errors of limits that Redis doesn't have. They are recognized by their texts, because the mark
+ *  that undoes a transaction may be missing. */
+const OF_A_LIMIT = /not run|too long|longer than|more than \d|the limit is|exceeds maximum/;
 /** A command may keep this many objects, besides one for each argument. */
 const OBJECTS_MAX = 4200;
 
@@ -47,6 +54,7 @@ export class Checks {
   private constructor(limits: Limits, build: Build, counters: Counters) {
     this.limits = limits;
     this.counters = counters;
+    Object.assign(counters, { rounds: 0, roundsMax: roundsMaxOf(limits) });
     this.log = new LogWriter(build, limits, FEATURE_LEVEL);
     this.plain = new build.StateMachine({ low: 1, high: 2 }, limits);
     this.busy = this.newMachine();
@@ -76,13 +84,14 @@ export class Checks {
       : this.busy.read(record, log.clockMs, true);
 
     const reply = this.apply(log.seal(record), step, runsScript);
-    this.checkSize(reply, step, runsScript);
+    this.checkSize(reply, step);
+    if (command.kind === 'transaction') checkWhole(reply, step);
     if (read !== null && !hasDueKeys)
       assertSameReply(read, reply, 'a read without an entry differs');
     if (reply.kind === 'error' && !hasDueKeys) {
       assert.equal(plain.revision, before.revision, 'an error has changed a key');
       // Sessions keep the reply, and EVAL keeps its script.
-      if (!step.inSession && !runsScript) {
+      if (!step.inSession && (!runsScript || command.kind === 'transaction')) {
         assert.equal(plain.hash(), before.hash, 'an error has changed the state');
       }
     }
@@ -95,9 +104,18 @@ export class Checks {
   private apply(entry: Entry, { request }: Step, runsScript: boolean): Reply {
     const { busy, counters, plain } = this;
     const workBefore = [plain.work, busy.work] as const;
+    const { size } = plain;
     const removesDueKeys = plain.earliestDeadlineMs <= this.log.clockMs;
-    Object.assign(counters, { rounds: 0, elementsMax: 0 });
+    Object.assign(counters, { rounds: 0, longestCopy: 0, elementsMax: 0 });
+    let [silentRounds, heartbeatAt] = [0, 0];
+    const heartbeat = () => {
+      silentRounds = Math.max(silentRounds, counters.rounds - heartbeatAt - counters.longestCopy);
+      counters.longestCopy = 0;
+      heartbeatAt = counters.rounds;
+    };
+    plain.whileBusy = heartbeat;
     const reply = plain.apply(entry);
+    heartbeat();
     const { rounds, elementsMax } = counters;
     const work = plain.work - workBefore[0];
 
@@ -116,27 +134,27 @@ export class Checks {
       `work isn't counted\n${rounds} rounds of loops for ${work} units`,
     );
     assert.ok(
-      elementsMax <= OBJECTS_MAX + request.length,
+      silentRounds <=
+        free + SILENT_ROUNDS + SILENT_ROUNDS_PER_VALUE_BYTE * this.limits.valueBytesMax,
+      `no heartbeat is sent\n${silentRounds} rounds of loops`,
+    );
+    // An undo needs an address for each key that a script changes.
+    assert.ok(
+      elementsMax <= OBJECTS_MAX + request.length + (runsScript ? size : 0),
       `a command keeps an object for each element\n${elementsMax} elements`,
     );
     return reply;
   }
 
-  private checkSize(reply: Reply, { request }: Step, runsScript: boolean): void {
+  private checkSize(reply: Reply, { request }: Step): void {
     const objects = objectsIn(reply);
     const commands = request[0] === 'TRANSACTION' ? 3 : 1;
     assert.ok(
       objects <= commands * OBJECTS_MAX + request.length,
       `a reply is on the heap\n${objects} objects`,
     );
-    const { replyBytesMax, valueBytesMax } = this.limits;
-    // Commands that return a value for each argument have a fixed limit, which these values don't reach.
-    const own = commands * replyBytesMax + request.length * valueBytesMax;
     const bytes = RESP_MEASURE.reply(reply);
-    assert.ok(
-      bytes <= (runsScript ? SCRIPT_REPLY_BYTES_MAX : own),
-      `a reply is too long\n${bytes} bytes`,
-    );
+    assert.ok(bytes <= this.limits.replyBytesMax, `a reply is too long\n${bytes} bytes`);
   }
 
   /** The same command of a session arrives again. */
@@ -177,6 +195,16 @@ export class Checks {
     for (const machine of [this.plain, this.busy]) this.reread(machine);
     this.snapshot?.load();
     new Snapshot(this.plain).load();
+  }
+}
+
+function checkWhole(reply: Reply, { request }: Step): void {
+  if (reply.kind !== 'array') return;
+  // Redis has a limit on strings too.
+  if (request.includes('SETRANGE') && request.some((word) => Number(word) >= 2 ** 29)) return;
+  for (const item of reply.items) {
+    if (item.kind === 'error' && OF_A_LIMIT.test(item.text))
+      assert.fail(`a limit has split a transaction\n${item.text}`);
   }
 }
 

@@ -1,8 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { installNodeNative } from '../../../src/host/native.ts';
@@ -11,33 +8,18 @@ import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import { amount, slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
-import { loadCountingBuild } from './build.ts';
-import { Checks } from './checks.ts';
 import { START_MS } from './data.ts';
 import { drawRequest } from './requests.ts';
-import {
-  extremeScenario,
-  runSeeds,
-  type Scenario,
-  SEEDS_PER_ROUND,
-  SMALL_SETUP,
-  seedsUpTo,
-} from './scenario.ts';
+import { extremeScenario, runSeeds, SEEDS_PER_ROUND, SMALL_SETUP, seedsUpTo } from './scenario.ts';
+import { checksForSuite } from './suite.ts';
 
 installNodeNative();
 
 describe('the rules for all commands hold', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'dkvs-counting-'));
-  let counting: Awaited<ReturnType<typeof loadCountingBuild>>;
-  before(async () => {
-    counting = await loadCountingBuild(folder);
-  });
-  after(() => rmSync(folder, { recursive: true }));
-  const run = (scenario: Scenario) => Checks.run(scenario, counting);
+  const run = checksForSuite();
 
   it('for each extreme value of each operand', { skip: slow }, () => {
     runSeeds(seedsUpTo(replicatedCommands.length), run, extremeScenario);
-    assert.ok(counting[1].rounds > 0, 'the copy counts no loops');
   });
 
   it('for random requests on keys of all shapes', { skip: slow }, () => {

@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
-import { amount } from '../../amount.ts';
+import { nodeNative } from '../../../src/host/native.ts';
+import { amount, slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { ScriptGenerator } from '../../lua/generated-scripts.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
-import { type Build, loadBuild, THIS_BUILD } from './build.ts';
+import { importFromRelease, missingRelease, RELEASES } from '../../real/upgrade-build.ts';
+import { type Build, loadBuild, MODULES, THIS_BUILD } from './build.ts';
 import { LogWriter } from './log-writer.ts';
+import { LARGEST_ENTRIES } from './maxima.ts';
 import { assertSameReply } from './replies.ts';
 import {
   drawScenario,
@@ -19,11 +22,20 @@ import {
 } from './scenario.ts';
 
 /* Compares this build with a released one at the older feature levels, where both may be in one cluster.
- * DKVS_RELEASED_BUILD names a built checkout of the release. */
+ * DKVS_RELEASED_BUILD may name a built checkout of the last release. */
 
 const checkout = process.env['DKVS_RELEASED_BUILD'];
-const skip = checkout === undefined && 'DKVS_RELEASED_BUILD is not set';
-const rounds = amount('DKVS_GENERATED_ROUNDS', 8);
+const RELEASE = RELEASES.at(-1)!;
+const skip = slow || (checkout === undefined && missingRelease(RELEASE));
+const rounds = amount('DKVS_GENERATED_ROUNDS', 1, 1, 8);
+
+async function loadRelease(): Promise<Build> {
+  if (checkout !== undefined) return loadBuild(join(checkout, 'build/src'));
+  type WithNative = Build & typeof import('../../../src/base/native.ts');
+  const build = await importFromRelease<WithNative>(RELEASE, [...MODULES, 'base/native.js']);
+  build.installNative(nodeNative);
+  return build;
+}
 
 function compare({ steps, ...scenario }: Scenario, builds: readonly Build[], level: number): void {
   const limits = limitsAt({ ...defaultLimits, allowFlushall: true, ...scenario.limits }, level);
@@ -83,10 +95,18 @@ const DRAWS = {
 };
 
 describe('this build and the released one agree', { skip }, () => {
+  const builds: Build[] = [];
+  before(async () => {
+    builds.push(await loadBuild(THIS_BUILD), await loadRelease());
+  });
+
+  it('on the largest transactions and scripts at feature level 8', () => {
+    for (const scenario of LARGEST_ENTRIES) compare(scenario, builds, 8);
+  });
+
   for (const level of [8, 7, 6]) {
     for (const [what, draw] of Object.entries(DRAWS)) {
-      it(`on ${what} at feature level ${level}`, async () => {
-        const builds = [await loadBuild(THIS_BUILD), await loadBuild(join(checkout!, 'build/src'))];
+      it(`on ${what} at feature level ${level}`, () => {
         runSeeds(
           seedsUpTo(rounds * SEEDS_PER_ROUND),
           (scenario) => compare(scenario, builds, level),

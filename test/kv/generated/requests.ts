@@ -54,11 +54,7 @@ export function extremeRequests(spec: ReplicatedCommand, random: Prng): string[]
     drawWords(parseSyntax(spec.syntax), random, 0),
   );
   return sentences.flatMap((words) => {
-    const usual = words.map((word, at) => {
-      if (!isOperand(word)) return word;
-      if (isKey(word)) return key;
-      return countAt(words, at) ?? pick(random, valuesOf(word, spec.group, words).usual);
-    });
+    const usual = usualRequest(spec, words, () => key, random);
     return words.flatMap((word, at) => {
       const operand = `${words[at - 1]} ${word}`;
       if (!isOperand(word) || tried.has(operand)) return [];
@@ -67,6 +63,21 @@ export function extremeRequests(spec: ReplicatedCommand, random: Prng): string[]
       const extremes = isKey(word) ? ODD_KEYS : valuesOf(name, spec.group, words).extreme;
       return extremes.map((value) => usual.with(at, value));
     });
+  });
+}
+
+/** Gives each operand of a sentence a usual value. */
+export function usualRequest(
+  spec: ReplicatedCommand,
+  words: readonly string[],
+  keyFor: (name: string, at: number) => string,
+  random: Prng,
+): string[] {
+  const distinct = [...new Set(words)];
+  return words.map((word, at) => {
+    if (!isOperand(word)) return word;
+    if (isKey(word)) return keyFor(word, at);
+    return countAt(words, at) ?? pick(random, valuesOf(word, spec.group, distinct).usual);
   });
 }
 
@@ -95,11 +106,15 @@ export const inScript = (request: readonly string[], random: Prng): string[] => 
   ...request,
 ];
 
+const SHOWN_WORDS_MAX = 200;
+const SHOWN_BYTES_MAX = 100_000;
+
 /** A request as one line. `0{20000}` stands for a character that is repeated. */
 export function requestText(request: readonly string[]): string {
-  const shown = request.map((word) => {
+  const shown = request.slice(0, SHOWN_WORDS_MAX).map((word) => {
+    if (word.length > SHOWN_BYTES_MAX) return `<${word.length} bytes>`;
     const text = /^[!#-~]+$/.test(word) ? word : JSON.stringify(word);
     return text.replace(/(.)\1{30,}/g, (run, char: string) => `${char}{${run.length}}`);
   });
-  return shown.join(' ');
+  return shown.join(' ') + (shown.length < request.length ? ` <${request.length} words>` : '');
 }

@@ -61,14 +61,20 @@ const SHAPES_BY_ROUND: readonly (readonly Shape[])[] = [
   ['many'],
 ];
 
-export function drawScenario(seed: number): Scenario {
-  const random = new Prng(seed);
+/** The commands that a scenario tries. */
+export function subjectsOf(seed: number): ReplicatedCommand[] {
   const round = Math.floor(seed / SEEDS_PER_ROUND);
   // Neighbours in the list have the same type. Each round cuts it elsewhere.
-  const subjects = Array.from({ length: COMMANDS_PER_SCENARIO }, (_, i) => {
+  return Array.from({ length: COMMANDS_PER_SCENARIO }, (_, i) => {
     const at = (seed % SEEDS_PER_ROUND) * COMMANDS_PER_SCENARIO + i + round;
     return replicatedCommands[at % replicatedCommands.length]!;
   });
+}
+
+export function drawScenario(seed: number): Scenario {
+  const random = new Prng(seed);
+  const round = Math.floor(seed / SEEDS_PER_ROUND);
+  const subjects = subjectsOf(seed);
   const shapes = SHAPES_BY_ROUND[round % SHAPES_BY_ROUND.length]!;
   const keys: Keys = { type: pick(random, TYPES.slice(1)), shapes };
   const types = new Set(subjects.map(({ group }) => TYPE_OF_GROUP[group] ?? keys.type));

@@ -74,8 +74,8 @@ export const lcs = defineCommand({
   },
   apply(state, { onlyLength, hasPlaces, hasLengths, lengthMin, keys }): Reply {
     if (keys.some((key) => state.hasOtherType(key, ValueType.String))) return notStrings;
-    const [a = EMPTY_BYTES, b = EMPTY_BYTES] = keys.map((key) =>
-      state.keyspace.get(key)?.valueBytes.slice(),
+    const [a = EMPTY_BYTES, b = EMPTY_BYTES] = keys.map(
+      (key) => state.keyspace.get(key)?.valueBytes,
     );
     if (a.length * b.length > CELLS_MAX) return tooMuch;
     state.work.measureBytes(a.length + b.length);
@@ -96,6 +96,7 @@ export const lcs = defineCommand({
 
 /** The parts of the longest common subsequence, the last one first. */
 function matchesOf(state: CommandContext, a: Uint8Array, b: Uint8Array): readonly Match[] {
+  if (b.length === 0) return [];
   state.spend((a.length * b.length) / CELLS_PER_UNIT);
   const steps = longerWithout(state, a, b);
   const matches: Match[] = [];

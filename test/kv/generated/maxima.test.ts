@@ -1,0 +1,28 @@
+import { describe, it } from 'node:test';
+import { installNodeNative } from '../../../src/host/native.ts';
+import { amount, slow } from '../../amount.ts';
+import { LARGEST_ENTRIES, maximalScenario } from './maxima.ts';
+import { runSeeds, SEEDS_PER_ROUND, seedsUpTo } from './scenario.ts';
+import { checksForSuite } from './suite.ts';
+
+installNodeNative();
+
+describe('the rules for all commands hold', { skip: slow }, () => {
+  const run = checksForSuite();
+
+  it('for the largest transactions and scripts', () => {
+    runSeeds(
+      seedsUpTo(LARGEST_ENTRIES.length),
+      run,
+      (seed) => LARGEST_ENTRIES[seed % LARGEST_ENTRIES.length]!,
+    );
+  });
+
+  it('for the largest operands beside short ones', () => {
+    runSeeds(
+      seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 6) * SEEDS_PER_ROUND),
+      run,
+      maximalScenario,
+    );
+  });
+});
