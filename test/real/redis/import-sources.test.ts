@@ -50,7 +50,7 @@ const withTime =
   (answer: Answer, aheadMs: number): Answer =>
   (args) => {
     if (['CONFIG', 'STATUS'].includes(args[0]!)) return '-NOPERM not for this user\r\n';
-    if (args[0] !== 'TIME') return answer(args);
+    if (args[0] !== 'TIME' && args[0] !== 'EVAL_RO') return answer(args);
     const micros = `${1000 * (Date.now() + aheadMs)}`;
     return `*2\r\n$10\r\n${micros.slice(0, 10)}\r\n$6\r\n${micros.slice(10)}\r\n`;
   };
