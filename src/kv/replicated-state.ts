@@ -49,6 +49,9 @@ const CHANGE_UNITS = 1;
 /** What a script pays for a change, including its undo. The length of its entry bounds a transaction. */
 const KEPT_UNITS = 5;
 const CLEARED_UNITS = 20;
+/** With the cost of writing it, a value beside its kept predecessor costs almost as much as new data.
+ *  So the limit on work bounds that memory too. */
+const DOUBLED_BYTE_UNITS = 3 / 1024;
 // The heap bytes, besides the text itself, of each key in `updated` and of each pub/sub message.
 const UPDATED_BYTES = 64;
 const MESSAGE_BYTES = 128;
@@ -329,14 +332,13 @@ export class ReplicatedState {
   ): void {
     const { currentKeyspace: keyspace, parts, copyingUndo, updated } = this;
     this.work.mustFinish();
-    const { dataBytes } = keyspace;
+    const { dataBytes, undo } = keyspace;
+    const keptBytes = undo?.bytes ?? 0;
     if (code !== EXPIRED) {
       this.stage = 'writing';
       keyspace.age.commit();
     } else if (this.stage === 'preparing') this.stage = 'compound';
     if (copyingUndo.isOpen && code !== FLUSHALL) copyingUndo.keep(partOf(key, keyFrom, keyTo));
-    if (keyspace.undo !== null && this.runsScript)
-      this.spend(code === FLUSHALL ? CLEARED_UNITS : KEPT_UNITS);
     const hasEvents = parts.keyEvents !== 0;
     const typeBefore = hasEvents ? keyspace.typeOf(key.subarray(keyFrom, keyTo)) : undefined;
     const at = this.changeRevision();
@@ -365,7 +367,9 @@ export class ReplicatedState {
         if (code === EXPIRED) this.progress.expiredKeys++;
     }
     const bytes = keyTo - keyFrom + valueTo - valueFrom;
-    this.work.measureStored(bytes, keyspace.dataBytes - dataBytes, CHANGE_UNITS);
+    const growth = keyspace.dataBytes - dataBytes;
+    this.work.measureStored(bytes, growth, CHANGE_UNITS);
+    if (undo !== null) this.spendOnUndo(code, undo.bytes - keptBytes + Math.min(0, growth));
     const { awaitedKeys } = this;
     if (awaitedKeys.count > 0) {
       if (code === FLUSHALL) awaitedKeys.allChanged();
@@ -374,6 +378,12 @@ export class ReplicatedState {
     if (code !== UPDATE)
       parts.history.append(code, at, key, keyFrom, keyTo, value, valueFrom, valueTo);
     if (hasEvents) this.publish(code, key.subarray(keyFrom, keyTo), typeBefore, type, deadlineMs);
+  }
+
+  /** @param doubledBytes how much of the key is in memory twice until the savepoint ends */
+  private spendOnUndo(code: ChangeCode, doubledBytes: number): void {
+    if (this.runsScript) this.spend(code === FLUSHALL ? CLEARED_UNITS : KEPT_UNITS);
+    if (doubledBytes > 0) this.spend(doubledBytes * DOUBLED_BYTE_UNITS);
   }
 
   /** Records in the history that a collection has changed. */

@@ -103,6 +103,19 @@ describe('a transaction', () => {
     assert.ok(scripted! < 1.2 * direct!, `${scripted} and ${direct} units`);
   });
 
+  it('pays for second copies of values as for new data, but no more than at level 8', () => {
+    for (const line of ['EXPIRE k 9', 'APPEND k x']) {
+      const [before, now] = [8, FEATURE_LEVEL].map((level) => {
+        const kv = newKv({}, level);
+        kv.run(`SET k ${'x'.repeat(256_000)}`);
+        const { work } = kv.machine;
+        exec(kv, line);
+        return kv.machine.work - work;
+      });
+      assert.ok(now! >= 800 && now! <= before!, `${line}: ${now} and ${before} units`);
+    }
+  });
+
   it('is split at level 8, as by the builds of that level', () => {
     const kv = newKv({}, 8);
     assert.deepEqual(exec(kv, 'INCR a', TOO_LONG), [1, kv.plain(TOO_LONG)]);
