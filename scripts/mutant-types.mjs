@@ -16,6 +16,7 @@ const OPTIONS = {
   composite: false,
   incremental: false,
   declaration: false,
+  emitDeclarationOnly: false,
   declarationMap: false,
   isolatedDeclarations: false,
   rewriteRelativeImportExtensions: true,

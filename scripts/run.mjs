@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Runs the npm scripts. Each works in a fresh checkout, because it first installs the development tools and
 // builds the parts that it needs. npm runs `prepare` after an install in a checkout, before packing, during an
-// install from a git URL, and before each `npx dkvs` in a checkout.
+// install from a git URL, and before the first `npx dkvs` in a checkout.
 
 import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -34,6 +34,15 @@ const tasks = {
 /** `npm start` serves the live page, unless it is told otherwise. */
 function livePage() {
   return extra.some((word) => word.startsWith('--http')) ? [] : ['--http'];
+}
+
+function checkArguments() {
+  if (extra.length === 0) return;
+  if (['build', 'check', 'format', 'docs'].includes(task))
+    fail(2, [`npm run ${task} takes no arguments`]);
+  // Of `npm start --nodes 5`, npm passes on only the number.
+  if (task === 'start' && !extra[0].startsWith('-'))
+    fail(2, ['options follow two dashes: npm start -- --nodes 5']);
 }
 
 async function install() {
@@ -70,7 +79,9 @@ async function build(parts) {
 /** Builds the files of the package. It installs nothing, because npm runs it during an install. */
 async function prepare() {
   if (!existsSync(compiler)) return withoutCompiler();
-  await build(process.env['npm_command'] === 'exec' ? PRODUCT : PACKAGE);
+  if (process.env['npm_command'] !== 'exec') return await build(PACKAGE);
+  // npx would hide the error, and leave its cache in a state in which every later `npx dkvs` fails.
+  await buildParts(checkout, PRODUCT).catch((error) => say(error.message));
 }
 
 /** The compiler is missing after `npm ci --omit=dev`, and if npm installs globally from git. */
@@ -145,7 +156,10 @@ async function branch() {
 async function test() {
   const { runTests } = await import('../build/tests/runner/main.js');
   const parts = { product: PRODUCT, package: PACKAGE };
-  process.exitCode = await runTests(extra, (need) => build(parts[need]));
+  process.exitCode = await runTests(extra, (need) => build(parts[need])).catch((error) => {
+    if (!error.code?.startsWith('ERR_PARSE_ARGS')) throw error;
+    fail(2, [error.message.split('. ')[0], '`npm test -- --help` lists the options']);
+  });
 }
 
 /** Checks the style and the types of all code. */
@@ -201,6 +215,7 @@ if (task === 'prepare') {
   await prepare();
 } else if (Object.hasOwn(tasks, task)) {
   const [parts, perform] = tasks[task];
+  checkArguments();
   if (needsInstall(checkout)) await install();
   await build(parts);
   await perform();

@@ -10,7 +10,7 @@ const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
 const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
   ['NOAUTH', 'Log in with --user NAME, and --password-file FILE or the variable DKVS_PASSWORD.'],
   ['WRONGPASS', 'Check --user, and the password in --password-file or DKVS_PASSWORD.'],
-  ['NOPERM', 'Another user may have the right: --user NAME.'],
+  ['NOPERM', 'Another user may have the permission: --user NAME.'],
 ]);
 
 export const START_NODES = 'Start the nodes, or name them with --connect HOST:PORT,…';
@@ -21,7 +21,7 @@ const CONNECTION_HINTS: ReadonlyMap<Finding['state'], string> = new Map([
     'A wrong login is answered slowly. Check --user and the password, or raise --timeout.',
   ],
   ['tls-needed', 'Add --tls-ca FILE, with the authority of the nodes.'],
-  ['not-tls', 'If the nodes are meant to run without TLS, say --tls=off.'],
+  ['not-tls', 'If the nodes are meant to run without TLS, say --tls=off, or redis:// in a URL.'],
   ['unknown-authority', 'Name the file with the authority of the nodes: --tls-ca FILE.'],
   [
     'wrong-host',
@@ -30,7 +30,7 @@ const CONNECTION_HINTS: ReadonlyMap<Finding['state'], string> = new Map([
   ['expired', 'Renew it: `dkvs certificates DIR --hosts HOST,…`. Running nodes load the new file.'],
   ['certificate-needed', 'Add --tls-cert FILE and --tls-key FILE.'],
 ]);
-const SEE_NODES = '"dkvs status" shows what each node says.';
+const SEE_NODES = '"dkvs status" in a shell shows what each node says.';
 const READ_FIRST =
   'It may still be applied. Once "dkvs status" shows a leader, read the key before you repeat the command.';
 

@@ -112,6 +112,6 @@ setInterval(() => {
 for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
 reloadOnNewToken();
 openPrompt(run);
-offerTraffic(server);
+offerTraffic(server, () => isConnected);
 server.follow(show, () => setConnected(false)).then(showRefusal);
 showSlowest();

@@ -60,7 +60,7 @@ describe('dkvs explain', () => {
       'n2     wrote and synced it to disk  0.700 ms         ███████████████████████',
       'n1     wrote the reply              0.100 ms                                ███',
       'n1     wrote and synced it to disk  0.500 ms     █████████████████'.replaceAll('█', '░'),
-      "░ at the same time: the client didn't wait for it",
+      '░ in parallel: it added no time',
       '51 bytes in the log, 3 messages, 2 fsyncs, shared with 1 other command',
     ]);
     assert.match(lines[8]!, /^This client waited \d+\.\d+ ms: 1\.000 ms for these steps, \d/);

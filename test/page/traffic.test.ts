@@ -7,6 +7,7 @@ import { replyTo } from './clusters.ts';
 interface Store {
   fields: string[];
   nowMs: number;
+  isGone?: boolean;
   /** The outcomes of the next commands, which aren't applied. */
   failures: CommandReply['outcome'][];
 }
@@ -17,6 +18,7 @@ async function runWith(at: number, fault: (store: Store) => unknown) {
   let writes = 0;
   const traffic = new Traffic({
     nowMs: () => store.nowMs,
+    isConnected: () => !store.isGone,
     async sleep() {
       if (++writes === at) fault(store);
       if (writes === 20) traffic.stop();
@@ -43,6 +45,11 @@ describe('the traffic of the live page', () => {
   it('counts refused and unknown writes apart from lost ones', async () => {
     const run = await runWith(2, ({ failures }) => failures.push('unknown', 'unavailable'));
     assert.deepEqual([run.checked, run.lost.size, run.refused, run.unknown], [18, 0, 1, 1]);
+  });
+
+  it('writes nothing while the page is disconnected', async () => {
+    const run = await runWith(3, (store) => Object.assign(store, { isGone: true }));
+    assert.equal(run.acknowledged.length, 3);
   });
 
   it('waits for a majority to check the last writes', async () => {

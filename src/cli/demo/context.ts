@@ -1,3 +1,4 @@
+import { counted } from '../../host/texts.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { Ledger } from './ledger.ts';
@@ -30,7 +31,9 @@ export async function catchUp({ transcript, cluster }: DemoContext, name: string
   const ms = performance.now() - startMs;
   transcript.measure(`${name} restarted: time until it had caught up`, ms);
   const missed = Math.max(0, target - had);
-  transcript.tell(`${name} is back, and has received the ${missed} entries that it had missed`);
+  transcript.tell(
+    `${name} is back, and has received ${counted(missed, 'entry', 'entries')} that it had missed`,
+  );
 }
 
 /**

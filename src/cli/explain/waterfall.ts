@@ -28,7 +28,7 @@ function notes(explanation: MeasuredExplanation): readonly string[] {
   const isBeside = steps.some(({ counts }) => !counts);
   const shared = batch > 1 ? `, shared with ${counted(batch - 1, 'other command')}` : '';
   return [
-    ...(isBeside ? [`${BESIDE} at the same time: the client didn't wait for it`] : []),
+    ...(isBeside ? [`${BESIDE} in parallel: it added no time`] : []),
     `${counted(bytes, 'byte')} in the log, ${counted(messages, 'message')}, ${counted(fsyncs, 'fsync')}${shared}`,
     `This client waited ${milliseconds(clientUs)}: ${partsOf(explanation)}`,
   ];
@@ -42,7 +42,7 @@ function partsOf({ clientUs, explainUs, leader, pingUs, totalUs }: MeasuredExpla
     `${milliseconds(explainUs)} to explain them`,
   ];
   const knownUs = totalUs + (pingUs ?? 0) + explainUs;
-  return `${parts.join(', ')} (${percent(knownUs, clientUs)})`;
+  return `${parts.join(', ')} (together ${percent(knownUs, clientUs)})`;
 }
 
 /** A table of recent commands, with the longest step of each. */

@@ -37,7 +37,8 @@ export function sizeToStart(settings: Settings, warn: (text: string) => void): n
       'leave out --nodes to continue with it, or give the new cluster another --data directory',
     );
   }
-  warn(`${holds}; starting only ${asked}. Leave out --nodes to start all.`);
+  const result = asked > stored / 2 ? '' : ', which is no majority and will refuse commands';
+  warn(`${holds}; starting only ${asked}${result}. Leave out --nodes to start all.`);
   return asked;
 }
 

@@ -136,6 +136,7 @@ export function withSuggestion(error: unknown, name: string): unknown {
   const cliError = asCliError(error);
   const isUnknown = error instanceof ReplyError && isUnknownCommand(error.message);
   if (!isUnknown || !(cliError instanceof CliError)) return cliError;
-  const hint = commandHint(name, commandNames);
+  // After a prefix such as EXPLAIN, only the reply says which word is unknown.
+  const hint = commandHint(/'(\w+)'/.exec(error.message)?.[1] ?? name, commandNames);
   return new CliError(cliError.exitCode, cliError.message, hint);
 }

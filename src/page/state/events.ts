@@ -115,7 +115,11 @@ function changesOf(before: LiveNode, node: LiveNode): readonly Omit<ClusterEvent
     add(node.condition === 'runs' ? 'recovery' : 'trouble', changes[node.condition]);
   }
   if (node.role === 'candidate' && (before.role !== 'candidate' || before.term !== node.term)) {
-    add('election', `asks for votes in term ${node.term}`);
+    // STATUS also calls a node a candidate during a pre-vote, which doesn't raise its term.
+    add(
+      'election',
+      before.term === node.term ? 'asks for pre-votes' : `asks for votes in term ${node.term}`,
+    );
   }
   if (node.storage !== null && before.storage !== null && before.storage !== node.storage) {
     if (node.storage === 'full') add('trouble', 'has no disk space left');

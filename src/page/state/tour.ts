@@ -102,7 +102,8 @@ export class Tour {
         ? { text: 'See where a write spends its time:', offer: 'EXPLAIN SET greeting again' }
         : { text: `Your value has survived. Let ${remedy.node} catch up:`, offer: remedy };
     }
-    const stored = `${voters === 1 ? leader : 'A majority'} has “${write.key}” on disk`;
+    const key = write.key.replace(/^(["'])(.*)\1$/, '$2');
+    const stored = `${voters === 1 ? leader : 'A majority'} has “${key}” on disk`;
     return working === needed && remedy !== null
       ? { text: `${stored}. A failover needs one more node:`, offer: remedy }
       : { text: `${stored}, so it survives this:`, offer: { node: leader, action: 'kill' } };

@@ -11,6 +11,8 @@ const TTL_SECONDS = 15 * 60;
 
 export interface TrafficHost {
   command(line: string): Promise<CommandReply>;
+  /** Whether the page has a connection to its server. */
+  isConnected(): boolean;
   /** The time of day, which goes on while the computer sleeps, as TTLs do. */
   nowMs(): number;
   sleep(ms: number): Promise<unknown>;
@@ -47,7 +49,7 @@ export class Traffic {
   /** Writes until it is stopped, checks all writes once more, and deletes them. */
   async run(): Promise<void> {
     for (let n = 1; this.phase === 'writing' && !this.problem && this.isWithin(RUN_MS); n++) {
-      await this.write(String(n));
+      if (this.host.isConnected()) await this.write(String(n));
       if (n % WRITES_PER_CHECK === 0) await this.check();
       await this.host.sleep(PAUSE_MS);
     }

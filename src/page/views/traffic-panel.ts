@@ -8,11 +8,12 @@ const LABELS = { writing: 'Stop traffic', stopping: 'Cleaning up …', ended: 'S
 let traffic: Traffic | null = null;
 
 /** Attaches the button that starts and stops test traffic. */
-export function offerTraffic(server: Server): void {
+export function offerTraffic(server: Server, isConnected: () => boolean): void {
   byId('toggle-traffic').addEventListener('click', () => {
     if (traffic === null || traffic.phase === 'ended') {
       traffic = new Traffic({
         command: (line) => server.command(line),
+        isConnected,
         nowMs: Date.now,
         sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
       });

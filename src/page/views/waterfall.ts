@@ -31,7 +31,9 @@ export function waterfall(explanation: Explanation): HTMLElement {
   const rows = steps.map((step) => stepRow(step, endUs));
   const shared = batch > 1 ? `, shared by ${batch} commands` : '';
   const costs = `${plural(messages, 'message')} and ${plural(fsyncs, 'disk sync')}${shared}; ${bytes} bytes in the log`;
-  const pale = steps.every(({ counts }) => counts) ? '' : ' The reply did not wait for pale steps.';
+  const pale = steps.every(({ counts }) => counts)
+    ? ''
+    : ' Pale steps ran in parallel, and added no time.';
   return element(
     'div',
     'waterfall',
