@@ -170,7 +170,7 @@ it('the server that does nothing answers the HTTP/2 client of Node.js', async ()
 });
 
 describe('a load on etcd', { skip: missingTool('etcd') }, () => {
-  it('writes what another client reads', async () => {
+  it('writes what another client reads', { skip: slow }, async () => {
     const directory = mkdtempSync(join(tmpdir(), 'dkvs-etcd-'));
     undo.push(async () => rmSync(directory, { recursive: true }));
     const port = await freePorts(3);

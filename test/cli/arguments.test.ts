@@ -7,6 +7,7 @@ import { commandTable, tableOf } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
 import { CliError } from '../../src/host/exit.ts';
 import { commonOptions } from '../../src/host/settings/settings.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { DKVS_IN_SHELL } from '../real/program.ts';
 import { missingTool } from '../tools.ts';
@@ -124,7 +125,7 @@ describe('an argument that is not valid UTF-8', () => {
     assert.equal(io.stdout.text, 'c3a4 e9');
   });
 
-  it('is stored and printed unchanged', { skip }, async () => {
+  it('is stored and printed unchanged', { skip: slow || skip }, async () => {
     const line = `for b in e8 e9; do dkvs set "$(printf "caf\\x$b")" "$(printf "\\x$b v")"; done
 dkvs get $'caf\\xe8' --raw; dkvs get --raw -- $'caf\\xe9' | od -An -tx1`;
     const { code, out } = await bash(line);
@@ -136,7 +137,7 @@ dkvs get $'caf\\xe8' --raw; dkvs get --raw -- $'caf\\xe9' | od -An -tx1`;
     assert.match(out, / e9 20 76 0a\n$/);
   });
 
-  it('is rejected by a command or a flag that needs text', { skip }, async () => {
+  it('is rejected by a command or a flag that needs text', { skip: slow || skip }, async () => {
     assert.deepEqual(await bash(`dkvs completion $'caf\\xe9'`), {
       code: 2,
       out: '',

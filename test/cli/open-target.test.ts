@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
+import { slow } from '../amount.ts';
 import { DKVS_IN_SHELL, shellWord } from '../real/program.ts';
 import { missingTool } from '../tools.ts';
 import { backupOf } from './backup-file.ts';
@@ -80,7 +81,7 @@ describe('the file that a backup or an export is written to', () => {
     assert.match((await exportTo(root)).err, /is a directory/);
   });
 
-  it('may be an inherited descriptor', { skip: missingTool('bash', 'cat') }, async () => {
+  it('may be an inherited descriptor', { skip: slow || missingTool('bash', 'cat') }, async () => {
     const run = async (script: string) => {
       const child = spawn('bash', ['-c', `${DKVS_IN_SHELL}; ${script}`], { cwd: root });
       let err = '';

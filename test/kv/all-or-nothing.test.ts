@@ -96,7 +96,9 @@ describe('the work of an entry', () => {
     assert.ok(kv.machine.work - work < defaultLimits.entryWorkMax);
   });
 
-  it('ends a transaction of expensive commands at the same one on every node', () => {
+  it('ends a transaction of expensive commands at the same one on every node', {
+    skip: slow,
+  }, () => {
     const limits = { entryWorkMax: 850 };
     const kv = newKv(limits);
     for (const n of numbers(3000)) kv.run(`LPUSH l element-${n}`);

@@ -17,6 +17,7 @@ import {
 import { replicatedCommands } from '../../src/kv/commands/definitions.ts';
 import { encodeStateHeader } from '../../src/kv/snapshot/state-stream.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { anyCommand, bytes, setCommand } from './commands.ts';
 import {
@@ -180,7 +181,7 @@ describe('a script in a cluster of the second release', () => {
   const runs = (script: string) =>
     plain(new TestMachine({}, machineOfLevel(6)).runWords(['EVAL', script, '0']));
 
-  it('knows no newer command, however it is written', () => {
+  it('knows no newer command, however it is written', { skip: slow }, () => {
     const newer = replicatedCommands.filter(({ featureLevel }) => featureLevel === 7);
     assert.ok(newer.length > 100);
     for (const { name } of newer) {

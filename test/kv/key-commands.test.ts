@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { machineOfLevel } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';
@@ -131,7 +132,7 @@ test('a cursor has the same meaning on all replicas', () => {
   assert.equal(all.length, 100, 'a cursor beyond every key starts at the newest');
 });
 
-test('KEYS visits only keys with the prefix of its pattern, up to a limit', () => {
+test('KEYS visits only keys with the prefix of its pattern, up to a limit', { skip: slow }, () => {
   const kv = new TestMachine();
   for (let i = 0; i < 40_000; i += 1000) {
     const pairs = Array.from({ length: 1000 }, (_, j) => [`many:${i + j}`, 'v']).flat();

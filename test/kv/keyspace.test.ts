@@ -4,6 +4,7 @@ import { byteString } from '../../src/base/bytes.ts';
 import { revision } from '../../src/base/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { Keyspace } from '../../src/kv/memory/keyspace.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { bytes } from './commands.ts';
 
@@ -140,7 +141,7 @@ test('a different key, value or revision changes the digest', () => {
   assert.notEqual(digestOf([[bytes('ab'), bytes('c'), 1]]), shifted);
 });
 
-test('a keyspace behaves like a Map, for values of all lengths', () => {
+test('a keyspace behaves like a Map, for values of all lengths', { skip: slow }, () => {
   const random = new Prng(11);
   const keyspace = new Keyspace(HASH_KEY);
   const model = new Map<string, { value: string; at: number }>();

@@ -12,7 +12,9 @@ const LONG = 'x'.repeat(2 ** 20);
 const newKv = (level = 8) => new TestMachine({}, machineOfLevel(level));
 const times = (count: number, word: string) => Array.from({ length: count }, () => word);
 
-test('at level 8, a command that returns a long element many times is refused, and changes nothing', () => {
+test('at level 8, a command that returns a long element many times is refused, and changes nothing', {
+  skip: slow,
+}, () => {
   const kv = newKv();
   kv.runWords(['HSET', 'h', 'f', LONG]);
   kv.runWords(['SADD', 's', LONG]);

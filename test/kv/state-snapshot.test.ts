@@ -221,7 +221,7 @@ function countVisits(snapshot: StateSnapshot): () => number {
   };
 }
 
-test('the work per call is limited, even if the walk skips many cells', () => {
+test('the work per call is limited, even if the walk skips many cells', { skip: slow }, () => {
   const machine = new StateMachine();
   for (let i = 0; i < 8000; i++) applyTo(machine, setCommand(`key:${i}`, 'v'));
   const content = contentOf(machine);

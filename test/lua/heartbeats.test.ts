@@ -90,7 +90,7 @@ const EDITIONS: readonly Edition[] = runsAll ? [2, NEWEST_EDITION] : [NEWEST_EDI
 for (const edition of EDITIONS) {
   describe(`in edition ${edition}, the node can send heartbeats during`, () => {
     for (const name of functionNames(edition)) {
-      it(name, () => {
+      it(name, { skip: slow }, () => {
         // Sorting takes a step for each comparison, and would need millions of them for the list.
         const all = name === 'table.sort' ? ARGUMENTS.slice(0, 3) : ARGUMENTS;
         const calls = all.map((args) => `pcall(${name}, ${args})`);

@@ -110,7 +110,7 @@ describe('the playground', () => {
     assert.equal(player.stage.hash, hash);
   });
 
-  it('loses, delays and reorders single messages', () => {
+  it('loses, delays and reorders single messages', { skip: slow }, () => {
     for (const name of ['drop', 'delay', 'overtake'] as const) {
       const player = open();
       player.perform(['ask', 'you', 'SET x 1']);
@@ -173,7 +173,7 @@ describe('the playground', () => {
     assert.deepEqual(player.story.actions, []);
   });
 
-  it('refuses writes while disks are full, and accepts them again', () => {
+  it('refuses writes while disks are full, and accepts them again', { skip: slow }, () => {
     const player = open();
     for (const node of ['n1', 'n2', 'n3']) player.perform(['fill', node]);
     const isRefused = () => answers(player).some((answer) => answer?.includes('MISCONF'));

@@ -71,7 +71,9 @@ describe('full disks in the playground', () => {
 });
 
 describe('a change of the members in the playground', () => {
-  it('appears on the board and is answered in words, whether typed or clicked', () => {
+  it('appears on the board and is answered in words, whether typed or clicked', {
+    skip: slow,
+  }, () => {
     const player = open();
     assert.match(ask(player, 'MEMBER ADD n9 n9:7001@17001').answer!, /^n9 joins\./);
     assert.deepEqual(votersOf(player), [...NODES, 'n9']);

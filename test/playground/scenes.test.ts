@@ -135,7 +135,7 @@ describe('without a rule of Raft', () => {
     });
   }
 
-  it('the headline names two leaders of one term', async () => {
+  it('the headline names two leaders of one term', { skip: slow }, async () => {
     const { Session: Broken } = await brokenCluster(folder, 'votes-are-stored');
     const session = new Broken('scene=two-votes');
     session.receive({ kind: 'go', atMs: session.playback.progress.captionsMs.at(-1)! });

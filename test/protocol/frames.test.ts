@@ -27,6 +27,7 @@ import {
   type ReceivedMessage,
 } from '../../src/protocol/peer/member-report.ts';
 import type { AppendEntries, InstallSnapshot, Message } from '../../src/raft/messages.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 
 function entry(at: number, its: number, payload: Uint8Array = new Uint8Array(5)): Entry {
@@ -246,7 +247,7 @@ describe('frames: every kind', () => {
     }
   });
 
-  it('is a defect after any bit was flipped', () => {
+  it('is a defect after any bit was flipped', { skip: slow }, () => {
     for (const { bytes } of images) {
       for (let at = 0; at < bytes.length; at++) {
         for (let bit = 0; bit < 8; bit++) {

@@ -6,6 +6,7 @@ import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { whole } from '../../src/raft/configuration-change.ts';
 import { Pace } from '../../src/raft/replication/catch-up.ts';
 import type { RaftState } from '../../src/raft/state.ts';
+import { slow } from '../amount.ts';
 import { Harness } from './harness.ts';
 
 // Two entries a second, an entry counting some 300 bytes; and no burst worth the name.
@@ -50,7 +51,7 @@ function pass(harness: Harness, ms: number, then: () => void = () => {}): void {
 }
 
 describe('a follower that is far behind', () => {
-  test('receives entries at a limited rate, and catches up', () => {
+  test('receives entries at a limited rate, and catches up', { skip: slow }, () => {
     const harness = withLaggard();
     pass(harness, 1000);
     const before = reached(harness);
@@ -189,7 +190,9 @@ describe('a follower that is far behind', () => {
   });
 });
 
-test('a learner receives entries at a limited rate, even if commits wait for a disk', () => {
+test('a learner receives entries at a limited rate, even if commits wait for a disk', {
+  skip: slow,
+}, () => {
   const members = [1, 2, 3].map((id) => ({
     id: nodeId(id),
     name: `n${id}`,

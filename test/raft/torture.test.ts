@@ -37,7 +37,7 @@ test('random faults never break safety, and the cluster converges after they sto
   assert.deepEqual(rare, [], 'a set of seeds in which these hardly happen proves nothing');
 });
 
-test('a seed always gives the same run', () => {
+test('a seed always gives the same run', { skip: slow }, () => {
   const [first, again, other] = [11, 11, 12].map((seed) => runCores({ seed }).hash);
   assert.equal(again, first);
   assert.notEqual(other, first);

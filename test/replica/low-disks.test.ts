@@ -259,7 +259,7 @@ describe('a node with a tight disk', () => {
 describe('disks of different sizes', () => {
   const LARGE = 100 * CAPACITY;
 
-  test('take writes as long as a majority has room', () => {
+  test('take writes as long as a majority has room', { skip: slow }, () => {
     const { world, client, leader } = clusterOn(35, LARGE, LARGE, LARGE);
     const [small] = world.followers;
     small!.disk.capacityBytes = CAPACITY;

@@ -26,6 +26,7 @@ import { LogThrottle } from '../../src/replica/reports/log-throttle.ts';
 import { OperatorLog } from '../../src/replica/reports/operator-log.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
+import { slow } from '../amount.ts';
 import { PEER_PORT, PeerWorld, timeoutNow } from './peer-world.ts';
 import { World } from './world.ts';
 
@@ -516,7 +517,9 @@ describe('peers: many connections from strangers', () => {
 });
 
 describe('a cluster whose members share a secret', () => {
-  it('changes the secret one node at a time, under load, and then refuses the old one', () => {
+  it('changes the secret one node at a time, under load, and then refuses the old one', {
+    skip: slow,
+  }, () => {
     const world = new World(12, 3);
     world.follower = 'proxy';
     world.secret = OTHER;

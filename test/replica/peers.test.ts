@@ -178,7 +178,9 @@ describe('peers: connections between members', () => {
 });
 
 describe('peers: a process that dies', () => {
-  it('is noticed within a few milliseconds, even if its ports outlive its connections', () => {
+  it('is noticed within a few milliseconds, even if its ports outlive its connections', {
+    skip: slow,
+  }, () => {
     for (let seed = 1; seed <= 40; seed++) {
       const world = opened(3, seed, { ...defaultPipeOptions, closingMs: seed % 2 });
       world.run(1000);

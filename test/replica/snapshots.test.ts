@@ -100,7 +100,7 @@ describe('the log while the same keys are overwritten again and again', () => {
     assert.ok(world.until(() => logged(node!, 'snapshot').length > 0));
   });
 
-  test('is replayed from the newest snapshot to the same state', () => {
+  test('is replayed from the newest snapshot to the same state', { skip: slow }, () => {
     const { world, client } = started();
     overwrite(client, 20, 20);
     const cursor = client.ask('SCAN', '0', 'COUNT', '5');
@@ -167,7 +167,9 @@ describe('the log while the same keys are overwritten again and again', () => {
     assert.equal(victim.replica!.view.stateHash, hash);
   });
 
-  test('a node with two corrupt snapshots has no vote until the leader has repaired it', () => {
+  test('a node with two corrupt snapshots has no vote until the leader has repaired it', {
+    skip: slow,
+  }, () => {
     const { world, client } = started();
     overwrite(client, 20, 20);
     world.run(500);
@@ -186,7 +188,7 @@ describe('the log while the same keys are overwritten again and again', () => {
 });
 
 describe('a follower that has missed more than the log contains', () => {
-  test('gets a snapshot and then the log, and can become leader', () => {
+  test('gets a snapshot and then the log, and can become leader', { skip: slow }, () => {
     const { world, leader, client } = started();
     const away = world.followers[0]!;
     overwrite(client, 2, 20);
@@ -235,7 +237,9 @@ describe('a follower that has missed more than the log contains', () => {
     }
   });
 
-  test('installs it without haste while a backup waits and the disk is slow', () => {
+  test('installs it without haste while a backup waits and the disk is slow', {
+    skip: slow,
+  }, () => {
     const { world, client, leader } = started();
     const away = world.followers[0]!;
     overwrite(client, 2, 20);

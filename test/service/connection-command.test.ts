@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { commands } from '../../src/protocol/commands/command-table.ts';
+import { slow } from '../amount.ts';
 import { World } from '../replica/world.ts';
 
 const world = new World(1, 1);
@@ -11,7 +12,7 @@ const ask = (line: string): string => client.ask(...line.split(' '));
 const topLevel = new Set(commands.map(({ name }) => name.split('|')[0]!));
 
 describe('COMMAND', () => {
-  test('COUNT, LIST and COMMAND itself cover all commands of the table', () => {
+  test('COUNT, LIST and COMMAND itself cover all commands of the table', { skip: slow }, () => {
     assert.equal(ask('COMMAND COUNT'), `:${topLevel.size}`);
     const containers = [...topLevel].filter((word) => !commands.some(({ name }) => name === word));
     const listed = ask('COMMAND LIST').slice(1, -1).split(' ');

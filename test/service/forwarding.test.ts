@@ -205,7 +205,9 @@ describe('the session of a follower', () => {
     }
   });
 
-  test('begins only when the node has caught up, so that no write is refused before', () => {
+  test('begins only when the node has caught up, so that no write is refused before', {
+    skip: slow,
+  }, () => {
     const sessions = { ...defaultLimits.sessions, freshSeconds: 1, freshEntries: 50 };
     const { world, leader, follower } = startWorld(13, { ...smallLimits, sessions });
     world.upgraded();

@@ -158,7 +158,9 @@ describe('a subscriber', () => {
     });
   }
 
-  it('is disconnected when its node installs a snapshot, because messages are missing', () => {
+  it('is disconnected when its node installs a snapshot, because messages are missing', {
+    skip: slow,
+  }, () => {
     const world = cluster(3, {
       ...smallLimits,
       valueBytesMax: 2 * KIB,

@@ -7,6 +7,7 @@ import { allJudges } from '../../src/sim/judges/judges.ts';
 import type { SimOperation } from '../../src/sim/observer.ts';
 import { Recoverable } from '../../src/sim/recoverable.ts';
 import { World } from '../../src/sim/world.ts';
+import { slow } from '../amount.ts';
 import { catches } from './judges/stage.ts';
 import { quietPlan } from './quiet-plan.ts';
 
@@ -91,7 +92,7 @@ describe('L11: without a sound majority', () => {
     judge.judgeErrors();
   });
 
-  test('a cluster whose logs are all corrupt passes, because it says so', () => {
+  test('a cluster whose logs are all corrupt passes, because it says so', { skip: slow }, () => {
     const world = new World({ ...quietPlan(), anythingGoes: true }, allJudges());
     world.later(3000, () => {
       for (const server of world.servers) {

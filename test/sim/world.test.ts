@@ -4,6 +4,7 @@ import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { allJudges } from '../../src/sim/judges/judges.ts';
 import { Observer, type SimNode, Violation } from '../../src/sim/observer.ts';
 import { World } from '../../src/sim/world.ts';
+import { slow } from '../amount.ts';
 import { quietPlan } from './quiet-plan.ts';
 
 prepareForRuns();
@@ -42,7 +43,7 @@ describe('a simulated world', () => {
     }
   };
 
-  test('never starts a lost machine, even if its start was due', () => {
+  test('never starts a lost machine, even if its start was due', { skip: slow }, () => {
     let wasUp: boolean | null = null;
     run((world) => {
       const server = world.servers[1]!;
@@ -59,7 +60,7 @@ describe('a simulated world', () => {
     assert.equal(wasUp, false);
   });
 
-  test('breaks L1 if its nodes stay disconnected', () => {
+  test('breaks L1 if its nodes stay disconnected', { skip: slow }, () => {
     const afterwards = new Afterwards();
     const meddle = (world: World) => {
       world.scheduler.at(2000, () => cutAll(world));
@@ -68,7 +69,7 @@ describe('a simulated world', () => {
     assert.throws(() => run(meddle, [...allJudges(), afterwards]), violates('L1'));
   });
 
-  test('breaks L2 if the leader loses all followers', () => {
+  test('breaks L2 if the leader loses all followers', { skip: slow }, () => {
     const afterwards = new Afterwards();
     const meddle = (world: World) => {
       // The first cut leaves no entry in flight that could be committed afterwards.
@@ -78,7 +79,7 @@ describe('a simulated world', () => {
     assert.throws(() => run(meddle, [...allJudges(), afterwards]), violates('L2'));
   });
 
-  test('breaks L3 if followers vote against a working leader', () => {
+  test('breaks L3 if followers vote against a working leader', { skip: slow }, () => {
     /** Makes followers forget that they have just heard their leader (dissertation §9.6). */
     class Disloyal extends Observer {
       override stepped({ raftState }: SimNode): void {

@@ -225,7 +225,9 @@ test('reports corruption if sectors of an earlier batch are missing', () => {
   }
 });
 
-test('uses the other slot if one slot of the hard state is corrupt or missing', () => {
+test('uses the other slot if one slot of the hard state is corrupt or missing', {
+  skip: slow,
+}, () => {
   for (const slot of ['state.0', 'state.1']) {
     for (let at = 0; at < 4096; at++) {
       if (!isTried(at)) continue;

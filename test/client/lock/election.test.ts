@@ -57,7 +57,7 @@ describe('an election', () => {
     assert.equal(closed.state, 'fulfilled');
   });
 
-  it('frees the lock if the candidate leaves while it wins', async () => {
+  it('frees the lock if the candidate leaves while it wins', { skip: slow }, async () => {
     const { cluster, commands } = await start();
     const db = cluster.connect();
     // The steps between the last reply and the call of `lead`.

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { UnavailableError, UnknownOutcomeError } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { killAll, restartAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -68,7 +69,7 @@ describe('a release that fails in an outage', () => {
 });
 
 describe('a TTL that is shorter than the cluster needs to answer', () => {
-  it('ends the wait for a free lock after one timeout', async () => {
+  it('ends the wait for a free lock after one timeout', { skip: slow }, async () => {
     const { cluster } = await start({ autoAdvance: false });
     const taking = watch(cluster.connect({ timeout: '2s' }).withLock('free', { ttl: 1 }, () => {}));
     await cluster.advance('3s');
@@ -76,7 +77,7 @@ describe('a TTL that is shorter than the cluster needs to answer', () => {
     assert.match(taking.error.message, /too slowly for the TTL of this lock \(1 ms\)/);
   });
 
-  it('is reported by a candidate, which goes on', async () => {
+  it('is reported by a candidate, which goes on', { skip: slow }, async () => {
     const { cluster, warnings } = await start({ autoAdvance: false });
     const election = cluster.connect({ timeout: '2s' }).elect('chief', { ttl: 1 }, () => {});
     const ended = watch(election.ended);

@@ -158,7 +158,7 @@ test('the same content has the same hash and size, whatever its history', () => 
   assert.deepEqual([a.bytes, a.digest], [b.bytes, b.digest]);
 });
 
-test('a large collection is the same after a snapshot', () => {
+test('a large collection is the same after a snapshot', { skip: slow }, () => {
   const random = new Prng(11);
   const fields = new Fields(new BlockAge());
   for (let i = 0; i < 20_000; i++) {

@@ -9,6 +9,7 @@ import { tableOf } from '../../../src/cli/commands.ts';
 import { main } from '../../../src/cli/main.ts';
 import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
 import { startServer } from '../../../src/server/start-server.ts';
+import { slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { until } from '../../until.ts';
@@ -73,7 +74,7 @@ async function start(t: TestContext, ...flags: readonly string[]): Promise<Start
 }
 
 describe('the HTTP server of a node with TLS', () => {
-  it('reaches its node behind NAT', async (t) => {
+  it('reaches its node behind NAT', { skip: slow }, async (t) => {
     const { get } = await start(t);
     const [status, text] = await get('/metrics');
     assert.equal(status, 200, text);
