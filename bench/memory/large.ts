@@ -7,7 +7,7 @@ import { perSecond, table } from '../runner/report.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 import { dataBytesOf, guideBytes, mib, sendAll } from './one-node.ts';
 
-const SNAPSHOT_MS = 30 * 60_000;
+const PATIENCE_MS = 30 * 60_000;
 /** How many values are read at once. */
 const READS = 100;
 
@@ -43,15 +43,15 @@ export const large: Benchmark = {
     await step('write', () =>
       sendAll(pipe, keys, (i) => `SET ${i} ${contentOf(i)}`).finally(() => pipe.close()),
     );
-    await step('snapshot', () => cluster.takeSnapshot(name, SNAPSHOT_MS));
+    await step('snapshot', () => cluster.takeSnapshot(name, PATIENCE_MS));
     await step('kill and restart', async () => {
       await cluster.supervisor.kill(name);
-      await cluster.supervisor.start(name);
+      await cluster.supervisor.start(name, PATIENCE_MS);
       await cluster.steady();
     });
     let wrong = 0;
     const check = async (i: number) => {
-      const reply = await cluster.client.command(['GET', `${i}`], { deadlineMs: SNAPSHOT_MS });
+      const reply = await cluster.client.command(['GET', `${i}`], { deadlineMs: PATIENCE_MS });
       if (reply.kind !== 'bulk' || byteString(reply.bytes) !== contentOf(i)) wrong++;
     };
     await step('read all', async () => {

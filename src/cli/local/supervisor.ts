@@ -105,17 +105,17 @@ export class Supervisor {
    * Starts a node and waits until it is ready.
    * @throws CliError if it ends before that or takes too long. Then the node isn't running.
    */
-  async start(name: string): Promise<void> {
+  async start(name: string, limitMs: number = START_MS): Promise<void> {
     const node = this.spawn(name);
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<'late'>((resolve) => {
-      timer = setTimeout(() => resolve('late'), START_MS);
+      timer = setTimeout(() => resolve('late'), limitMs);
     });
     const outcome = await Promise.race([node.ready, node.exited, late]);
     clearTimeout(timer);
     if (outcome === undefined) return;
     await this.kill(name);
-    const reason = outcome === 'late' ? `it wasn't ready after ${START_MS} ms` : exitText(outcome);
+    const reason = outcome === 'late' ? `it wasn't ready after ${limitMs} ms` : exitText(outcome);
     throw new CliError(ExitCode.Other, `${name} didn't start: ${reason}`);
   }
 
