@@ -131,7 +131,7 @@ export class BenchCluster implements Target {
       assert(reply?.kind === 'integer', () => `BACKUP returned ${reply?.kind}, not a number`);
       return String(reply.value);
     };
-    const begun = await ask('BEGIN', 'AFTER', digitsOf(await ask('POINT')));
+    const begun = await ask('BEGIN');
     // After `index`, `term` and their values comes `id`.
     await ask('END', digitsOf(begun.kind === 'array' ? begun.items[5] : begun));
   }
