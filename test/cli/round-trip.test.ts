@@ -15,6 +15,7 @@ import {
   SEEDS_PER_ROUND,
   SMALL_LIMITS,
   seedsUpTo,
+  subjectsOf,
 } from '../kv/generated/scenario.ts';
 import type { TestMachine } from '../kv/test-machine.ts';
 import { checkRoundTrip } from './round-trip.ts';
@@ -81,22 +82,33 @@ describe('export and import keep the states of the generator', { skip: slow }, (
       const { limits, steps } = draw(seed);
       const kv = newKv({ ...SMALL_LIMITS, ...limits });
       kv.clockMs = START_MS;
+      const roundTrip = () =>
+        checkRoundTrip(kv).catch((error: Error) => {
+          throw new Error(`DKVS_GENERATED_SEED=${seed}: ${error.message}`, { cause: error });
+        });
       for (const { afterMs = 0, request } of steps) {
         kv.clockMs += afterMs;
+        // The next command gets a new key, so this is the last chance to see what the previous one left.
+        if (request[0] === 'DEL' && request[1]?.endsWith(':mixed')) await roundTrip();
         const spec = replicatedCommand(request.map(bytesOf));
         if (spec !== undefined && !spec.isRead) kv.runWords(request);
       }
-      await checkRoundTrip(kv).catch((error: Error) => {
-        throw new Error(`DKVS_GENERATED_SEED=${seed}: ${error.message}`, { cause: error });
-      });
+      await roundTrip();
     }
   }
 
   it('after extreme operands', () => check(replicatedCommands.length, extremeScenario));
   it('after the largest operands', () =>
-    check(amount('DKVS_MAXIMAL_SEEDS', 3, 3, SEEDS_PER_ROUND), (seed) =>
+    check(amount('DKVS_MAXIMAL_SEEDS', 1, 1, SEEDS_PER_ROUND), (seed) =>
       maximalScenario(13 * seed + 1),
     ));
+  it('after the largest operands of XADD', () => {
+    let seed = 0;
+    while (subjectsOf(seed)[0]!.name !== 'xadd') seed++;
+    const { limits, steps } = maximalScenario(seed);
+    const end = steps.findLastIndex(({ request }) => request.length > 60_000);
+    return check(1, () => ({ limits, steps: steps.slice(0, end + 1) }));
+  });
   it('after random requests', () =>
     check(amount('DKVS_GENERATED_ROUNDS', 1, 1, 8) * SEEDS_PER_ROUND, drawScenario));
 });

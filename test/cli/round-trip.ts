@@ -27,9 +27,11 @@ export async function checkRoundTrip(
   target.clockMs = source.clockMs;
   const expected = contentsOf(source);
   const answer = disturb(answerOf(target));
-  const server = await FakeServer.listen((words) =>
-    words[0] === 'CONFIG' ? Buffer.from(encodeRequest(LIMITS.split(' '))) : answer(words),
-  );
+  const server = await FakeServer.listen((words) => {
+    if (words[0] === 'CONFIG') return Buffer.from(encodeRequest(LIMITS.split(' ')));
+    // The import's clock runs on while the target's stands still, so it starts at the early time of TIME.
+    return answer(words[0] === 'EVAL_RO' ? ['TIME'] : words);
+  });
   const folder = mkdtempSync(join(tmpdir(), 'dkvs-round-trip-'));
   try {
     const [backup, lines] = [join(folder, 'backup'), join(folder, 'lines')];

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Redis } from 'ioredis';
+import { defaultRequestTiming } from '../../src/service/options.ts';
 import { SMALL_DKVS, withCluster } from './cluster.ts';
 
 /** It has many ways to fail to match, so it runs until its steps are used up. That takes longer than an
@@ -21,6 +23,40 @@ test('a leader stays in office during a long script, and other clients get their
     }
     await cluster.caughtUp();
     assert.equal((await cluster.runningStatus(leader)).term, term);
+  });
+});
+
+test('clients of forwarding followers wait for a long read, which only the leader runs', async () => {
+  await withCluster({ flags: () => ['--follower', 'proxy'] }, async (cluster) => {
+    const leader = await cluster.leader();
+    const clients = cluster.names
+      .filter((name) => name !== leader)
+      .map((name) => new Redis(`redis://${cluster.address(name)}`));
+    try {
+      let longestMs = 0;
+      let writes = 0;
+      // The read gets longer until it has outlasted every deadline of a request.
+      for (let steps = 1e8; longestMs < 1.5 * defaultRequestTiming.outcomeWaitMs; steps *= 2) {
+        assert.equal(
+          (await cluster.ask(leader, 'CONFIG', 'SET', 'script-steps-max', `${steps}`)).text,
+          'OK',
+        );
+        let isOver = false;
+        const read = clients[0]!.call('EVAL_RO', SCRIPT, 0).finally(() => {
+          isOver = true;
+        });
+        const write = async () => {
+          while (!isOver) {
+            const startMs = performance.now();
+            assert.equal(await clients[1]!.incr('count'), ++writes);
+            longestMs = Math.max(longestMs, performance.now() - startMs);
+          }
+        };
+        await Promise.all([assert.rejects(read, /takes more than \d+ steps/), write()]);
+      }
+    } finally {
+      for (const client of clients) client.disconnect();
+    }
   });
 });
 
