@@ -98,8 +98,7 @@ export interface Limits extends CommandLimits {
   /** The most work of one command or transaction (kv/work.ts): about ten million elements, or up to a
    *  minute. */
   readonly entryWorkMax: number;
-  /** The longest reply of a command, script or transaction. Clients with more unread bytes are
-   *  disconnected anyway. */
+  /** The longest reply of a command, script or transaction. */
   readonly replyBytesMax: number;
   /** The size of the history of changes that CHANGES reads. It is replicated, so it is the same on all
    *  nodes. */
@@ -133,7 +132,8 @@ export interface Limits extends CommandLimits {
   /** File descriptors that clients can't use, because files, peers and rejected connections need
    *  them. */
   readonly descriptorsReserved: number;
-  /** The total size of the incomplete requests and unread replies of all clients. */
+  /** The total size of the incomplete requests and unread replies of all clients. Above this, the client
+   *  with the most is disconnected. */
   readonly clientsBytesMax: number;
   /** The total size of the incomplete requests and unread replies of all clients that haven't sent a
    *  complete command yet. */
@@ -147,7 +147,7 @@ export interface Limits extends CommandLimits {
   /** The most arguments in one request or transaction. Parsing them is the longest step of a parser. A
    *  command on the elements of one key, such as SADD or HSET, has at most 65,536. */
   readonly argumentsMax: number;
-  /** A client with more than this many bytes of unread replies is disconnected. */
+  /** The unread replies to a forwarding follower. It computes further long ones itself, or asks again. */
   readonly clientOutputBytesMax: number;
   /** A subscriber with more than this many bytes of unread messages and replies is disconnected. */
   readonly subscriberOutputBytesMax: number;

@@ -25,7 +25,7 @@ function trusted(world: World, client: SimClient): SimClient {
 }
 
 describe('limits', () => {
-  test('a node with too many waiting requests answers TRYAGAIN, and keeps those that it has', () => {
+  test('a node with too many waiting requests lets a client that pipelines wait', () => {
     const world = new World(1, 3, { ...smallLimits, pendingRequestsMax: 8 });
     world.startAll();
     const leader = world.elect();
@@ -34,11 +34,11 @@ describe('limits', () => {
     for (const other of world.followers) world.network.cut(leader.member.host, other.member.host);
     client.raw(pipeline(20, 'INCR', 'n'));
     world.run(50);
+    assert.equal(leader.replica!.service.unanswered, 4, 'the other half is for other clients');
     world.network.healAll();
     assert.ok(world.until(() => client.replies.length === 21));
-    assert.equal(count(client, /^-TRYAGAIN .*nothing was applied/), 12);
-    assert.equal(count(client, /^:\d+$/), 8);
-    assert.equal(client.ask('GET', 'n'), '$8', 'what was refused was not applied');
+    assert.equal(count(client, /^:\d+$/), 20);
+    assert.equal(client.ask('GET', 'n'), '$20');
   });
 
   test('requests wait while the leader has too much that is not committed', { skip: slow }, () => {
@@ -163,7 +163,8 @@ describe('limits', () => {
 
   test('a client is disconnected when one turn gives it too much unread output', () => {
     const bounds = { clientPauseOutputBytes: 128 * 1024, clientOutputBytesMax: 256 * 1024 };
-    const limits = { ...smallLimits, ...bounds };
+    const ofAll = { clientStrangersBytesMax: 256 * 1024, clientsBytesMax: 512 * 1024 };
+    const limits = { ...smallLimits, ...bounds, ...ofAll };
     const world = new World(5, 3, limits);
     world.startAll();
     const leader = world.elect();
@@ -172,6 +173,7 @@ describe('limits', () => {
     greedy.pause();
     greedy.raw(pipeline(1000, 'GET', 'big'));
     assert.ok(world.until(() => leader.replica!.view.figures.clients === 0, 2000));
+    assert.ok(leader.logs.some(({ event }) => event === 'client-memory'));
     assert.equal(world.client(leader).ask('PING'), '+PONG');
   });
 

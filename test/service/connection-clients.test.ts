@@ -145,15 +145,22 @@ describe('CLIENT KILL', () => {
 });
 
 test('no further command runs for a client that was disconnected for its unread output', () => {
-  const limits = { ...smallLimits, clientPauseOutputBytes: 1000, clientOutputBytesMax: 2000 };
+  const limits = {
+    ...smallLimits,
+    clientPauseOutputBytes: 1000,
+    clientOutputBytesMax: 2000,
+    keyBytesMax: 100,
+    valueBytesMax: 100,
+    entryBytesMax: 1000,
+    clientStrangersBytesMax: 4000,
+    clientsBytesMax: 6000,
+  };
   const world = new World(8, 1, limits);
   world.startAll();
   const leader = world.elect();
   const greedy = world.client(leader);
   greedy.ask('PING');
-  greedy.raw(
-    concatBytes([encodeRequest(['ECHO', 'x'.repeat(3000)]), encodeRequest(['INCR', 'n'])]),
-  );
+  greedy.raw(concatBytes([encodeRequest(['COMMAND']), encodeRequest(['INCR', 'n'])]));
   assert.ok(world.until(() => greedy.closed));
   assert.equal(world.client(leader).ask('GET', 'n'), '(nil)');
 });

@@ -10,7 +10,7 @@ import { encodeCommand, sessionOf } from '../../src/kv/commands/command.ts';
 import { formatSessionId, newSessionId } from '../../src/kv/sessions/session-id.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import type { Network, Stream, StreamHandlers } from '../../src/platform/network.ts';
-import { clusterDown } from '../../src/protocol/errors.ts';
+import { clusterDown, droppedReply } from '../../src/protocol/errors.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { Session } from '../../src/protocol/session.ts';
 import type { Member } from '../../src/raft/configuration.ts';
@@ -222,6 +222,18 @@ describe('a forwarder', () => {
     stage.endTurn();
     stage.says('+OK\r\n+after\r\n');
     assert.deepEqual(stage.outcomes, ['a: OK', 'b: after']);
+  });
+
+  test('asks again for dropped replies, however long the leader took to compute them', () => {
+    stage.submit(request('a', 'read'), request('b', 'read', CLIENTS[1]));
+    stage.open();
+    for (let i = 0; i < 2; i++) {
+      stage.pass(700);
+      stage.says(`-${droppedReply.text}\r\n`);
+    }
+    stage.pass(20);
+    stage.endTurn();
+    assert.deepEqual([stage.outcomes, stage.sent], [[], ['a', 'b', 'a', 'b']]);
   });
 
   test('waits for a long reply while its bytes arrive, and no longer', () => {

@@ -120,6 +120,23 @@ test('commands wait at a follower for as long as those before them are answered'
   assert.ok(world.scheduler.nowMs - startMs > 2000);
 });
 
+test('a client gets all replies of a pipeline that are computed before it can read any', {
+  skip: slow,
+}, () => {
+  const world = start(1, 'sentinel', {
+    clientPauseOutputBytes: 10_000,
+    clientOutputBytesMax: 60_000,
+  });
+  for (const node of [world.leader!, world.followers[0]!]) {
+    pipeline(world, [world.client(world.leader!)], () =>
+      numbers(40).map((i) => ['RPUSH', 'q', valueFor(`${i}`)]),
+    );
+    const client = world.client(node);
+    pipeline(world, [client], () => numbers(4).map(() => ['LPOP', 'q', '10']));
+    assert.deepEqual(namesIn(client).join().match(/\d+/g), numbers(40).map(String));
+  }
+});
+
 describe('a new cluster that accepts SET accepts every command', () => {
   const conversations = [
     [['RPUSH q a'], [':1']],

@@ -51,7 +51,7 @@ function settings({
 /** The value of `client-output-buffer-limit`: a hard limit in bytes for each class of clients, and no
  *  soft limits. Followers have the class `slave`. */
 const outputLimits = (limits: Limits): string =>
-  `normal ${limits.clientOutputBytesMax} 0 0 slave ${limits.peerOutputBytesMax} 0 0 ` +
+  `normal ${limits.clientsBytesMax} 0 0 slave ${limits.peerOutputBytesMax} 0 0 ` +
   `pubsub ${limits.subscriberOutputBytesMax} 0 0`;
 
 /** Converts a name such as `keyBytesMax` to `key-bytes-max`. */

@@ -393,23 +393,21 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.flushLater();
   }
 
-  /** Disconnects the client if it has too much unread output. This can't wait until the end of the
-   *  turn, which may answer many small requests with large replies. */
+  /** Buffers a reply. Its command has had its effect, and the client may have had no chance to read the
+   *  earlier ones. So only the memory limit of all clients can disconnect it (client-limits.ts). */
   private write(reply: Reply): void {
     if (this.state === 'closed') return;
     this.clients.limitNotices.note(reply);
     this.window.wrote(reply, this.owesReplies, this.clients.now());
     const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.fullLimits;
-    // A follower's shared connection is never closed for its unread output. A long reply is replaced by
+    // A follower's shared connection must stay far below that limit. There, a long reply is replaced by
     // an error, and the follower computes it or asks again (requests/own-results.ts).
     const lacksRoom = this.capabilities.nowait && this.unsentBytes > clientOutputBytesMax;
     const isDropped = lacksRoom && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
     this.replies.wrote(this.output.write(isDropped ? droppedReply : reply));
-    const unread = this.unsentBytes;
-    if (unread > clientOutputBytesMax && !this.capabilities.nowait) this.shed();
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
     // charged once in a turn, by `flush`.
-    else if (unread > clientPauseOutputBytes) this.account();
+    if (this.unsentBytes > clientPauseOutputBytes) this.account();
   }
 
   /** Writes pub/sub messages at once, without waiting for pending replies. A subscriber that reads them

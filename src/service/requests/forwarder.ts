@@ -85,7 +85,7 @@ export class Forwarder {
   private retryAtMs: number | null = null;
   /** When this node's last long turn ended. */
   private stalledAtMs = Number.NEGATIVE_INFINITY;
-  /** When the leader last answered a request with its result. */
+  /** When a reply last showed that the leader has run a command. */
   private resultAtMs = Number.NEGATIVE_INFINITY;
   private closed = false;
 
@@ -267,9 +267,9 @@ export class Forwarder {
   /** Called by the connection for each reply. */
   replied(request: Request, reply: Reply): void {
     const code = verdictCode(reply);
-    if (code === '') this.resultAtMs = this.options.clock.now();
     if (!request.isAnswered) this.settle(request, reply, code);
     else if (!request.isRead) this.held.refuse(request.connection, code !== '');
+    if (code === '' || isDroppedReply(reply)) this.resultAtMs = this.options.clock.now();
     if (!this.held.isEmpty && this.link!.unanswered === 0) this.requeueHeld();
     this.progress();
   }

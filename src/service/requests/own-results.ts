@@ -67,7 +67,7 @@ export class OwnResults {
     const { machine, options } = this.context;
     const timeMs = Math.max(machine.clockMs, timeOf(record, ENTRY_HEADER_BYTES));
     // The latest reads come first, because the leader answers the others from an earlier state. More
-    // replies at once would disconnect the client.
+    // replies at once would take too much memory.
     let room = options.limits.clientOutputBytesMax / 2;
     for (const read of write.unansweredReads()) {
       const reply =
