@@ -41,8 +41,8 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 - A command, except for a script, names at most 65,536 keys. They can be any keys: \`CROSSSLOT\` never occurs.
 - A command on the elements of one key, such as \`SADD\`, \`RPUSH\` or \`HSET\`, has at most 65,536 arguments, including its name.
 - Each command is atomic.
-- A reply of more than 60 MiB is an error, and the command changes nothing: request fewer elements at once. \`SPOP\` and \`XREADGROUP\` return at most
-  about 16 MiB, and the next call returns more, except in a transaction or script. The commands of a transaction share the 60 MiB; beyond that, all are undone.
+- A reply of more than 60 MiB is an error, and the command changes nothing: request fewer elements at once. \`SPOP\`, \`XREAD\`, \`XREADGROUP\` and \`XAUTOCLAIM\` return at most
+  about 16 MiB, and the next call returns more; in a transaction or script, only \`XAUTOCLAIM\` does. The commands of a transaction share the 60 MiB; beyond that, all are undone.
 - An expiry time is below 2^53 ms after 1970, in the year 287396. A later one is stored as that.
 - A score of \`-0\` is stored as \`0\`. Redis does so only in small sorted sets. \`ZUNION\` and \`ZINTER\` also return a computed \`-0\` as \`0\`.
 - A score is written with the fewest digits that give the same number. For some scores, Redis writes more digits, or another last one.

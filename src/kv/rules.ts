@@ -31,6 +31,8 @@ const rules = {
   fullScanPages: true,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: true,
+  /** Bits beyond the longest value read as 0, and the error for writing them names the limit. */
+  farBits: true,
   /** XREADGROUP accepts the option CLAIM. */
   claimingReads: true,
   /** How the error about too many elements ends. */

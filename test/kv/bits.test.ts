@@ -11,12 +11,28 @@ import { TestMachine } from './test-machine.ts';
 // test/real/redis/replies.test.ts compares generated commands with Redis. This is what Redis 7 lacks, or
 // can't show.
 
+const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
+
+test('bits beyond the longest value read as 0, from level 9', () => {
+  const replies = [8, 9].map((level) => {
+    const kv = new TestMachine({ valueBytesMax: 10, level }, machineOfLevel(level));
+    kv.run('SET k 123456abcd');
+    const lines = [
+      'GETBIT k 40000000',
+      'BITFIELD k GET u8 76',
+      'BITFIELD_RO k GET u8 4294967295',
+      'GETBIT k 4294967296',
+    ];
+    return lines.map((line) => kv.plain(line));
+  });
+  assert.deepEqual(replies, [Array(4).fill(BAD_OFFSET), [0, [64], [0], BAD_OFFSET]]);
+});
+
 test('bits stay within the longest value', () => {
   const kv = new TestMachine({ valueBytesMax: 4 });
-  const refused = 'ERR bit offset is not an integer or out of range';
+  const refused = `${BAD_OFFSET}: the limit of a value is 4 bytes (--value-bytes-max)`;
   assert.equal(kv.plain('SETBIT k 31 1'), 0);
   assert.equal(kv.plain('SETBIT k 32 1'), refused);
-  assert.equal(kv.plain('GETBIT k 32'), refused);
   assert.deepEqual(kv.plain('BITFIELD k SET u8 24 7'), [1]);
   assert.equal(kv.plain('BITFIELD k SET u8 25 7'), refused);
   assert.equal(kv.plain('STRLEN k'), 4);

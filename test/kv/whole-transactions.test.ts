@@ -57,6 +57,12 @@ describe('a transaction that reaches a limit leaves no trace', () => {
     ['stepsMax', lua('while true do end')],
     ['callDepthMax', 'CONFIG SET script-steps-max 99999', lua('local function f() f() end f()')],
     ['sourceBytesMax', lua(' '.repeat(70_000))],
+    ['on nesting', lua("pcall(cjson.decode, ('['):rep(300) .. (']'):rep(300))")],
+    ['on nesting', lua("cmsgpack.unpack(('\\145'):rep(300) .. '1')")],
+    ['on nesting', lua("string.match(('a'):rep(300), ('a?'):rep(300))")],
+    ['on nesting', lua('local t = {} t[1] = t cjson.encode(t)')],
+    ['on nesting', lua('local t = {} t[1] = t return t')],
+    ['nestingMax', lua(`return 1${' + 1'.repeat(300)}`)],
     ['of LCS', 'LCS long long'],
   ];
   for (const [limit, ...lines] of CASES) {
@@ -86,7 +92,16 @@ describe('a transaction', () => {
   it('keeps its other commands after errors that Redis has too, whatever their texts', () => {
     const kv = newKv();
     const imitation = lua(`return {err = [[${kv.plain(TOO_LONG)}]]}`);
-    exec(kv, 'INCR a', 'LPOP a', 'SETRANGE a 600000000 x', lua('error()'), imitation, 'INCR a');
+    exec(
+      kv,
+      'INCR a',
+      'LPOP a',
+      'SETRANGE a 600000000 x',
+      lua('error()'),
+      imitation,
+      lua("cjson.decode_max_depth(1) cjson.decode('[[]]')"),
+      'INCR a',
+    );
     assert.equal(kv.plain('GET a'), '2');
   });
 

@@ -19,6 +19,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     wholeTransactions: false,
     fullSavepoints: false,
     scriptsPayOnce: false,
+    farBits: false,
   },
   8: {
     markedResults: false,

@@ -7,7 +7,7 @@ import { sha1Hex } from '../../base/sha1.ts';
 import type { Edition } from '../../lua/edition.ts';
 import { scriptLimits } from '../../lua/limits.ts';
 import { invalidScriptReply, ScriptRunner } from '../../lua/redis/redis-script.ts';
-import { LimitExceeded } from '../../lua/runtime/errors.ts';
+import { LimitExceeded, TOO_MANY_LEVELS } from '../../lua/runtime/errors.ts';
 import type { Machine } from '../../lua/runtime/machine.ts';
 import { refusalOf } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
@@ -158,7 +158,14 @@ export class ScriptHost implements ScriptEngine {
     const wasRunning = state.runsScript;
     state.runsScript = true;
     state.attempt(() => {
-      const result = this.runner.run(script, { sha, keys, argv, seed, hostBytes: state.heldBytes });
+      const result = this.runner.run(script, {
+        sha,
+        keys,
+        argv,
+        seed,
+        hostBytes: state.heldBytes,
+        isInTransaction: state.runsTransaction,
+      });
       state.spend(Math.max(0, result.steps - this.paidSteps) / STEPS_PER_UNIT);
       const isTooLong = state.isTooLong(result.reply);
       reply = isTooLong ? replyTooLong(state.limits.replyBytesMax) : result.reply;
@@ -201,6 +208,7 @@ export class ScriptHost implements ScriptEngine {
     const script = this.runner.compile(shebang.source);
     if (script.kind === 'invalid') {
       const refusal = invalidScriptReply(script);
+      if (script.reason.includes(TOO_MANY_LEVELS)) return limitError('nestingMax', refusal.text);
       const isTooLong = shebang.source.length > scriptLimits[this.edition].sourceBytesMax;
       return isTooLong ? limitError('sourceBytesMax', refusal.text) : refusal;
     }

@@ -105,6 +105,8 @@ export class JsonDecoder {
 
   private nested(opening: string): LuaTable {
     if (++this.nesting > Math.min(this.settings.decodeDepthMax, JSON_NESTING_MAX)) {
+      if (this.nesting <= this.settings.decodeDepthMax)
+        this.machine.reachedNesting('the JSON', JSON_NESTING_MAX);
       const found = `Found too many nested data structures (${this.nesting})`;
       const place = this.settings.edition === 1 ? '' : ` at character ${this.at + 1}`;
       throw this.machine.error(found + place);

@@ -83,6 +83,8 @@ export class JsonEncoder {
 
   private table(table: LuaTable): void {
     if (++this.nesting > Math.min(this.settings.encodeDepthMax, JSON_NESTING_MAX)) {
+      if (this.nesting <= this.settings.encodeDepthMax)
+        this.machine.reachedNesting('the JSON', JSON_NESTING_MAX);
       const what = this.settings.edition === 1 ? 'depth' : 'nesting';
       throw this.machine.error(`Cannot serialise, excessive ${what} (${this.nesting})`);
     }

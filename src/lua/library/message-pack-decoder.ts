@@ -88,6 +88,7 @@ export class MessagePackDecoder {
 
   private table(length: number, isMap: boolean): LuaTable {
     if (++this.nesting > MESSAGE_PACK_NESTING_MAX) {
+      this.machine.reachedNesting('the MessagePack', MESSAGE_PACK_NESTING_MAX);
       throw this.machine.error(`Found more than ${MESSAGE_PACK_NESTING_MAX} nested tables.`);
     }
     this.machine.allocate(TABLE_BYTES);

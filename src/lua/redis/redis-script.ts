@@ -25,6 +25,7 @@ export interface ScriptArguments {
   /** The memory that the state machine holds for earlier commands of the same log entry. It counts
    *  towards the script's memory limit. */
   readonly hostBytes?: number;
+  readonly isInTransaction?: boolean;
 }
 
 export interface ScriptResult {
@@ -89,10 +90,14 @@ export class ScriptRunner {
     return compile(source, this.edition, this.limits);
   }
 
-  run(script: Script, { sha, keys, argv, seed, hostBytes = 0 }: ScriptArguments): ScriptResult {
+  run(
+    script: Script,
+    { sha, keys, argv, seed, hostBytes = 0, isInTransaction = false }: ScriptArguments,
+  ): ScriptResult {
     const { globals } = this.environment;
     const machine = new Machine(this.environment, this.limits, this.whileBusy);
     const { memory } = machine;
+    machine.isInTransaction = isInTransaction;
     machine.random.seed(seed);
     this.settings.respVersion = 2;
     let result: ScriptResult;

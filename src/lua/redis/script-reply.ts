@@ -141,7 +141,10 @@ export class ScriptReply {
    * @returns false if its items are too many, or nested too deeply
    */
   private writeList(writer: ByteWriter, { type, table }: List, nesting: number): boolean {
-    if (nesting >= REPLY_NESTING_MAX) return false;
+    if (nesting >= REPLY_NESTING_MAX) {
+      this.machine.reachedNesting('the reply', REPLY_NESTING_MAX);
+      return false;
+    }
     // A set of lists is written as an array, because a forwarding follower would take it for a list of
     // pairs (`RespWriter.keepsPairs`).
     const isSetOfLists =

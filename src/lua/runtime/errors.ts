@@ -3,6 +3,9 @@ import type { LuaValue } from './values.ts';
 /** The name that error messages give to every script, as in Redis. */
 export const CHUNK_NAME = 'user_script';
 
+/** The syntax error for a source that exceeds `nestingMax`. */
+export const TOO_MANY_LEVELS = 'chunk has too many syntax levels';
+
 /** A script's source is not valid Lua. The message has the line number and Lua's own wording. */
 export class LuaSyntaxError extends Error {
   override readonly name = 'LuaSyntaxError';

@@ -43,6 +43,8 @@ export class Machine {
   line = 1;
   /** Whether the latest call was a function call, a method call or a callback. */
   callKind: CallKind = 'function';
+  /** Whether the script is part of a transaction, which no limit may split. */
+  isInTransaction = false;
   readonly random = new Random();
   readonly heartbeat: Heartbeat;
   readonly memory: Memory;
@@ -178,6 +180,13 @@ export class Machine {
     if (length > NUMBER_BYTES_WITHOUT_STEPS) this.step(length);
     else this.heartbeat.count(length);
     return parseNumber(text);
+  }
+
+  /** Called where data is nested too deeply for DKVS, but not for Redis. In a transaction, that stops
+   *  the script. Otherwise the caller reports an ordinary error. */
+  reachedNesting(what: string, levelsMax: number): void {
+    if (this.isInTransaction)
+      throw new LimitExceeded('on nesting', `${what} has more than ${levelsMax} levels`);
   }
 
   /** Charges an allocation against the script's limits. Must be called before tables and functions are

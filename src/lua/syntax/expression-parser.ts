@@ -1,5 +1,6 @@
 import type { Edition } from '../edition.ts';
 import type { ScriptLimits } from '../limits.ts';
+import { TOO_MANY_LEVELS } from '../runtime/errors.ts';
 import type {
   BinaryOperator,
   Block,
@@ -156,7 +157,7 @@ export abstract class ExpressionParser {
   private deepen(levels = 1): void {
     this.nesting += levels;
     this.scope.deepest = Math.max(this.scope.deepest, this.nesting);
-    if (this.nesting > this.nestingMax) throw this.tokens.error('chunk has too many syntax levels');
+    if (this.nesting > this.nestingMax) throw this.tokens.error(TOO_MANY_LEVELS);
   }
 
   private operand(): Expression {

@@ -106,7 +106,10 @@ export class Pattern {
   private match(from: number, fromPattern: number): number {
     const { pattern, machine } = this;
     let [s, p] = [from, fromPattern];
-    if (++this.depth > PATTERN_DEPTH_MAX) throw machine.error('pattern too complex');
+    if (++this.depth > PATTERN_DEPTH_MAX) {
+      machine.reachedNesting('the match', PATTERN_DEPTH_MAX);
+      throw machine.error('pattern too complex');
+    }
     try {
       for (;;) {
         machine.step(1);

@@ -38,7 +38,10 @@ async function loadRelease(): Promise<Build> {
 }
 
 function compare({ steps, ...scenario }: Scenario, builds: readonly Build[], level: number): void {
-  const limits = limitsAt({ ...defaultLimits, allowFlushall: true, ...scenario.limits }, level);
+  const limits = limitsAt(
+    { ...defaultLimits, allowFlushall: true, ...scenario.limits, level },
+    level,
+  );
   const [now, then] = builds.map((build) => {
     const log = new LogWriter(build, limits, level);
     const machine = new build.StateMachine(undefined, limits);

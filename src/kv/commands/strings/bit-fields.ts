@@ -3,6 +3,8 @@ import { parseInt64 } from '../../../base/int64.ts';
 import { array, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
 import { READ, READ_WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { rulesAt } from '../../earlier/levels.ts';
+import type { Rules } from '../../rules.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
@@ -45,7 +47,11 @@ function parseType(text: Uint8Array): Pick<Step, 'isSigned' | 'width'> | ErrorRe
 }
 
 /** Parses the operations of BITFIELD. @param bytesMax the longest value that the client's node allows */
-function parseSteps(words: readonly Uint8Array[], bytesMax: number): readonly Step[] | ErrorReply {
+function parseSteps(
+  words: readonly Uint8Array[],
+  bytesMax: number,
+  rules: Rules,
+): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = 'wrap';
   for (let i = 0; i < words.length; ) {
@@ -62,7 +68,14 @@ function parseSteps(words: readonly Uint8Array[], bytesMax: number): readonly St
     if (action === undefined || left < operands) return syntaxError;
     const type = parseType(words[i + 1]!);
     if ('kind' in type) return type;
-    const at = parseBitOffset(words[i + 2]!, type.width, type.width, bytesMax);
+    const at = parseBitOffset(
+      words[i + 2]!,
+      type.width,
+      type.width,
+      bytesMax,
+      action === 'get' ? 'read' : 'write',
+      rules,
+    );
     if (typeof at === 'object') return at;
     const operand = action === 'get' ? 0 : parseInt64(byteString(words[i + 3]!));
     if (operand === null) return notAnInteger;
@@ -151,12 +164,12 @@ export const bitfield = defineCommand({
   parse(args, limits) {
     const [, key, ...steps] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];
     const { valueBytesMax } = limits;
-    const parsed = parseSteps(steps, valueBytesMax);
+    const parsed = parseSteps(steps, valueBytesMax, rulesAt(limits.level));
     if ('kind' in parsed) return parsed;
     return elementsError(args, limits) ?? { kind: 'bitfield', valueBytesMax, key, steps };
   },
   apply(state, { valueBytesMax, key, steps }) {
-    const parsed = parseSteps(steps, valueBytesMax);
+    const parsed = parseSteps(steps, valueBytesMax, state.rules);
     return 'kind' in parsed ? parsed : runSteps(state, key, parsed);
   },
 });
@@ -175,13 +188,13 @@ export const bitfieldReadOnly = defineCommand({
   parse(args, limits) {
     const [, key, ...steps] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];
     const { valueBytesMax } = limits;
-    const parsed = parseSteps(steps, valueBytesMax);
+    const parsed = parseSteps(steps, valueBytesMax, rulesAt(limits.level));
     if ('kind' in parsed) return parsed;
     if (parsed.some(({ action }) => action !== 'get')) return onlyGet;
     return elementsError(args, limits) ?? { kind: 'bitfield_ro', valueBytesMax, key, steps };
   },
-  apply({ keyspace, work }, { valueBytesMax, key, steps }) {
-    const parsed = parseSteps(steps, valueBytesMax);
+  apply({ keyspace, rules, work }, { valueBytesMax, key, steps }) {
+    const parsed = parseSteps(steps, valueBytesMax, rules);
     if ('kind' in parsed) return parsed;
     const bytes = keyspace.get(key)?.valueBytes ?? EMPTY_BYTES;
     return array(

@@ -4,6 +4,8 @@ import { type ErrorReply, error, integer, limitError } from '../../../base/reply
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { rulesAt } from '../../earlier/levels.ts';
+import type { Rules } from '../../rules.ts';
 import { BYTES_PER_UNIT } from '../../work.ts';
 import { keyError, keysError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
@@ -24,22 +26,29 @@ const bitCommand = { group: 'bitmap', featureLevel: 7, exits: [] } as const;
 /**
  * Parses a bit offset.
  * @param unitBits an offset "#N" means N times this many bits; 0 if that form isn't allowed
- * @param widthBits how many bits from the offset on must fit into the longest allowed value
+ * @param widthBits how many bits from the offset on are used. Written ones must fit into `bytesMax`.
  */
 export function parseBitOffset(
   text: Uint8Array,
   unitBits: number,
   widthBits: number,
   bytesMax: number,
+  use: 'read' | 'write',
+  rules: Rules,
 ): number | ErrorReply {
   const isMultiplied = unitBits > 0 && text[0] === 0x23;
   const count = parseInt64(byteString(isMultiplied ? text.subarray(1) : text));
   const offset = count === null ? -1 : Number(count) * (isMultiplied ? unitBits : 1);
   if (offset < 0) return badOffset;
   if (offset + widthBits <= 8 * bytesMax) return offset;
-  return offset < 8 * REDIS_STRING_BYTES_MAX
-    ? limitError('valueBytesMax', badOffset.text)
-    : badOffset;
+  const bitsMax = 8 * REDIS_STRING_BYTES_MAX;
+  if (offset >= bitsMax || !rules.farBits) return badOffset;
+  // All bits this far out are 0, and `bitAt` takes only 32-bit offsets.
+  if (use === 'read') return Math.min(offset, bitsMax - widthBits);
+  return limitError(
+    'valueBytesMax',
+    `${badOffset.text}: the limit of a value is ${bytesMax} bytes (--value-bytes-max)`,
+  );
 }
 
 /** Whether the offset is within the longest value. The entry carries that limit, because it can differ
@@ -79,7 +88,14 @@ export const setbit = defineCommand({
   events: { set: 'setbit', del: 'del' },
   parse(args, limits) {
     const [, key, offsetText, text] = args as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
-    const offset = parseBitOffset(offsetText, 0, 1, limits.valueBytesMax);
+    const offset = parseBitOffset(
+      offsetText,
+      0,
+      1,
+      limits.valueBytesMax,
+      'write',
+      rulesAt(limits.level),
+    );
     if (typeof offset === 'object') return offset;
     const bit = parseInt64(byteString(text));
     if (bit !== 0 && bit !== 1) return badBit;
@@ -114,7 +130,14 @@ export const getbit = defineCommand({
   opcode: 61,
   encoding: fields({ offset: 'i64', key: 'rest' }),
   parse([, key, offsetText], limits) {
-    const offset = parseBitOffset(offsetText!, 0, 1, limits.valueBytesMax);
+    const offset = parseBitOffset(
+      offsetText!,
+      0,
+      1,
+      limits.valueBytesMax,
+      'read',
+      rulesAt(limits.level),
+    );
     if (typeof offset === 'object') return offset;
     return keyError(key!, limits) ?? { kind: 'getbit', offset, key: key! };
   },
