@@ -25,7 +25,7 @@ export const large: Benchmark = {
     const valueBytes = context.settings.count('value', 16, 500_000);
     const keys = Math.ceil((context.settings.count('megabytes', 1, 1e6) * 1e6) / valueBytes);
     const contentOf = (i: number) => ''.padEnd(valueBytes, `${i}.`);
-    const cluster = await BenchCluster.start(context, { nodes: 1 });
+    const cluster = await BenchCluster.start(context, { nodes: 1, startMs: PATIENCE_MS });
     const { name } = await cluster.steady();
     const steps: { title: string; seconds: number; cpuSeconds: number; peakBytes: number }[] = [];
     const step = async (title: string, task: () => Promise<unknown>) => {
@@ -46,7 +46,7 @@ export const large: Benchmark = {
     await step('snapshot', () => cluster.takeSnapshot(name, PATIENCE_MS));
     await step('kill and restart', async () => {
       await cluster.supervisor.kill(name);
-      await cluster.supervisor.start(name, PATIENCE_MS);
+      await cluster.supervisor.start(name);
       await cluster.steady();
     });
     let wrong = 0;

@@ -22,7 +22,8 @@ const TRIES_MAX = 3;
 /** How long `until` waits. */
 const PATIENCE_MS = 60_000;
 
-export interface ClusterOptions extends Pick<SupervisorOptions, 'flags' | 'program' | 'onLogLine'> {
+export interface ClusterOptions
+  extends Pick<SupervisorOptions, 'flags' | 'program' | 'onLogLine' | 'startMs'> {
   /** 3 by default. */
   readonly nodes?: number;
   /** Of the cluster's own client. */

@@ -34,6 +34,8 @@ export interface SupervisorOptions {
   readonly onExit?: (name: string, exit: NodeExit) => void;
   /** Called for each line that a node writes to standard error. */
   readonly onLogLine?: (name: string, line: string) => void;
+  /** How long a node may take to start. */
+  readonly startMs?: number;
 }
 
 interface NodeProcess {
@@ -105,7 +107,8 @@ export class Supervisor {
    * Starts a node and waits until it is ready.
    * @throws CliError if it ends before that or takes too long. Then the node isn't running.
    */
-  async start(name: string, limitMs: number = START_MS): Promise<void> {
+  async start(name: string): Promise<void> {
+    const limitMs = this.options.startMs ?? START_MS;
     const node = this.spawn(name);
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<'late'>((resolve) => {
