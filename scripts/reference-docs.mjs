@@ -137,8 +137,8 @@ async function limitsPage() {
       'first time that a limit on commands, scripts or `maxmemory` refuses one of its clients.',
     '## Data and commands',
     limits(rows('base/limits.ts', 'CommandLimits', defaultLimits), ofTransactions, fixed),
-    'An entry delays heartbeats, so it must reach a follower within the election timeout. For the longest entry and the\n' +
-      'default timeout, that takes 340 Mbit/s to each follower. On a slower network, raise `--election-timeout`.',
+    'On a slow network, a long entry delays later commands, and clients may need a longer timeout.\n' +
+      'Nodes need no setting ([several regions](../operating/sizing.md#several-regions)).',
     `Until all members run [version 0.8](../operating/versions.md), a value has at most ${before('valueBytesMax')}, a log entry ${before('entryBytesMax')},\n` +
       `and a command ${before('commandKeysMax')} keys and ${before('argumentsMax')} arguments.`,
     '## Scripts',

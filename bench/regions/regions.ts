@@ -13,8 +13,8 @@ const KIB = 1024;
 const FILL_VALUE_BYTES = 100_000;
 /** How long members get to notice a change of their links. */
 const SETTLE_MS = 1000;
-/** The first seconds of a load, in which connections leave slow start, don't count. */
-const LEAD_IN_S = 2;
+/** The first seconds of a load don't count: the windows of TCP and of each client still grow. */
+const LEAD_IN_S = 4;
 
 export const regions: Benchmark = {
   name: 'regions',
@@ -157,7 +157,8 @@ async function measure(context: BenchContext): Promise<Report> {
   return {
     lines: [
       'three members with default timeouts, behind a relay that adds distance, limits bandwidth and',
-      'imitates slow start; clients are beside the leader, and a backup crosses the relay',
+      'imitates slow start; clients are beside the leader, and a backup crosses the relay;',
+      `the first ${LEAD_IN_S} s of a load don't count`,
       '',
       ...table(
         ['', 'round trip', 'Mbit/s', ...rows[0]!.found.map(({ system }) => system)],
