@@ -229,3 +229,16 @@ describe('a backup of a running cluster', () => {
     }
   });
 });
+
+for (const level of ['index', 'stale']) {
+  it(`a backup has the latest write although the node runs with --reads ${level}`, async () => {
+    await withCluster({ size: 1, flags: () => [`--reads=${level}`] }, async (cluster) => {
+      await cluster.ask('n1', 'BACKUP', 'BEGIN');
+      await cluster.client.command(['SET', 'later', 'yes']);
+      const io = new FakeIo();
+      const options = ['--json', '--timeout=60s', `--connect=${cluster.address('n1')}`];
+      assert.equal(await main(['backup', join(cluster.directory, 'backup'), ...options], io), 0);
+      assert.equal(JSON.parse(io.stdout.text).keys, 2);
+    });
+  });
+}

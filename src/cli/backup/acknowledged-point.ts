@@ -62,7 +62,9 @@ async function pointAt(
 ): Promise<number | null> {
   const session = new NodeSession(client, parseAddress(reachedAt(leader))!);
   try {
-    const [read, point] = await Promise.all([
+    const [level, read, point] = await Promise.all([
+      // The node's default level may skip the log. If it doesn't, a refusal of READS is harmless.
+      session.ask(['READS', 'LOG'], deadlineMs),
       session.ask(['DBSIZE'], deadlineMs),
       session.ask(['BACKUP', 'POINT'], deadlineMs),
     ]);
@@ -71,7 +73,10 @@ async function pointAt(
     );
     if (refusal?.kind === 'error') throw new ReplyError(refusal.text);
     if (point.kind === 'error') throw new CliError(ExitCode.Other, point.text);
-    return read.kind === 'integer' && point.kind === 'integer' ? Number(point.value) : null;
+    if (read.kind !== 'integer' || point.kind !== 'integer') return null;
+    if (Number(point.value) > 0) return Number(point.value);
+    if (level.kind === 'error') throw new ReplyError(level.text);
+    return null;
   } catch (error) {
     if (error instanceof NodeGone) return null;
     throw error;
