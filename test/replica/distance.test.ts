@@ -4,7 +4,7 @@ import { statusJson } from '../../src/replica/reports/status-json.ts';
 import type { LinkShape } from '../../src/sim/platform/link.ts';
 import { slow } from '../amount.ts';
 import { DistantWorld, KIB, link, MIB } from './distant-world.ts';
-import { add, type Node } from './world.ts';
+import { add, type Node, World } from './world.ts';
 
 describe('a request every millisecond waits only for the network', { skip: slow }, () => {
   const ROUND_TRIP_MS = 200;
@@ -34,6 +34,22 @@ describe('a request every millisecond waits only for the network', { skip: slow 
       );
     });
   }
+});
+
+test('a distant follower forwards its first command although it connects slowly', {
+  skip: slow,
+}, () => {
+  const world = new World(1, 3);
+  world.follower = 'proxy';
+  world.secret = new Uint8Array(32).fill(7);
+  world.startAll();
+  world.elect();
+  world.upgraded();
+  for (const oneWayMs of [100, 200]) {
+    world.network.slowDown(oneWayMs);
+    world.run(1000);
+  }
+  assert.equal(world.client(world.followers[0]!).ask('INCR', 'k'), ':1');
 });
 
 /** What the leader's STATUS says about a follower. */

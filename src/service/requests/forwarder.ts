@@ -32,8 +32,6 @@ const DEPOSED_MS = 200;
 /** How long after its arrival a command stops waiting for a leader that can't be reached, or for the
  *  reply of a member that may no longer lead. */
 const UNREACHABLE_MS = 800;
-/** A connection to the leader that hasn't opened after this time is replaced. */
-const OPEN_MS = 1000;
 
 /** The errors by which the cluster refuses a session, because it is unknown or has no room. The refused
  *  attempt had no effect, and other commands can be sent at once. */
@@ -139,9 +137,8 @@ export class Forwarder {
     );
     if (this.waiting.length > 0 && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
     if (this.link === null) return atMs;
-    const { dialedAtMs, isOpen, owedSinceMs } = this.link;
-    const openMs = isOpen ? Number.POSITIVE_INFINITY : dialedAtMs + OPEN_MS;
-    return Math.min(atMs, openMs, this.outcomeDeadlineMs(owedSinceMs), this.doubtEndsMs);
+    const { openDeadlineMs, owedSinceMs } = this.link;
+    return Math.min(atMs, openDeadlineMs, this.outcomeDeadlineMs(owedSinceMs), this.doubtEndsMs);
   }
 
   /** When the oldest waiting request is refused; Infinity if none waits. */
@@ -153,7 +150,8 @@ export class Forwarder {
     const isStarting = elections.leaders === 0;
     const { electionWaitMs, outcomeWaitMs } = this.options.requestTiming;
     const notSentMs = isAtLeader || isStarting ? electionWaitMs : UNREACHABLE_MS;
-    const waitMs = oldest.isDoubtful ? outcomeWaitMs : notSentMs;
+    const handshakeMs = this.link?.handshakeMsSince(oldest.arrivedMs) ?? 0;
+    const waitMs = (oldest.isDoubtful ? outcomeWaitMs : notSentMs) + handshakeMs;
     // A request that only waits for its turn isn't late while the requests before it make progress.
     const movedAtMs = Math.max(this.resultAtMs, this.link?.partAtMs ?? this.resultAtMs);
     const sinceMs = oldest.isDoubtful ? oldest.arrivedMs : Math.max(oldest.arrivedMs, movedAtMs);
@@ -357,7 +355,7 @@ export class Forwarder {
       link.destroy(`${name} did not answer and is no longer known to lead`);
     } else if (this.outcomeDeadlineMs(link.owedSinceMs) <= nowMs) {
       link.destroy(`${name} did not answer within ${outcomeWaitMs} ms`);
-    } else if (!link.isOpen && link.dialedAtMs + OPEN_MS <= nowMs) {
+    } else if (link.openDeadlineMs <= nowMs) {
       link.destroy(`${name} did not answer`);
     }
   }

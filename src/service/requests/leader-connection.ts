@@ -37,9 +37,10 @@ export class LeaderConnection extends MemberConnection<Request> {
   }
 
   /** Since when this node has been waiting for a reply from the leader. Time during which earlier
-   *  replies, or parts of a long one, are arriving doesn't count. */
+   *  replies, or parts of a long one, are arriving doesn't count, nor does the handshake. */
   get owedSinceMs(): number {
-    return Math.max(this.oldestArrivalMs, this.repliedAtMs);
+    const { oldestArrivalMs } = this;
+    return Math.max(oldestArrivalMs + this.handshakeMsSince(oldestArrivalMs), this.repliedAtMs);
   }
 
   override onBytes(chunk: Uint8Array): void {

@@ -20,7 +20,9 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
   Reply
 > {
   readonly member: Member;
-  readonly dialedAtMs: number;
+  private readonly dialedAtMs: number;
+  /** When the handshake last made progress. With TLS and a proof, it takes four round trips. */
+  private steppedAtMs: number;
   /**
    * This node's nonce for the proof of membership, until the other member has sent its own; null if no
    * proof is needed.
@@ -48,12 +50,30 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
     this.settings = settings;
     this.member = member;
     this.dialedAtMs = clock.now();
+    this.steppedAtMs = this.dialedAtMs;
+  }
+
+  /** When to give up a handshake that makes no progress; Infinity once it is complete. */
+  get openDeadlineMs(): number {
+    if (this.isOpen) return Number.POSITIVE_INFINITY;
+    return this.steppedAtMs + 2 * connectMsOf(this.options.raftTiming);
+  }
+
+  /** How long the completed steps of the handshake have taken after this time. */
+  handshakeMsSince(sinceMs: number): number {
+    return Math.max(0, this.steppedAtMs - Math.max(sinceMs, this.dialedAtMs));
+  }
+
+  override onOpen(): void {
+    this.steppedAtMs = this.clock.now();
+    super.onOpen();
   }
 
   /** Checks a reply to one of the commands that set up the connection. Only the last one, CLIENT CAPA,
    *  must succeed. */
   protected override greeted(reply: Reply, isLast: boolean): boolean {
     const { nonce, options } = this;
+    this.steppedAtMs = this.clock.now();
     if (nonce === null) return !isLast || reply.kind === 'simple';
     this.nonce = null;
     if (reply.kind !== 'bulk') return false;
