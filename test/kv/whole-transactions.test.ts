@@ -180,6 +180,18 @@ for (const level of [8, FEATURE_LEVEL]) {
   });
 }
 
+it('the undo of changes to a long element sends heartbeats', { skip: slow }, () => {
+  const heartbeatsOf = (end: string) => {
+    const kv = newKv();
+    kv.run(`HSET h f ${'x'.repeat(2e6)}`);
+    let heartbeats = 0;
+    kv.machine.whileBusy = () => heartbeats++;
+    exec(kv, `HEXPIRE h 9 FIELDS 10${' f'.repeat(10)}`, end);
+    return heartbeats;
+  };
+  assert.ok(heartbeatsOf(TOO_LONG) >= heartbeatsOf('GET a') + 5);
+});
+
 describe('KEYS has only the limits of all commands', { skip: slow }, () => {
   function withKeys(limits: Partial<StateLimits>, level = FEATURE_LEVEL): TestMachine {
     const kv = newKv(limits, level);

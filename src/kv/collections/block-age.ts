@@ -23,7 +23,9 @@ const NO_ATTEMPT = -1;
 export class BlockAge {
   now = 0;
   work = new Work();
-  private readonly journal = new Journal();
+  private readonly journal = new Journal((bytes) =>
+    this.work.pulse(bytes / this.work.costs.bytesPerUnit),
+  );
   /** How many of the journal's changes have been stored. The others belong to the current command. */
   private committed = 0;
   /** The epoch in which the innermost running attempt began. */

@@ -15,6 +15,12 @@ export class Journal {
   private readonly inverses: (() => void)[] = [];
   /** The epoch of each change. */
   private readonly ages: number[] = [];
+  private readonly copied: (bytes: number) => void;
+
+  /** @param copied is told how many bytes each step of a rollback has copied */
+  constructor(copied: (bytes: number) => void) {
+    this.copied = copied;
+  }
 
   get length(): number {
     return this.inverses.length;
@@ -51,6 +57,7 @@ export class Journal {
     this.add(() => {
       makeRoom(block, from, from + length, to - from);
       if (before !== null) block.bytes.set(before, from);
+      this.copied(to - from);
     });
   }
 
