@@ -90,7 +90,9 @@ export function maximalScenario(seed: number): Scenario {
     const type = TYPE_OF_GROUP[spec.group] ?? anyType;
     const setup = type === intact ? [] : mixed(type);
     intact = spec.isRead ? type : null;
-    return [...setup, ...requestsOf(spec, type, i === 0 ? commandKeysMax : 400, random)];
+    // The lists of TRANSACTION are nested, so their lengths multiply. LARGEST_ENTRIES has its maximum.
+    const isWidest = i === 0 && spec.name !== 'transaction';
+    return [...setup, ...requestsOf(spec, type, isWidest ? commandKeysMax : 400, random)];
   });
   return { limits, steps: [...SMALL_SETUP, ...requests].map((request) => ({ request })) };
 }
