@@ -210,6 +210,7 @@ export class BlockTree extends TreeCursor {
       for (const { length } of blocks) this.bytes += length;
       return blocks;
     });
+    this.isPlaced = false;
     this.allocate = ownBytes;
     this.shorten();
   }

@@ -69,7 +69,13 @@ export class TreeCursor {
   /** Goes to key[from, to), or to where it belongs. @returns whether it is there. */
   find(key: Uint8Array, from = 0, to = key.length): boolean {
     this.age.work.measureBytes(to - from, SEARCH_UNITS);
-    const { entry } = this;
+    const { block, entry } = this;
+    // Many commands read an entry, and then search for it again to change it.
+    const isAtEntry = this.isPlaced && this.at < block.length;
+    if (isAtEntry && compareAt(block.bytes, this.at, key, from, to, entry) === 0) {
+      entry.read(block.bytes, this.at);
+      return true;
+    }
     this.depth = 0;
     let node = this.top;
     while (!node.isBlock) node = this.descend(node, childFor(node, key, from, to, entry));

@@ -8,7 +8,7 @@ export const HALF_MAX = 2n ** HALF_BITS - 1n;
 export const ID_MAX: StreamId = 2n ** (2n * HALF_BITS) - 1n;
 
 export const idOf = (ms: number | bigint, sequence: number | bigint): StreamId =>
-  (BigInt(ms) << HALF_BITS) | BigInt(sequence);
+  sequence === 0 ? BigInt(ms) << HALF_BITS : (BigInt(ms) << HALF_BITS) | BigInt(sequence);
 
 export const msOf = (id: StreamId): bigint => id >> HALF_BITS;
 export const sequenceOf = (id: StreamId): bigint => id & HALF_MAX;

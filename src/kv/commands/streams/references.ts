@@ -84,9 +84,12 @@ class Candidates implements IdSet {
   private latest = 0;
 
   constructor(ids: readonly StreamId[]) {
-    this.ids = ids
-      .toSorted((a, b) => (a < b ? -1 : Number(a > b)))
-      .filter((id, i, all) => id !== all[i - 1]);
+    const isAscending = ids.every((id, i) => i === 0 || ids[i - 1]! < id);
+    this.ids = isAscending
+      ? [...ids]
+      : ids
+          .toSorted((a, b) => (a < b ? -1 : Number(a > b)))
+          .filter((id, i, all) => id !== all[i - 1]);
     this.removed = new Uint8Array(this.ids.length);
   }
 
