@@ -4,16 +4,16 @@
 import { readFileSync } from 'node:fs';
 import { Client } from '../client/client.ts';
 import { parseTarget } from '../client/cluster-url.ts';
-import { listOf, textOf } from '../client/database/arguments.ts';
-import type { DatabaseHost } from '../client/database/caller.ts';
-import { clientOptions, Database } from '../client/database/database.ts';
+import { listOf, textOf } from '../client/context/arguments.ts';
+import type { DatabaseHost } from '../client/context/caller.ts';
 import {
   duration,
   OptionCheck,
   type OptionRules,
   orNull,
   type Rule,
-} from '../client/database/option-check.ts';
+} from '../client/context/option-check.ts';
+import { clientOptions, Database } from '../client/database/database.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
 import { checkedLevel } from '../client/requests/checks.ts';
@@ -35,15 +35,14 @@ export type {
   SortedSet,
   SortedSetInTransaction,
 } from '../client/collections/sorted-set.ts';
-export type { Plain } from '../client/database/arguments.ts';
-export type { HostSignal } from '../client/database/caller.ts';
+export type { Plain } from '../client/context/arguments.ts';
+export type { HostSignal } from '../client/context/caller.ts';
+export type { PlainReply } from '../client/context/plain-reply.ts';
+export type { Schema, StandardSchema } from '../client/context/schema.ts';
 export type { Database, TextChange } from '../client/database/database.ts';
 export type { Feed, FeedOptions } from '../client/database/feed.ts';
 export type { Mirror, MirrorOptions } from '../client/database/mirror.ts';
-export type { PlainReply } from '../client/database/plain-reply.ts';
 export type { LimitOptions, LimitResult } from '../client/database/rate-limit.ts';
-export type { Schema, StandardSchema } from '../client/database/schema.ts';
-export type { TransactionScope } from '../client/database/transaction-scope.ts';
 export type {
   MapInTransaction,
   MapOptions,
@@ -51,7 +50,6 @@ export type {
   TypedMap,
   UpdateOptions,
 } from '../client/database/typed-map.ts';
-export type { DeleteOptions, Entry, SetOptions, Values } from '../client/database/values.ts';
 export type { Duration } from '../client/duration.ts';
 export {
   ConflictError,
@@ -89,6 +87,8 @@ export type {
   Subscription,
 } from '../client/messages/subscription.ts';
 export type { CommandReport, ConnectionReport, LeaderReport } from '../client/reports.ts';
+export type { TransactionScope } from '../client/transactions/transaction-scope.ts';
+export type { DeleteOptions, Entry, SetOptions, Values } from '../client/values/values.ts';
 export type { ClientTls } from '../host/tls/settings.ts';
 export type { ReadLevel } from '../protocol/read-level.ts';
 export type { RespValue } from '../protocol/resp/reply-reader.ts';

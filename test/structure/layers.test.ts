@@ -129,6 +129,32 @@ describe('the layers of src/', () => {
   });
 });
 
+describe('the folders of the client library', () => {
+  /** From the bottom up. All other files make up the low-level client, which is below them. */
+  const folders = [
+    'context',
+    'messages',
+    'values',
+    'lock',
+    'transactions',
+    'collections',
+    'jobs',
+    'database',
+  ];
+  const heightOf = (path: string) => folders.indexOf(path.split('/')[2]!);
+
+  it('import only from folders below them, types included', () => {
+    const imports = sources
+      .flatMap(importsOf)
+      .filter(({ from, target }) => layerOf(from) === 'client' && layerOf(target) === 'client');
+    assert.equal(new Set(imports.map(({ from }) => heightOf(from))).size, folders.length + 1);
+    const wrong = imports
+      .filter(({ from, target }) => heightOf(target) > heightOf(from))
+      .map(({ from, target }) => `${from} imports ${target}`);
+    assert.deepEqual(wrong, []);
+  });
+});
+
 describe('a portable layer', () => {
   // What the language itself offers. A host's globals (`process`, `Buffer`, `setTimeout`, …) don't
   // exist for the compiler: see below.

@@ -1,6 +1,6 @@
 import type { Client } from '../../api/client.ts';
 import type { Argument } from '../../client/client.ts';
-import { keysWith } from '../../client/database/key-scan.ts';
+import { keysWith } from '../../client/values/key-scan.ts';
 
 /** The most keys that a completion offers. A longer list would not help the user. */
 const KEYS_MAX = 100;

@@ -1,11 +1,12 @@
-import { checkRecord, shown, textKeyOf } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import { JsonValues } from '../database/json-values.ts';
-import type { OptionCheck, OptionRules } from '../database/option-check.ts';
-import { type Schema, schemaOf } from '../database/schema.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
+import { checkRecord, textKeyOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { JsonValues } from '../context/json-values.ts';
+import type { OptionCheck, OptionRules } from '../context/option-check.ts';
+import { type Schema, schemaOf } from '../context/schema.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { shown } from '../shown.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
 
 /*
  * Each type of collection has three classes: one with its reads, and two that add its writes. In one of

@@ -1,9 +1,9 @@
-import { listOf, type Pairs, pairsOf, textOf } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import { amountOf, sumIn } from '../database/exact-numbers.ts';
-import type { JsonValues, Write } from '../database/json-values.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
-import { KEYS_MAX } from '../database/values.ts';
+import { listOf, type Pairs, pairsOf, textOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { amountOf, sumIn } from '../context/exact-numbers.ts';
+import type { JsonValues, Write } from '../context/json-values.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
+import { KEYS_MAX } from '../values/values.ts';
 import { Collection, scanned } from './collection.ts';
 
 const fieldOf = (field: string): string => textOf(field, 'the field');

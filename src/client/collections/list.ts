@@ -1,6 +1,6 @@
-import { bytesIn, type Caller } from '../database/caller.ts';
-import type { JsonValues, Write } from '../database/json-values.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
+import { bytesIn, type Caller } from '../context/caller.ts';
+import type { JsonValues, Write } from '../context/json-values.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { Collection, integerOf, Pager } from './collection.ts';
 
 class ListReads<T> extends Collection {

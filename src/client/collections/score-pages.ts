@@ -1,4 +1,4 @@
-import { Script } from '../database/script.ts';
+import { Script } from '../context/script.ts';
 import type { Read } from './collection.ts';
 
 export interface Scored<M extends string = string> {

@@ -1,7 +1,7 @@
-import { textOf } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import type { Write } from '../database/json-values.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
+import { textOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import type { Write } from '../context/json-values.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { Collection, scanned } from './collection.ts';
 
 export const memberOf = (member: string): string => textOf(member, 'the member');

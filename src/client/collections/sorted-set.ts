@@ -1,9 +1,9 @@
-import { checkRecord } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import type { Write } from '../database/json-values.ts';
-import type { OptionRules, Rule } from '../database/option-check.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
+import { checkRecord } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import type { Write } from '../context/json-values.ts';
+import type { OptionRules, Rule } from '../context/option-check.ts';
 import { UsageError } from '../errors.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { Collection, integerOf, numberOf } from './collection.ts';
 import { byScore, type Scored, scoredIn, scoreIn } from './score-pages.ts';
 import { memberOf } from './set.ts';

@@ -7,6 +7,12 @@ import { Hash } from '../collections/hash.ts';
 import { List } from '../collections/list.ts';
 import { SetOf } from '../collections/set.ts';
 import { SortedSet } from '../collections/sorted-set.ts';
+import { argumentOf, checkFunction, listOf, type Plain, textOf } from '../context/arguments.ts';
+import { Caller, CLOSED, type DatabaseHost } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
+import { asBytes, asText } from '../context/codec.ts';
+import type { OptionRules } from '../context/option-check.ts';
+import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import type { Duration } from '../duration.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import { Queue } from '../jobs/queue.ts';
@@ -20,19 +26,13 @@ import { type SubscribeOptions, Subscription } from '../messages/subscription.ts
 import type { Argument } from '../requests/argument.ts';
 import { BlockingRequest } from '../requests/blocking.ts';
 import { checkedDeadline, checkedLevel, checkedSignal } from '../requests/checks.ts';
+import { transact } from '../transactions/transact.ts';
+import { TransactionScope } from '../transactions/transaction-scope.ts';
 import { inBackground } from '../transport.ts';
-import { argumentOf, checkFunction, listOf, type Plain, textOf } from './arguments.ts';
-import { Caller, CLOSED, type DatabaseHost } from './caller.ts';
-import { Cancellation } from './cancellation.ts';
-import { asBytes, asText } from './codec.ts';
+import { Values } from '../values/values.ts';
 import { Feed, type FeedOptions } from './feed.ts';
-import type { OptionRules } from './option-check.ts';
-import { type PlainReply, plainReply } from './plain-reply.ts';
 import { type LimitOptions, type LimitResult, limit } from './rate-limit.ts';
-import { transact } from './transact.ts';
-import { TransactionScope } from './transaction-scope.ts';
 import { type MapOptions, TypedMap } from './typed-map.ts';
-import { Values } from './values.ts';
 
 /** The limit on the size of pending commands. It is enough for about 250,000 small ones. */
 const PENDING_BYTES_MAX = 256 * 1024 * 1024;

@@ -1,11 +1,11 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Change, type ChangesOptions, replyOf } from '../changes.ts';
+import { argumentOf } from '../context/arguments.ts';
+import { type Caller, catchRejection } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
+import { listener, type OptionRules, orNull, revision } from '../context/option-check.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
-import { argumentOf } from './arguments.ts';
-import { type Caller, catchRejection } from './caller.ts';
-import { Cancellation } from './cancellation.ts';
-import { listener, type OptionRules, orNull, revision } from './option-check.ts';
 
 export type FeedOptions = ChangesOptions;
 

@@ -1,12 +1,12 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Change, TooOldError } from '../changes.ts';
+import { type Caller, catchRejection } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
+import { listener, type OptionRules } from '../context/option-check.ts';
+import { isOutage } from '../context/outage.ts';
+import { parsed, type Schema } from '../context/schema.ts';
 import { UnavailableError } from '../errors.ts';
-import { type Caller, catchRejection } from './caller.ts';
-import { Cancellation } from './cancellation.ts';
-import { listener, type OptionRules } from './option-check.ts';
-import { isOutage } from './outage.ts';
 import { copyPrefix } from './prefix-copy.ts';
-import { parsed, type Schema } from './schema.ts';
 import type { TypedChange } from './typed-map.ts';
 
 export interface MirrorOptions<T> {

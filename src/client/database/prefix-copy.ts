@@ -1,11 +1,11 @@
 import { byteString } from '../../base/bytes.ts';
 import { replyOf } from '../changes.ts';
+import type { Caller } from '../context/caller.ts';
+import { withoutDoubt } from '../context/outage.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import type { Caller } from './caller.ts';
-import { keysWith } from './key-scan.ts';
-import { withoutDoubt } from './outage.ts';
-import { type StoredEntry, storedEntries } from './stored-entries.ts';
+import { keysWith } from '../values/key-scan.ts';
+import { type StoredEntry, storedEntries } from '../values/stored-entries.ts';
 
 /** All keys with a prefix, as they were at one moment. */
 export interface PrefixCopy {

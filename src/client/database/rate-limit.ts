@@ -1,8 +1,8 @@
+import { countOf, keyOf, type Plain } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { duration, type OptionRules } from '../context/option-check.ts';
+import { NOW_MS, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { countOf, keyOf, type Plain } from './arguments.ts';
-import type { Caller } from './caller.ts';
-import { duration, type OptionRules } from './option-check.ts';
-import { NOW_MS, Script } from './script.ts';
 
 export interface LimitOptions {
   /** How many calls are allowed within any time span of the length `per`. */

@@ -1,24 +1,31 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Change } from '../changes.ts';
+import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { asText } from '../context/codec.ts';
+import { jsonOf } from '../context/json-values.ts';
+import { anyValue, type OptionRules } from '../context/option-check.ts';
+import {
+  checkUpdatable,
+  isPromise,
+  parsed,
+  type Schema,
+  schemaOf,
+  withWarning,
+} from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
 import { UsageError } from '../errors.ts';
+import { transact } from '../transactions/transact.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
+import type { TransactionScope } from '../transactions/transaction-scope.ts';
 import { inBackground } from '../transport.ts';
-import { checkFunction, keyOf, textOf } from './arguments.ts';
-import type { Caller } from './caller.ts';
-import { asText } from './codec.ts';
+import { keysWith } from '../values/key-scan.ts';
+import { storedEntries } from '../values/stored-entries.ts';
+import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/values.ts';
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
-import { jsonOf } from './json-values.ts';
-import { keysWith } from './key-scan.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
-import { anyValue, type OptionRules } from './option-check.ts';
-import { checkUpdatable, isPromise, parsed, type Schema, schemaOf, withWarning } from './schema.ts';
-import { storedEntries } from './stored-entries.ts';
-import { transact } from './transact.ts';
-import type { TransactionRun } from './transaction-run.ts';
-import type { TransactionScope } from './transaction-scope.ts';
-import { type DeleteOptions, type SetOptions, Values, wordsOf } from './values.ts';
 
 export interface MapOptions<T> {
   /** Time to live of each value. Default: none. */

@@ -1,12 +1,12 @@
-import type { Caller, HostSignal } from '../database/caller.ts';
-import { isOutage } from '../database/outage.ts';
-import { transact } from '../database/transact.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
-import { TransactionScope } from '../database/transaction-scope.ts';
+import type { Caller, HostSignal } from '../context/caller.ts';
+import { isOutage } from '../context/outage.ts';
 import { ConflictError, LockLostError, UnknownOutcomeError } from '../errors.ts';
 import { Holding } from '../lock/holding.ts';
 import { RENEW, type Renewable } from '../lock/lease.ts';
 import type { Argument } from '../requests/argument.ts';
+import { transact } from '../transactions/transact.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
+import { TransactionScope } from '../transactions/transaction-scope.ts';
 import type { Trouble } from './trouble.ts';
 
 /** What the function of a worker or a schedule gets for each run. */

@@ -1,4 +1,4 @@
-import { NOW_US, REFUSE, Script } from '../database/script.ts';
+import { NOW_US, REFUSE, Script } from '../context/script.ts';
 
 /*
  * Every change of a queue is one of these scripts. queue-layout.ts describes the keys.

@@ -1,8 +1,8 @@
-import { countOf } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import { JsonValues } from '../database/json-values.ts';
-import { duration, durationOrZero, type OptionRules } from '../database/option-check.ts';
-import { type Schema, schemaOf } from '../database/schema.ts';
+import { countOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { JsonValues } from '../context/json-values.ts';
+import { duration, durationOrZero, type OptionRules } from '../context/option-check.ts';
+import { type Schema, schemaOf } from '../context/schema.ts';
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { type QueuePart, queueKey } from './queue-layout.ts';
 

@@ -1,10 +1,10 @@
 import { byScore } from '../collections/score-pages.ts';
-import { checkFunction, checkRecord, textKeyOf } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import type { Write } from '../database/json-values.ts';
-import { durationOrZero, type OptionRules } from '../database/option-check.ts';
-import type { TransactionRun } from '../database/transaction-run.ts';
+import { checkFunction, checkRecord, textKeyOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import type { Write } from '../context/json-values.ts';
+import { durationOrZero, type OptionRules } from '../context/option-check.ts';
 import { type Duration, msOrZeroOf } from '../duration.ts';
+import type { TransactionRun } from '../transactions/transaction-run.ts';
 import type { JobState } from './queue-layout.ts';
 import { ADD, COUNT, DESCRIBE, REMOVE, RETRY } from './queue-scripts.ts';
 import { type QueueOptions, QueueSettings } from './queue-settings.ts';

@@ -1,11 +1,11 @@
-import { textKeyOf } from '../database/arguments.ts';
-import { callAtLevel8 } from '../database/atomic.ts';
-import type { Caller } from '../database/caller.ts';
-import { Cancellation } from '../database/cancellation.ts';
-import { duration, listener, type OptionRules } from '../database/option-check.ts';
-import { isFenced, NOW_MS, REFUSE, Script } from '../database/script.ts';
+import { textKeyOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
+import { duration, listener, type OptionRules } from '../context/option-check.ts';
+import { isFenced, NOW_MS, REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { checkedSignal } from '../requests/checks.ts';
+import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, type RunContext } from './attempt.ts';
 import { DEFAULT_LEASE } from './queue-settings.ts';

@@ -1,5 +1,5 @@
-import type { Caller } from '../database/caller.ts';
-import { isOutage } from '../database/outage.ts';
+import type { Caller } from '../context/caller.ts';
+import { isOutage } from '../context/outage.ts';
 import type { CancelSignal } from '../transport.ts';
 
 const PAUSE_MS = 1000;

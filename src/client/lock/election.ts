@@ -1,7 +1,7 @@
-import { keyOf } from '../database/arguments.ts';
-import type { Caller } from '../database/caller.ts';
-import { Cancellation } from '../database/cancellation.ts';
-import { anyValue, listener, type OptionRules } from '../database/option-check.ts';
+import { keyOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
+import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';

@@ -1,6 +1,6 @@
 import type { Timer } from '../../platform/clock.ts';
-import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../database/caller.ts';
-import { Cancellation } from '../database/cancellation.ts';
+import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
 import { LockLostError } from '../errors.ts';
 import { Lease, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';

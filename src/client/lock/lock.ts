@@ -1,8 +1,8 @@
-import { keyOf } from '../database/arguments.ts';
-import type { Caller, HostSignal } from '../database/caller.ts';
-import { Cancellation } from '../database/cancellation.ts';
-import { duration, durationOrZero, type OptionRules } from '../database/option-check.ts';
-import { REFUSE, Script } from '../database/script.ts';
+import { keyOf } from '../context/arguments.ts';
+import type { Caller, HostSignal } from '../context/caller.ts';
+import { Cancellation } from '../context/cancellation.ts';
+import { duration, durationOrZero, type OptionRules } from '../context/option-check.ts';
+import { REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';

@@ -1,5 +1,5 @@
-import type { Caller } from '../database/caller.ts';
-import { anyValue, listener, type OptionRules } from '../database/option-check.ts';
+import type { Caller } from '../context/caller.ts';
+import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
 import { type ReplyError, UnavailableError } from '../errors.ts';
 import type { Listener } from './message-hub.ts';
 import type { Message } from './message-stream.ts';

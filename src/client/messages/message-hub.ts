@@ -1,8 +1,8 @@
 import { byteString } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Address, formatAddress } from '../address.ts';
-import { nameOf } from '../database/arguments.ts';
-import { Cancellation } from '../database/cancellation.ts';
+import { nameOf } from '../context/arguments.ts';
+import { Cancellation } from '../context/cancellation.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import { pause } from '../pause.ts';
 import type { Argument } from '../requests/argument.ts';

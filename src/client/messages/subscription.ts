@@ -1,5 +1,5 @@
 import { utf8Decode } from '../../base/utf8.ts';
-import type { Timers } from '../database/timers.ts';
+import type { Timers } from '../context/timers.ts';
 import type { ReplyError } from '../errors.ts';
 import type { Inbox } from './inbox.ts';
 import type { MessageHub } from './message-hub.ts';

@@ -1,5 +1,5 @@
 import { nodeId } from '../../base/ids.ts';
-import type { DatabaseHost } from '../../client/database/caller.ts';
+import type { DatabaseHost } from '../../client/context/caller.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';
 import { type Duration, msOf } from '../../client/duration.ts';
 import { UsageError } from '../../client/errors.ts';

@@ -218,7 +218,7 @@ describe('the declarations', () => {
   it('mark internal members as deprecated', () => {
     const internals = {
       'database/typed-map': ['get clock', 'get isOver', 'report', 'entriesWithRevisions'],
-      'database/transaction-scope': ['commit'],
+      'transactions/transaction-scope': ['commit'],
       'database/feed': ['inBackground'],
       'lock/lock': ['abandon'],
       'messages/subscription': ['message', 'gap', 'ended'],

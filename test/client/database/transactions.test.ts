@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { type Database, ReplyError, UnavailableError } from '../../../src/api/index.ts';
-import type { Caller } from '../../../src/client/database/caller.ts';
-import { TransactionRun } from '../../../src/client/database/transaction-run.ts';
+import type { Caller } from '../../../src/client/context/caller.ts';
+import { TransactionRun } from '../../../src/client/transactions/transaction-run.ts';
 import { slow } from '../../amount.ts';
 import { killAll, watch, worlds } from '../test-world.ts';
 

@@ -2,6 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { shown } from '../shown.ts';
 
 /** A key, or a value that is stored as it is. Text is stored as UTF-8, a number as its digits. */
 export type Plain = string | number | bigint | Uint8Array;
@@ -115,11 +116,4 @@ export function checkOptions(options: object): void {
       throw new UsageError(`there is no option ${name}: use ${ours}`);
     }
   }
-}
-
-/** Describes a wrong argument in an error. */
-export function shown(value: unknown): string {
-  if (typeof value === 'string') return JSON.stringify(value);
-  if (typeof value === 'function') return 'a function';
-  return value === null || typeof value !== 'object' ? String(value) : 'an object';
 }

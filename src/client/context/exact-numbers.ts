@@ -1,7 +1,7 @@
 import { parseDecimal } from '../../base/decimal.ts';
 import { type Answer, placeOf } from '../calls/answer.ts';
 import { InexactSumError, UsageError } from '../errors.ts';
-import { shown } from './arguments.ts';
+import { shown } from '../shown.ts';
 import { plainReply } from './plain-reply.ts';
 
 /*

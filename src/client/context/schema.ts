@@ -1,5 +1,5 @@
 import { UsageError, withKey } from '../errors.ts';
-import { shown } from './arguments.ts';
+import { shown } from '../shown.ts';
 import { isRounded } from './exact-numbers.ts';
 
 /**

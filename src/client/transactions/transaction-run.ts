@@ -1,4 +1,10 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { nameOf } from '../context/arguments.ts';
+import { type Caller, checkReplies } from '../context/caller.ts';
+import type { Write } from '../context/json-values.ts';
+import { withoutDoubt } from '../context/outage.ts';
+import { plainReply } from '../context/plain-reply.ts';
+import { isFenced } from '../context/script.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import {
@@ -8,14 +14,8 @@ import {
   type ValueAndRevision,
   valueAndRevisionOf,
 } from '../requests/transaction.ts';
-import { nameOf } from './arguments.ts';
+import { KEYS_MAX } from '../values/values.ts';
 import { atomic, belowLevel8 } from './atomic.ts';
-import { type Caller, checkReplies } from './caller.ts';
-import type { Write } from './json-values.ts';
-import { withoutDoubt } from './outage.ts';
-import { plainReply } from './plain-reply.ts';
-import { isFenced } from './script.ts';
-import { KEYS_MAX } from './values.ts';
 
 /** A key as a transaction has found it. */
 export type Found = Guard & ValueAndRevision;

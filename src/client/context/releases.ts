@@ -1,10 +1,15 @@
-import type { Caller } from '../database/caller.ts';
-import { isOutage } from '../database/outage.ts';
-import type { LockKey } from './lock-key.ts';
+import type { Caller } from './caller.ts';
+import { isOutage } from './outage.ts';
 
 /** The pause between two rounds of retries. A test cluster lets time pass for up to 1.1 s after a
  *  command, and would never come to rest with a shorter pause. */
 const PAUSE_MS = 1500;
+
+/** A lock's key in the cluster. */
+interface Releasable {
+  /** @returns false if this client didn't hold the lock */
+  release(): Promise<boolean>;
+}
 
 /**
  * Releases the locks that this client has given up, or may have taken without knowing it.
@@ -16,7 +21,7 @@ const PAUSE_MS = 1500;
 export class Releases {
   private readonly caller: Caller;
   /** The locks whose release has failed in an outage. */
-  private readonly owed = new Set<LockKey>();
+  private readonly owed = new Set<Releasable>();
   private isRetrying = false;
 
   constructor(caller: Caller) {
@@ -25,7 +30,7 @@ export class Releases {
   }
 
   /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */
-  release(key: LockKey): Promise<boolean> {
+  release(key: Releasable): Promise<boolean> {
     return this.caller.activity.during('lock', async () => {
       this.owed.delete(key);
       try {
@@ -52,7 +57,7 @@ export class Releases {
   }
 
   /** @returns whether the cluster has answered for all these locks */
-  private async retry(keys: readonly LockKey[]): Promise<boolean> {
+  private async retry(keys: readonly Releasable[]): Promise<boolean> {
     await Promise.allSettled(keys.map((key) => this.release(key)));
     return !keys.some((key) => this.owed.has(key));
   }

@@ -1,6 +1,7 @@
 import { type Duration, msOf, msOrZeroOf } from '../duration.ts';
 import { UsageError } from '../errors.ts';
-import { checkFunction, shown } from './arguments.ts';
+import { shown } from '../shown.ts';
+import { checkFunction } from './arguments.ts';
 
 /*
  * Every method passes its options through `OptionCheck` before it does anything else, and then uses the

@@ -1,11 +1,11 @@
 import { isTooNew, notAnInteger } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { type Caller, commandError } from '../context/caller.ts';
+import { type PlainReply, plainReply } from '../context/plain-reply.ts';
+import { isFenced } from '../context/script.ts';
 import { ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
-import { type Caller, commandError } from './caller.ts';
-import { type PlainReply, plainReply } from './plain-reply.ts';
-import { isFenced } from './script.ts';
 
 type Command = readonly Argument[];
 

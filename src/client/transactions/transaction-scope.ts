@@ -1,11 +1,11 @@
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { argumentOf, keyOf, nameOf, type Plain } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, UsageError } from '../errors.ts';
 import { type Held, requirementOf } from '../lock/lock.ts';
-import { argumentOf, keyOf, nameOf, type Plain } from './arguments.ts';
-import type { Caller } from './caller.ts';
+import { type SetOptions, wordsOf } from '../values/values.ts';
 import type { TransactionRun } from './transaction-run.ts';
-import { type SetOptions, wordsOf } from './values.ts';
 
 /** A map, collection or queue. @typeParam View what `tx.in` returns for it */
 export interface Transactional<View> {

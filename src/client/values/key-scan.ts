@@ -1,8 +1,8 @@
 import { utf8Encode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { type Caller, listIn, unexpected } from '../context/caller.ts';
 import { ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { type Caller, listIn, unexpected } from './caller.ts';
 
 const SCAN_COUNT = '4096';
 

@@ -1,11 +1,11 @@
+import { nameOf } from '../context/arguments.ts';
+import type { Caller } from '../context/caller.ts';
+import { isOutage } from '../context/outage.ts';
+import type { AwaitProgram } from '../context/turns.ts';
 import { ConflictError, withKey } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { nameOf } from './arguments.ts';
-import type { Caller } from './caller.ts';
-import { isOutage } from './outage.ts';
 import { RETRIES_MAX, retryPauseMs } from './retry.ts';
 import { type KeysAtOnce, readAtOnce, TransactionRun } from './transaction-run.ts';
-import type { AwaitProgram } from './turns.ts';
 
 /*
  * Transactions and updates are optimistic. Their function reads keys and collects writes, and the commit

@@ -1,5 +1,5 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import type { Caller } from './caller.ts';
+import type { Caller } from '../context/caller.ts';
 import { halvesOf, KEYS_MAX, mayBeTooLong } from './values.ts';
 
 /** A key as the cluster has it. */

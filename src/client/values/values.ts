@@ -1,13 +1,13 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { argumentOf, checkOptions, keyOf, listOf, type Plain } from '../context/arguments.ts';
+import { bytesIn, type Caller, countIn, listIn } from '../context/caller.ts';
+import { asText, type Codec } from '../context/codec.ts';
+import { amountOf, sumIn } from '../context/exact-numbers.ts';
+import { anyValue, duration, type OptionRules, revision } from '../context/option-check.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { argumentOf, checkOptions, keyOf, listOf, type Plain } from './arguments.ts';
-import { bytesIn, type Caller, countIn, listIn } from './caller.ts';
-import { asText, type Codec } from './codec.ts';
-import { amountOf, sumIn } from './exact-numbers.ts';
 import { keysWith } from './key-scan.ts';
-import { anyValue, duration, type OptionRules, revision } from './option-check.ts';
 
 /** The conditions of a write, and the TTL of its value. */
 export interface SetOptions {
