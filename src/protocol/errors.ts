@@ -1,6 +1,6 @@
 import { byteString } from '../base/bytes.ts';
 import { type ErrorReply, error, type Reply } from '../base/reply.ts';
-import { isWrongArity, syntaxError } from '../kv/commands/errors.ts';
+import { isWrongArity, notAnInteger, syntaxError } from '../kv/commands/errors.ts';
 
 /**
  * Errors of requests, connections and the cluster. The first word of a text is its code, which never
@@ -17,6 +17,7 @@ export {
   tooLong,
   tooManyArguments,
   tooManyKeys,
+  undoneBy,
   wrongArity,
 } from '../kv/commands/errors.ts';
 export type { ErrorReply };
@@ -262,6 +263,10 @@ export const needsFeatureLevel = (
 /** Whether the cluster can't run the command until it has been upgraded. @param name in capitals */
 export const isTooNew = (text: string, name: string): boolean =>
   isUnknownCommand(text, name) || text.startsWith(`ERR ${name} needs feature level`);
+
+/** Whether the cluster is too old for TRANSACTION … ATOMIC. An older build takes the word for a count. */
+export const lacksAtomic = (text: string): boolean =>
+  isTooNew(text, 'ATOMIC') || text === notAnInteger.text;
 
 /** Whether an error says that a command or option is too new for the node or the cluster. */
 export const needsNewerNodes = (text: string): boolean =>

@@ -72,6 +72,9 @@ describe('what the client knows of commands', () => {
     }
     const transaction = 'TRANSACTION IFREV a 7 3 SET b 1 3 DEL b c ATOMIC'.split(' ');
     assert.deepEqual(keysOf('transaction', transaction), ['a', 'b', 'c']);
+    const guarded = 'TRANSACTION IFREPLY HGET a 2 3 IFNULL HGET b 1 2 DEL c'.split(' ');
+    assert.deepEqual(keysOf('transaction', guarded), ['a', 'b', 'c']);
+    assert.equal(firstKey('transaction', guarded), 'a');
   });
 
   it('includes the commands that need a connection of their own', () => {

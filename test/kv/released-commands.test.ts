@@ -45,6 +45,13 @@ const rows = rowsOf(file);
 /** The fields of commands that no client can send. */
 const INTERNAL_FIELDS: Readonly<Record<string, object>> = {
   timesettled: { isSettled: true },
+  ifreply: {
+    isNull: false,
+    read: bytes('HGET'),
+    key: bytes('k'),
+    element: bytes('f'),
+    expected: bytes('v'),
+  },
   timestep: { stepMs: 9 },
   statecheck: { checked: 9, hashes: [{ key: bytes('n1'), value: bytes('0000000a') }] },
 };

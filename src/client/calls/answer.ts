@@ -67,6 +67,11 @@ export class Answer implements Recipient {
     this.resolve(this);
   }
 
+  /** The error reply as the node has sent it; null if the command has ended in another way. */
+  get refusal(): string | null {
+    return this.outcome?.kind === 'refused' ? this.outcome.text : null;
+  }
+
   /**
    * The reply of the command. Async functions take it after their `await`, so that an error has the
    * stack of the program, and listeners run in its context.

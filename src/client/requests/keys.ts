@@ -40,6 +40,9 @@ function inTransaction(args: readonly Argument[]): readonly Argument[] {
     if (isWord(args[at], 'ifrev')) {
       keys.push(...args.slice(at + 1, at + 2));
       at += 3;
+    } else if (isWord(args[at], 'ifreply') || isWord(args[at], 'ifnull')) {
+      keys.push(...args.slice(at + 2, at + 3));
+      at += isWord(args[at], 'ifnull') ? 4 : 5;
     } else if (Number.isInteger(length) && length > 0) {
       const command = args.slice(at + 1, at + 1 + length);
       const name = textOf(command[0]).toLowerCase();

@@ -39,6 +39,7 @@ export function firstKey(name: string, args: readonly Argument[]): Argument | nu
   if (name === 'transaction') {
     // In a TRANSACTION, the guards come first, and then the commands, each after its number of arguments.
     if (args[1] === 'IFREV') return args[2] ?? null;
+    if (args[1] === 'IFREPLY' || args[1] === 'IFNULL') return args[3] ?? null;
     return firstKey(String(args[2]).toLowerCase(), args.slice(2));
   }
   if (KEYLESS.has(name) || !(READS.has(name) || WRITES.has(name))) return null;

@@ -10,6 +10,13 @@ export interface Guard {
   readonly revision: number;
 }
 
+/** A condition of a transaction: a read of one element must still have the same reply. */
+export interface ElementGuard {
+  /** The name of the command, the key and the element. */
+  readonly read: readonly Argument[];
+  readonly reply: Argument | null;
+}
+
 export interface TransactionOptions extends CommandOptions {
   /** The transaction does nothing unless all of these guards hold. */
   readonly guards?: readonly Guard[];
@@ -25,10 +32,14 @@ export interface ValueAndRevision {
 export function transactionRequest(
   commands: readonly (readonly Argument[])[],
   guards: readonly Guard[] = [],
+  elements: readonly ElementGuard[] = [],
 ): readonly Argument[] {
   return [
     'TRANSACTION',
     ...guards.flatMap(({ key, revision }) => ['IFREV', key, String(revision)]),
+    ...elements.flatMap(({ read, reply }) =>
+      reply === null ? ['IFNULL', ...read] : ['IFREPLY', ...read, reply],
+    ),
     ...commands.flatMap((command) => [String(command.length), ...command]),
   ];
 }

@@ -1,46 +1,56 @@
-import { isTooNew, notAnInteger } from '../../protocol/errors.ts';
+import { errorCode, lacksAtomic, undoneBy } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Caller, commandError } from '../context/caller.ts';
 import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import { isFenced } from '../context/script.ts';
 import { ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
-import { repliesOf, transactionRequest } from '../requests/transaction.ts';
+import {
+  type ElementGuard,
+  type Guard,
+  repliesOf,
+  transactionRequest,
+} from '../requests/transaction.ts';
 
 type Command = readonly Argument[];
 
-/** Matches the error of an undone TRANSACTION … ATOMIC, and captures the failed command's number and
- *  error. */
-const UNDONE = /^EXECABORT command (\d+) [^:]*: (.*) \(TRANSACTION/s;
+/** An ATOMIC transaction, in which a failing command undoes the others. */
+interface Atomic {
+  readonly commands: readonly Command[];
+  readonly guards?: readonly Guard[];
+  readonly elements?: readonly ElementGuard[];
+  /** For each command that checks a lock or job, the error to throw if it fails with FENCED. */
+  readonly fences?: ReadonlyMap<Command, () => Error>;
+}
 
 /**
- * Sends a TRANSACTION in which a failing command undoes the others.
- * @param commands the commands in the request
- * @param fences for each command that checks a lock or job, the error to throw if it fails with FENCED
- * @returns null if the cluster is below feature level 8, and nothing was applied
+ * Sends an ATOMIC transaction.
+ * @returns null if nothing was applied, and the caller should try a simpler form: one without guards on
+ *   elements if it has any, and otherwise one for a cluster below feature level 8
  */
 export async function atomic(
   caller: Caller,
-  request: Command,
-  commands: readonly Command[],
-  fences?: ReadonlyMap<Command, () => Error>,
+  { commands, elements = [], fences, guards }: Atomic,
 ): Promise<RespValue | null> {
+  const answer = await caller.ask([...transactionRequest(commands, guards, elements), 'ATOMIC']);
   try {
-    return await caller.command([...request, 'ATOMIC']);
+    return answer.take().value;
   } catch (error) {
-    if (!(error instanceof ReplyError)) throw error;
-    const { message } = error;
-    // An older build misreads ATOMIC as the length of a command.
-    if (isTooNew(message, 'ATOMIC') || message.startsWith(`${notAnInteger.text} (TRANSACTION`)) {
-      return null;
-    }
-    const [, place, text] = UNDONE.exec(message) ?? [];
-    if (text === undefined) throw error;
-    const command = commands[Number(place) - 1]!;
-    const failure = commandError(command, text, '; nothing was written');
+    const { refusal } = answer;
+    if (refusal === null) throw error;
+    if (elements.length > 0 ? mayBeDueToGuards(refusal) : lacksAtomic(refusal)) return null;
+    const undone = undoneBy(refusal);
+    if (undone === null) throw error;
+    const command = commands[undone.place - 1]!;
+    const failure = commandError(command, undone.text, '; nothing was written');
     throw (isFenced(failure) && fences?.get(command)?.()) || failure;
   }
 }
+
+/** A cluster below feature level 9 refuses guards on elements. They also count for the limits on a
+ *  transaction's length and work, and need room on a full disk. */
+const mayBeDueToGuards = (refusal: string): boolean =>
+  undoneBy(refusal)?.isLimit ?? ['ERR', 'EXECABORT', 'MISCONF'].includes(errorCode(refusal));
 
 export const belowLevel8 = (feature: string): ReplyError =>
   new ReplyError(
@@ -53,7 +63,7 @@ export async function callAtLevel8<R = PlainReply>(
   feature: string,
   command: Command,
 ): Promise<R> {
-  const reply = await atomic(caller, transactionRequest([command]), [command]);
+  const reply = await atomic(caller, { commands: [command] });
   if (reply === null) throw belowLevel8(feature);
   return plainReply(repliesOf(reply)![0]!) as R;
 }

@@ -16,6 +16,7 @@ import {
 } from '../requests/transaction.ts';
 import { KEYS_MAX } from '../values/values.ts';
 import { atomic, belowLevel8 } from './atomic.ts';
+import { CollectionReads } from './collection-reads.ts';
 
 /** A key as a transaction has found it. */
 export type Found = Guard & ValueAndRevision;
@@ -35,8 +36,7 @@ export class TransactionRun {
   /** The reads that have returned. None of these keys may change before the commit. */
   private readonly found = new Map<string, Found>();
   private readonly commands: (readonly Argument[])[] = [];
-  /** The revisions of the collections that were read. A key is listed twice if it changed in between. */
-  private readonly queried = new Map<string, Guard>();
+  private readonly queried = new CollectionReads();
   /** The reads of collections and the asynchronous schemas, which the commit has to wait for. */
   private readonly pending: Promise<unknown>[] = [];
   /** The names of the keys that the commands write, apart from those of scripts. */
@@ -62,7 +62,7 @@ export class TransactionRun {
   }
 
   private get guards(): readonly Guard[] {
-    return [...this.found.values(), ...this.queried.values()];
+    return [...this.found.values(), ...this.queried.revisions.values()];
   }
 
   get hasWrites(): boolean {
@@ -91,7 +91,7 @@ export class TransactionRun {
   }
 
   /**
-   * Reads a collection, which then must not change before the commit.
+   * Reads from a collection. What was read must not change before the commit.
    * @throws UsageError if this transaction has written the collection, because the read wouldn't see that
    */
   query<R>(key: string, command: readonly Argument[]): Promise<R> {
@@ -111,7 +111,7 @@ export class TransactionRun {
       throw withoutDoubt(error);
     });
     const [[revision], reply] = replies.map(plainReply) as [[number], unknown];
-    this.queried.set(`${revision} ${name}`, { key, revision });
+    this.queried.add({ key, revision }, command, replies[1]!);
     return reply;
   }
 
@@ -170,21 +170,29 @@ export class TransactionRun {
    * @returns false if another client has changed what was read
    */
   async commit(): Promise<boolean> {
-    const { caller, commands } = this;
+    const { caller, commands, fences, guards } = this;
     if (commands.length === 0) return await this.isConsistent();
-    const request = transactionRequest(commands, this.guards);
     // A single command that fails has changed nothing, so it needs no undo, unless it is a script.
     const mayNeedUndo =
       this.needsAtomic !== null || commands.length > 1 || /^eval/i.test(String(commands[0]![0]));
-    const reply = mayNeedUndo ? await atomic(caller, request, commands, this.fences) : null;
+    let reply = this.queried.elements.length > 0 ? await this.sendWithElements(commands) : null;
+    if (mayNeedUndo) reply ??= await atomic(caller, { commands, fences, guards });
     if (reply === null && this.needsAtomic !== null) throw belowLevel8(this.needsAtomic);
-    const replies = repliesOf(reply ?? (await caller.command(request)));
+    reply ??= await caller.command(transactionRequest(commands, guards));
+    const replies = repliesOf(reply);
     if (replies === null) {
       await this.checkRequirements();
       return false;
     }
     checkReplies(commands, replies, mayNeedUndo ? '; the rest of the transaction was done' : '');
     return true;
+  }
+
+  /** Sends commands with guards on the elements that were read. @returns null if they are refused */
+  private sendWithElements(commands: readonly (readonly Argument[])[]): Promise<RespValue | null> {
+    const { elements, wholeKeys } = this.queried;
+    const guards = [...this.found.values(), ...wholeKeys.values()];
+    return atomic(this.caller, { commands, elements, fences: this.fences, guards });
   }
 
   /** Throws if a required lock is lost, so that the transaction isn't retried after a conflict without
@@ -201,13 +209,16 @@ export class TransactionRun {
   async isConsistent(): Promise<boolean> {
     const { guards } = this;
     const isPrefetched = [...this.found.keys()].every((name) => this.prefetched.has(name));
-    if (guards.length < 2 || (isPrefetched && this.queried.size === 0)) return true;
-    // All reads came before all checks, so the checks needn't be one command.
-    const checks: Promise<RespValue>[] = [];
-    for (let at = 0; at < guards.length; at += KEYS_MAX) {
-      checks.push(this.caller.command(transactionRequest([], guards.slice(at, at + KEYS_MAX))));
-    }
+    if (guards.length < 2 || (isPrefetched && this.queried.revisions.size === 0)) return true;
     try {
+      // An element can get its old value back, so all guards must hold in one step.
+      const reply = this.queried.elements.length > 0 ? await this.sendWithElements([]) : null;
+      if (reply !== null) return repliesOf(reply) !== null;
+      // A revision never comes back, so these checks needn't be one command.
+      const checks: Promise<RespValue>[] = [];
+      for (let at = 0; at < guards.length; at += KEYS_MAX) {
+        checks.push(this.caller.command(transactionRequest([], guards.slice(at, at + KEYS_MAX))));
+      }
       return (await Promise.all(checks)).every((reply) => repliesOf(reply) !== null);
     } catch (error) {
       throw withoutDoubt(error);

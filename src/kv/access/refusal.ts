@@ -2,6 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
+import { guardsIn, isElementRead } from '../commands/guards.ts';
 import { isWord } from '../commands/keywords.ts';
 import { replicatedCommand } from '../commands/registry.ts';
 import type { Rights } from './rights.ts';
@@ -80,10 +81,17 @@ function transactionRefusal(
   args: readonly Uint8Array[],
   level: FeatureLevel,
 ): ErrorReply | null {
-  let at = 1;
-  for (; at + 2 < args.length && isWord(args[at]!, 'ifrev'); at += 3) {
-    if (!rights.mayAccess(args[at + 1]!, METADATA)) return noKey;
+  const { end, guards } = guardsIn(args, level);
+  for (const guard of guards) {
+    if ('read' in guard) {
+      const read = replicatedCommand(guard.read);
+      // The parser will refuse any other command here.
+      if (read === undefined || !isElementRead(read)) return null;
+      const refusal = refusalOf(user, rights, read, guard.read, level);
+      if (refusal !== null) return refusal;
+    } else if (!rights.mayAccess(guard.key, METADATA)) return noKey;
   }
+  let at = end;
   while (at < args.length) {
     const count = Number(byteString(args[at]!));
     const command = args.slice(at + 1, at + 1 + count);

@@ -13,6 +13,7 @@ import type { Operation, Parse } from './definition.ts';
 import type { FieldTypes } from './encoding.ts';
 import * as places from './geo/places.ts';
 import * as geoSearch from './geo/search.ts';
+import { ifreply } from './guards.ts';
 import * as hashContents from './hashes/contents.ts';
 import * as fieldExpiry from './hashes/field-expiry.ts';
 import * as hashFields from './hashes/fields.ts';
@@ -284,6 +285,7 @@ const internalOperations = [
   timeStep,
   once.outcome,
   transaction.atomic,
+  ifreply,
   values.delrev,
   groupReads.xreadgroupClaim,
   settings,

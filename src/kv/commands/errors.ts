@@ -93,6 +93,29 @@ export const limitReached = (place: number, { limit = '', text }: ErrorReply): E
     `EXECABORT command ${place} of the transaction reached the limit ${limit}, so nothing was applied: ${text}`,
   );
 
+export const limitReachedByGuard = ({ limit = '', text }: ErrorReply): ErrorReply =>
+  limitError(
+    limit,
+    `EXECABORT a guard of the transaction reached the limit ${limit}, so nothing was applied: ${text}`,
+  );
+
+/** The command that has undone a transaction. */
+export interface Undone {
+  /** Its number, from 1. */
+  readonly place: number;
+  /** Its own error reply. */
+  readonly text: string;
+  readonly isLimit: boolean;
+}
+
+/** Decodes `commandFailed` and `limitReached`; null for other errors. Sessions store these replies, so
+ *  their format is fixed like that of an entry. */
+export function undoneBy(reply: string): Undone | null {
+  const [, place, how, text] =
+    /^EXECABORT command (\d+) of the transaction (\w+)[^:]*: (.*)$/s.exec(reply) ?? [];
+  return text === undefined ? null : { place: Number(place), text, isLimit: how !== 'failed' };
+}
+
 export const tooMuchWork = limitError(
   'entryWorkMax',
   'ERR this would keep all nodes busy for too long, and the command has changed nothing: ' +

@@ -9,9 +9,10 @@ import { rulesAt } from '../earlier/levels.ts';
 import { runSplitTransaction } from '../earlier/split-transaction.ts';
 import { keyError } from './checks.ts';
 import { ALL_KEYS, arityFits, NO_KEYS } from './command-info.ts';
-import { type Definition, defineCommand, defineOperation } from './definition.ts';
+import { type Definition, defineCommand, defineOperation, run } from './definition.ts';
 import { type Encoding, fields as fieldsOf, slice } from './encoding.ts';
 import {
+  limitReachedByGuard,
   notAnInteger,
   outOfMemory,
   syntaxError,
@@ -19,6 +20,7 @@ import {
   tooManyKeys,
   wrongArity,
 } from './errors.ts';
+import { guardsIn, ifreply, parseElementGuard } from './guards.ts';
 import { anyKeys, oneKey } from './key-arguments.ts';
 import { isWord } from './keywords.ts';
 import {
@@ -41,7 +43,7 @@ export interface Guard {
 
 export interface TransactionFields {
   readonly guards: readonly Guard[];
-  /** The commands as in the log: the code of the operation, then its fields. */
+  /** The guards on elements and then the commands, each as its operation's code and its fields. */
   readonly operations: readonly Uint8Array[];
 }
 
@@ -130,8 +132,10 @@ const isAtomic = ({ operations }: TransactionFields): boolean =>
 
 export const transaction: Definition<'transaction', TransactionFields> = defineCommand({
   name: 'transaction',
-  syntax: 'TRANSACTION [IFREV key revision ...] [count command [argument ...] ...] [ATOMIC]',
-  summary: 'Runs several commands at once if keys have these revisions. Returns all replies.',
+  syntax:
+    'TRANSACTION [IFREV key revision ...] [IFREPLY read key element reply ...] ' +
+    '[IFNULL read key element ...] [count command [argument ...] ...] [ATOMIC]',
+  summary: 'Runs several commands at once if its guards hold. Returns all replies.',
   examples: [
     'transaction 2 DECR stock 2 INCR sold',
     'transaction IFREV stock 17 2 DECR stock 2 INCR sold',
@@ -146,7 +150,8 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   complexity: 'O(N) where N is the number of commands, and what they take.',
   remark:
     'MULTI … EXEC in one command. `count` is the number of words of the command after it. The reply ' +
-    'is null if a key has another revision. With ATOMIC, a command that fails undoes the others, and ' +
+    'is null if a key has another revision, or a `read` (HGET, HMGET, HEXISTS, SISMEMBER or ZSCORE) ' +
+    'has another reply. With ATOMIC, a command that fails undoes the others, and ' +
     'the reply is EXECABORT. A limit of DKVS undoes any transaction.',
   featureLevel: 2,
   needsMemory: false,
@@ -154,17 +159,24 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   encoding,
   parse(args, limits) {
     const guards: Guard[] = [];
-    let at = 1;
-    for (; at < args.length && isWord(args[at]!, 'ifrev'); at += 3) {
-      if (at + 2 >= args.length) return syntaxError;
-      const key = args[at + 1]!;
-      const revision = parseRevision(args[at + 2]!);
-      if (revision === null) return notAnInteger;
-      const wrong = keyError(key, limits);
-      if (wrong !== null) return wrong;
-      guards.push({ key, revision });
-    }
     const operations: Uint8Array[] = [];
+    const words = guardsIn(args, limits.level ?? FEATURE_LEVEL);
+    for (const guard of words.guards) {
+      if ('read' in guard) {
+        const parsed = parseElementGuard(guard.read, guard.expected, limits);
+        if (isError(parsed)) return parsed;
+        operations.push(encodeOperation(parsed));
+        continue;
+      }
+      const revision = parseRevision(guard.revision);
+      if (revision === null) return notAnInteger;
+      const wrong = keyError(guard.key, limits);
+      if (wrong !== null) return wrong;
+      guards.push({ key: guard.key, revision });
+    }
+    if (words.end > args.length) return syntaxError;
+    const elementGuards = operations.length;
+    let at = words.end;
     while (at < args.length) {
       const isLast = at === args.length - 1;
       if (
@@ -182,7 +194,8 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       if (count === 0 || at + count >= args.length) return syntaxError;
       const command = parseInner(args.slice(at + 1, at + 1 + count), limits);
       if (isError(command)) {
-        return error(`${command.text} (in command ${operations.length + 1} of the transaction)`);
+        const place = operations.length - elementGuards + 1;
+        return error(`${command.text} (in command ${place} of the transaction)`);
       }
       operations.push(encodeOperation(command));
       at += 1 + count;
@@ -197,6 +210,13 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     }
     const commands = operations.map(commandIn).filter((command) => command !== null);
     if (commands.length < operations.length) return MALFORMED;
+    let checked = 0;
+    for (; commands[checked]?.kind === ifreply.name; checked++) {
+      const reply = run(operationOf(commands[checked]!), state, commands[checked]!);
+      if (reply.kind === 'error') return limitReachedByGuard(reply);
+      if (reply.kind === 'null') return NULL;
+    }
+    commands.splice(0, checked);
     const needsMemory = commands.some((command) => operationOf(command).needsMemory);
     const isGuarded = needsMemory && state.isOutOfMemory;
     if (isGuarded && commands.some((command) => operationOf(command).changesSettings))

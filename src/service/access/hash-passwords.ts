@@ -1,8 +1,10 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
+import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { holdsPassword } from '../../kv/access/rules.ts';
 import { ruleError } from '../../kv/access/users.ts';
+import { guardsIn } from '../../kv/commands/guards.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
@@ -84,8 +86,7 @@ function placesIn(args: readonly Uint8Array[], from: number, to: number): readon
   if (is(from, 'once')) return placesIn(args, is(from + 3, 'ack') ? from + 5 : from + 3, to);
   if (!is(from, 'transaction')) return [];
   const places: Place[] = [];
-  let at = from + 1;
-  while (is(at, 'ifrev')) at += 3;
+  let at = guardsIn(args, FEATURE_LEVEL, from + 1, to).end;
   while (at < to) {
     const count = Number(byteString(args[at]!));
     if (!Number.isSafeInteger(count) || count < 1) break; // the parser refuses it

@@ -41,10 +41,13 @@ describe('a transaction of the library', () => {
       const sent: string[] = [];
       const command = async (args: readonly string[]) => {
         sent.push(args.join(' '));
-        if (args.at(-1) === 'ATOMIC') throw new ReplyError(`${refusal} (TRANSACTION a at n1:7001)`);
         return { kind: 'array', items: [] };
       };
-      const run = new TransactionRun({ command } as unknown as Caller);
+      const ask = async (args: readonly string[]) => {
+        sent.push(args.join(' '));
+        return { refusal, take: () => assert.fail('the message of an error may have any words') };
+      };
+      const run = new TransactionRun({ ask, command } as unknown as Caller);
       run.write(['DEL', 'a']);
       run.write(['DEL', 'b']);
       assert.equal(await run.commit(), true);

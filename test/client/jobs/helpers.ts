@@ -1,5 +1,4 @@
 import type { Database } from '../../../src/api/index.ts';
-import { ReplyError } from '../../../src/client/errors.ts';
 import { pause } from '../../../src/client/pause.ts';
 
 export const nowOf = (db: Database): number => db['client'].transport.clock.now();
@@ -16,12 +15,11 @@ export const allKeys = async (db: Database): Promise<string[]> =>
 /** Makes the cluster look as if it were below feature level 8. @returns a function that upgrades it */
 export function belowLevel8(db: Database): () => void {
   const caller = db['caller'];
-  const command = caller.command.bind(caller);
-  caller.command = (args, options) =>
-    args.at(-1) === 'ATOMIC'
-      ? Promise.reject(new ReplyError('ERR ATOMIC needs feature level 8: upgrade n2'))
-      : command(args, options);
+  const ask = caller.ask.bind(caller);
+  // To an older build, ATOMIC is an unknown word.
+  caller.ask = (args, ...rest) =>
+    ask(args.at(-1) === 'ATOMIC' ? args.with(-1, 'UNKNOWN') : args, ...rest);
   return () => {
-    caller.command = command;
+    caller.ask = ask;
   };
 }

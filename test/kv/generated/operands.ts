@@ -94,6 +94,8 @@ const BY_NAME: readonly (readonly [names: string, Values])[] = [
       ...['string:fat*', `[${'a'.repeat(FAT_BYTES)}]*`],
     ]),
   ],
+  ['read', values('HGET HMGET HEXISTS SISMEMBER ZSCORE', ['HDEL', 'TRANSACTION', ...TEXTS])],
+  ['reply', values('0 1', TEXTS)],
   ['script', SCRIPTS],
   ['sha1', values(sha1Hex(bytesOf(KNOWN_SCRIPT)), ['0'.repeat(40), ...TEXTS])],
   ['parameter', values('maxmemory maxmemory hz notify-keyspace-events', TEXTS)],
