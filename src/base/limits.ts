@@ -138,7 +138,7 @@ export interface Limits extends CommandLimits {
   /** The total size of the incomplete requests and unread replies of all clients that haven't sent a
    *  complete command yet. */
   readonly clientStrangersBytesMax: number;
-  /** The time limit for the first command of a client. */
+  /** The time limit for the first command of a client that has to log in, or has sent a part of it. */
   readonly clientStrangerMs: number;
   /** The time limit for the first command while another client waits for a free connection. */
   readonly clientStrangerGraceMs: number;

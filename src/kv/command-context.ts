@@ -13,6 +13,7 @@ import { type Stored, SUMMARY_BYTES, summaryOf } from './collections/stored.ts';
 import { typeName, ValueType } from './collections/value-type.ts';
 import { outOfMemory, ReplyTooLong, replyTooLong, tooMuchWork } from './commands/errors.ts';
 import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
+import { Lookups } from './lookups.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { KeptItem } from './memory/keyspace.ts';
@@ -54,6 +55,7 @@ export class CommandContext extends ReplicatedState {
   replyRoom: number = this.limits.replyBytesMax;
   /** Whether a limit that the current command reaches undoes a transaction. */
   runsTransaction = false;
+  readonly lookups: Lookups = new Lookups();
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;
@@ -314,6 +316,11 @@ export class CommandContext extends ReplicatedState {
   ): void {
     if (this.currentKeyspace.hasDue) this.removeIfDue(key.subarray(keyFrom, keyTo));
     this.change(SET, key, keyFrom, keyTo, value, valueFrom, valueTo, deadlineMs);
+  }
+
+  /** Counts the keys of a reading command as hits and misses. */
+  countLookups(command: object): void {
+    this.lookups.count(this.currentKeyspace, command);
   }
 
   /** Whether the key exists and has a value of another type. */

@@ -16,7 +16,7 @@ const CHANGING_READS: readonly number[] = [getrev.opcode, keyrev.opcode];
 
 const skippable = new Set(
   operations
-    .filter((operation) => 'isRead' in operation && operation.isRead === true)
+    .filter(({ isRead }) => isRead)
     .map(({ opcode }) => opcode)
     .filter((opcode) => !CHANGING_READS.includes(opcode)),
 );

@@ -27,10 +27,11 @@ import { run } from './commands/definition.ts';
 import { type AnyOperation, definitionWithCode } from './commands/definitions.ts';
 import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
+import type { Lookups } from './lookups.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { Item } from './memory/item.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
-import { shownSettings } from './redis-settings.ts';
+import { type ChangedSettings, shownSettings } from './redis-settings.ts';
 import { SCRIPT_STEPS_SETTING } from './script-steps.ts';
 import { ScriptHost } from './scripts/script-host.ts';
 import { indexIn } from './sessions/session-id.ts';
@@ -198,6 +199,15 @@ export class StateMachine {
     return shownSettings(new Map([...settings, [SCRIPT_STEPS_SETTING, String(scriptStepsMax)]]));
   }
 
+  /** The settings that clients have changed. Each change makes a new map. */
+  get changedSettings(): ChangedSettings {
+    return this.state.settings;
+  }
+
+  get lookups(): Readonly<Lookups> {
+    return this.state.lookups;
+  }
+
   /** The messages that this node still has to deliver to its subscribers. */
   get publications(): Publications {
     return this.state.publications;
@@ -306,6 +316,7 @@ export class StateMachine {
       return `entry ${entry.index} can't be applied after ${this.lastApplied}`;
     });
     this.state.begin(entry.index);
+    this.state.lookups.isCounting = isAwaited;
     if (entry.type === EntryType.Command) return this.applyCommand(entry.record, isAwaited);
     if (entry.type === EntryType.FeatureLevel) {
       const level = decodeFeatureLevel(entry.payload);
@@ -323,6 +334,7 @@ export class StateMachine {
   read(record: Uint8Array, timeMs: number, expires: boolean): Reply | null {
     const at = findOperation(record, ENTRY_HEADER_BYTES);
     if (typeof at === 'string') return null;
+    this.state.lookups.isCounting = true;
     if (!this.admit(record)) return rightsChanged;
     return this.state.read(timeMs, expires, () => this.execute(record, at));
   }

@@ -171,9 +171,9 @@ export class Replica {
         done(peerError, 'members', listenPeers);
         return;
       }
-      this.service.listen(listenClients, (error) => {
+      this.service.listen(listenClients, (error, address) => {
         if (error === null) this.beginJoining();
-        done(error, 'clients', listenClients);
+        done(error, 'clients', address);
       });
     });
   }

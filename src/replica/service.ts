@@ -30,6 +30,9 @@ export interface ReplicaLog {
   timeMs(nowMs: number): number;
 }
 
+/** @param error null, or the operating system's code for why the node can't listen at `address` */
+export type Listening = (error: string | null, address: Address) => void;
+
 /**
  * The component that serves the clients of a replica (service/client-service.ts). The replica tells it
  * what happens to the log, and gives it a part of each turn (replica.ts).
@@ -39,7 +42,7 @@ export interface Service {
   readonly address: Address;
   /** The number of connected clients. */
   readonly clients: number;
-  listen(address: Address, done: (error: string | null) => void): void;
+  listen(address: Address, done: Listening): void;
   stopListening(): void;
   /** Called once, when this node may vote and has a log to append to. */
   started(log: ReplicaLog): void;

@@ -51,7 +51,7 @@ type Given = Pick<
 type Optional = Pick<
   NodeOptions,
   | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits' | 'prefersLeader')
-  | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'trace')
+  | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'sentinelPort' | 'trace')
 >;
 
 /** The settings of `openServer`. */

@@ -47,6 +47,8 @@ export interface ServeSettings extends PeerSecrets {
   readonly follower: FollowerMode;
   /** The master names that SENTINEL MASTERS lists. */
   readonly sentinelMasters: readonly string[];
+  /** The port that is only a Sentinel; 0: there is none. */
+  readonly sentinelPort: number;
   readonly reads: ReadLevel;
   /** Another `dkvs` runs this node, and may cut it off from the others. */
   readonly isSupervised: boolean;

@@ -7,7 +7,7 @@ import type { Address } from '../platform/network.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
-import type { ReplicaLog, Service } from '../replica/service.ts';
+import type { Listening, ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
 import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
@@ -17,6 +17,7 @@ import type { NodeOptions } from './options.ts';
 import { Proposals } from './requests/proposals.ts';
 import { Router } from './requests/router.ts';
 import type { ServiceContext } from './service-context.ts';
+import { SlowLog } from './timing/slow-log.ts';
 import { Traces } from './timing/traces.ts';
 
 /** A turn that takes longer than this has run a slow script or command. */
@@ -45,6 +46,7 @@ export class ClientService implements Service {
       subscriptions: new Subscriptions(machine),
       firstAdministrator: new FirstAdministrator(options, storage, machine, turns),
       traces: new Traces(options.clock, view),
+      slowLog: new SlowLog(options.clock, machine),
     };
     this.proposals = new Proposals(view, options.requestTiming);
     this.router = new Router(this.context, this.proposals);
@@ -61,7 +63,7 @@ export class ClientService implements Service {
     return this.connections.connections.size;
   }
 
-  listen(address: Address, done: (error: string | null) => void): void {
+  listen(address: Address, done: Listening): void {
     this.connections.listen(address, done);
   }
 
@@ -170,7 +172,8 @@ export class ClientService implements Service {
   }
 
   applying(): void {
-    const { traces } = this.context;
+    const { slowLog, traces, view } = this.context;
+    slowLog.begin(view.isLoading);
     if (traces.isActive) traces.applying();
   }
 
@@ -181,7 +184,7 @@ export class ClientService implements Service {
   }
 
   applied(entry: Entry, reply: Reply): void {
-    const { firstAdministrator, subscriptions, traces } = this.context;
+    const { firstAdministrator, slowLog, subscriptions, traces } = this.context;
     if (entry.type === EntryType.Command) {
       firstAdministrator.hasCommands();
       this.router.forwarder.ownResults.applied(reply);
@@ -190,7 +193,9 @@ export class ClientService implements Service {
     const receivers = subscriptions.applied(entry.index);
     const isCounted = receivers > 0 && isPublish(entry.record);
     if (traces.isActive) traces.applied(entry);
+    const request = this.proposals.requestOf(entry);
     this.proposals.applied(entry, isCounted ? integer(receivers) : reply);
+    if (entry.type === EntryType.Command) slowLog.ran(entry.record, request);
   }
 
   installed(info: SnapshotInfo): void {

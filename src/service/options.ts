@@ -64,6 +64,8 @@ export interface NodeOptions extends ReplicaOptions {
   readonly follower?: FollowerMode;
   /** The master names that SENTINEL MASTERS lists. Default: mymaster. */
   readonly sentinelMasters?: readonly string[];
+  /** A second port, which is only a Sentinel (sentinel/server-mode.ts). Default: 0, for none. */
+  readonly sentinelPort?: number;
   /** The read level for clients that don't ask for one. Default: log. */
   readonly reads?: ReadLevel;
   /** The simulator's observer; null on a real node. */

@@ -2,6 +2,7 @@ import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { FirstAdministrator } from './access/first-administrator.ts';
 import type { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';
+import type { SlowLog } from './timing/slow-log.ts';
 import type { Traces } from './timing/traces.ts';
 
 /** What all parts of the service of one node share. */
@@ -10,4 +11,5 @@ export interface ServiceContext extends ReplicaContext {
   readonly subscriptions: Subscriptions;
   readonly firstAdministrator: FirstAdministrator;
   readonly traces: Traces;
+  readonly slowLog: SlowLog;
 }

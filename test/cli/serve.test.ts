@@ -335,6 +335,17 @@ describe('dkvs serve', () => {
     });
   });
 
+  it('refuses a Sentinel port without its mode, or on another port of the node', async () => {
+    for (const [flags, message] of [
+      [['--sentinel-port=26379'], /needs --follower sentinel/],
+      [['--follower=sentinel', '--listen=127.0.0.1:8001', '--sentinel-port=18001'], /use 18001/],
+    ] as const) {
+      const { io, code } = serve(...LINE, ...flags);
+      assert.equal(await code, 2);
+      assert.match(io.stderr.text, message);
+    }
+  });
+
   it('passes on whether followers redirect or forward', async () => {
     for (const [flags, expected] of [
       [[], 'redirect'],

@@ -56,6 +56,7 @@ export class Node {
   adminPassword: Uint8Array | null = null;
   adminUser = 'admin';
   prefersLeader = false;
+  sentinelPort = 0;
   /** The configuration that has added it to a running cluster. */
   joined: Uint8Array | null = null;
   /** With these, its next start counts as a process of its own. */
@@ -178,6 +179,7 @@ export class World {
       raftTiming: defaultTiming,
       prefersLeader: node.prefersLeader,
       follower: this.follower,
+      sentinelPort: node.sentinelPort,
       reads: this.reads,
       featureLevel: node.featureLevel,
       ...(node.host === null ? {} : { host: node.host }),

@@ -79,49 +79,80 @@ describe('INFO commandstats', () => {
   });
 });
 
-describe('SLOWLOG', () => {
-  function withSlowCommands(): SimClient {
+describe('INFO', () => {
+  const fieldOf = (client: SimClient, name: string) =>
+    new RegExp(`^${name}:(\\w+)`, 'm').exec(client.ask('INFO'))![1]!;
+  const lookupsOf = (client: SimClient) =>
+    `${fieldOf(client, 'keyspace_hits')} ${fieldOf(client, 'keyspace_misses')}`;
+
+  it('counts the keys that reads find and miss, at the node that answers', () => {
     const { world, client } = start();
-    for (const [delayMs, line] of [
-      [40, 'SET secret-key secret-value'],
-      [0, 'GET secret-key'],
-      [20, 'ACL SETUSER ann on >secret +@all -@admin'],
-    ] as const) {
-      world.run(300);
-      for (const node of world.nodes) node.diskDelayMs = delayMs;
-      askAll(client, line);
+    askAll(client, 'SET a 1', 'HSET h f 1', 'INCR a', 'GET a', 'MGET a b c', 'HGET h other');
+    assert.equal(lookupsOf(client), '3 2');
+    askAll(client, 'CONFIG RESETSTAT', 'MULTI', 'GET a', 'EXEC', "EVAL redis.call('GET','b') 0");
+    const follower = world.client(world.followers[0]!);
+    askAll(follower, 'READS index GET a');
+    assert.deepEqual([client, follower].map(lookupsOf), ['1 1', '1 0']);
+  });
+
+  it('has the recent commands per second, and another run_id after a restart', {
+    skip: slow,
+  }, () => {
+    const { world, client } = start();
+    for (let i = 0; i < 300; i++) {
+      client.send('PING');
+      world.run(10);
     }
-    for (const node of world.nodes) node.diskDelayMs = 0;
+    assert.match(fieldOf(client, 'instantaneous_ops_per_sec'), /^(99|100|101)$/);
+    const runId = fieldOf(client, 'run_id');
+    assert.match(runId, /^[0-9a-f]{40}$/);
+    world.run(3000);
+    assert.equal(fieldOf(client, 'instantaneous_ops_per_sec'), '0');
+    const node = world.leader!;
+    world.kill(node);
+    world.start(node);
+    world.run(100);
+    assert.notEqual(fieldOf(world.client(node), 'run_id'), runId);
+  });
+});
+
+describe('SLOWLOG', () => {
+  /** Simulated commands take no time, so the threshold is 0. */
+  function withSlowCommands(): SimClient {
+    const { client } = start();
+    askAll(client, 'CLIENT SETNAME shop', 'CONFIG SET slowlog-log-slower-than 0', 'SLOWLOG RESET');
+    askAll(client, 'SET a:1 secret', 'READS index GET b:1', 'EVAL return 1 a:2 secret');
+    askAll(client, 'EVAL return 0 secret', 'MULTI', 'PUBLISH c secret', 'INCR b:2', 'EXEC');
+    askAll(client, 'ACL SETUSER ann on >secret +@all -@admin');
     return client;
   }
+  const commandsOf = (client: SimClient, count = '-1') =>
+    Array.from(
+      client.ask('SLOWLOG', 'GET', count).matchAll(/ \[([^[]*)\] \$client1:\d+ \$shop\]/g),
+      ([, words]) => words!.replaceAll('$', ''),
+    ).join(', ');
 
-  it('has the slow commands of EXPLAIN RECENT, the newest first, without their arguments', () => {
+  it('has every slow command with its key and client, the newest first', () => {
     const client = withSlowCommands();
-    const [set, acl] = JSON.parse(client.ask('EXPLAIN', 'RECENT').slice(1));
-    const entry = (id: number, { arrivedMs, totalUs }: typeof set, words: string) =>
-      `[:${id} :${Math.floor(arrivedMs / 1000)} :${totalUs} [${words}] $ $]`;
-    const [newer, older] = [entry(2, acl, '$ACL $SETUSER'), entry(0, set, '$SET')];
-    assert.deepEqual(
-      askAll(
-        client,
-        'SLOWLOG GET',
-        'SLOWLOG GET -1',
-        'SLOWLOG GET 1',
-        'SLOWLOG GET 0',
-        'SLOWLOG LEN',
-      ),
-      [`[${newer} ${older}]`, `[${newer} ${older}]`, `[${newer}]`, '[]', ':2'],
-    );
+    assert.equal(commandsOf(client), 'ACL SETUSER, EXEC b:2, EVAL, EVAL a:2, GET b:1, SET a:1');
+    askAll(client, `GET ${'k'.repeat(130)}`);
+    assert.equal(commandsOf(client, '1'), `GET ${'k'.repeat(128)}... (2 more bytes)`);
     assert.deepEqual(askAll(client, 'SLOWLOG RESET', 'SLOWLOG LEN'), ['+OK', ':0']);
+  });
+
+  it('shows a key only to a user who may read it', { skip: slow }, () => {
+    const client = withSlowCommands();
+    askAll(client, 'ACL SETUSER ann +slowlog %R~a:* %W~b:*', 'AUTH ann secret');
+    assert.match(commandsOf(client), /, EXEC, EVAL, EVAL a:2, GET, SET a:1$/);
   });
 
   it('follows the settings of Redis', { skip: slow }, () => {
     const client = withSlowCommands();
     for (const [setting, length] of [
-      ['slowlog-log-slower-than 30000', ':1'],
-      ['slowlog-log-slower-than -1', ':0'],
-      ['slowlog-log-slower-than 0 slowlog-max-len 3', ':3'],
-      ['slowlog-max-len 1', ':1'],
+      ['slowlog-log-slower-than 30000', ':6'],
+      ['slowlog-log-slower-than -1', ':6'],
+      ['slowlog-max-len 3', ':3'],
+      ['slowlog-log-slower-than 0', ':3'],
     ] as const) {
       assert.deepEqual(askAll(client, `CONFIG SET ${setting}`, 'SLOWLOG LEN'), ['+OK', length]);
     }

@@ -61,6 +61,7 @@ test('a slow command takes more from the budget of a turn', () => {
     { ...clients, flushLater() {}, spoke() {}, charge() {} } as unknown as Clients,
     1,
     { host: 'h', port: 1 },
+    'cluster',
   );
   const cost = (line: string) => {
     const before = spent;

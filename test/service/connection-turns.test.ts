@@ -48,7 +48,13 @@ class Waiting {
       },
     };
     const address = { host: 'h', port: 1 };
-    this.connection = new ClientConnection(stream as Stream, clients as Clients, 1, address);
+    this.connection = new ClientConnection(
+      stream as Stream,
+      clients as Clients,
+      1,
+      address,
+      'cluster',
+    );
   }
 }
 

@@ -84,7 +84,7 @@ describe('clients: places for connections', () => {
     assert.equal(leader.replica!.view.figures.clients, 10);
   });
 
-  it('a new connection has a minute for its first command, and a client may be idle', {
+  it('a first command or a required login may take a minute, and other connections may be idle', {
     skip: slow,
   }, () => {
     const { world, leader } = cluster();
@@ -99,10 +99,15 @@ describe('clients: places for connections', () => {
     }
     assert.equal(openOf([client, silent, drip, nonsense]), 4);
     world.run(15_000);
-    assert.equal(openOf([silent, drip, nonsense]), 0);
+    assert.equal(openOf([drip, nonsense]), 0);
     world.run(300_000);
     assert.equal(client.say('PING\r\n').heard, '+PONG\r\n+PONG\r\n');
-    assert.equal(leader.replica!.view.figures.clients, 1);
+    assert.equal(silent.say('PI', 20_000).say('NG\r\n').heard, '+PONG\r\n');
+    assert.equal(leader.replica!.view.figures.clients, 2);
+    client.say('ACL SETUSER default >secret\r\n', 1000);
+    const withoutLogin = new Raw(world, leader);
+    world.run(FIRST_COMMAND_MS + 5000);
+    assert.ok(withoutLogin.closed);
   });
 
   it('a connection that was refused or ended is closed soon if the client does not close it', () => {

@@ -19,6 +19,7 @@ import {
   readsOption,
   sentinelMastersOf,
   sentinelMastersOption,
+  sentinelPortOf,
 } from '../../server/settings/serve-settings.ts';
 import { isAccessError } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
@@ -62,6 +63,10 @@ export const clusterOptions: readonly OptionSpec[] = [
   option('data DIR', 'data directory; a later start continues with the same data', './dkvs-data'),
   followerOption,
   sentinelMastersOption,
+  option(
+    'sentinel-port PORT',
+    'with --follower sentinel: Sentinel port of the first node; the others use the next ports',
+  ),
   readsOption,
   { ...flag('tls', 'use TLS, with certificates in the data directory'), flagOnly: true },
   {
@@ -92,8 +97,10 @@ const clusterCommand: CliCommand = {
     // Only a login given by flags is used, because one in the environment may be for another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
+    const members = clusterMembers(settings, size);
     return await runCluster({
-      members: clusterMembers(settings, size),
+      members,
+      sentinelPort: sentinelPortOf(settings, members),
       directory: settings.text('data'),
       flags: [
         `--${followerOption.name}=${followerModeOf(settings)}`,
@@ -130,6 +137,8 @@ export interface LocalClusterOptions {
   readonly io: Io;
   /** Additional flags for `dkvs serve` of every node. */
   readonly flags?: readonly string[];
+  /** The Sentinel port of the first node; 0 or absent: the nodes have none. */
+  readonly sentinelPort?: number;
   readonly isTls?: boolean;
   /** The port of the live page; null or absent if the page is off. */
   readonly http?: HttpPort | null;
@@ -180,6 +189,7 @@ class LocalCluster {
 
   constructor(options: LocalClusterOptions) {
     const { members, directory, io, flags, nodes, isTls = false, login = null } = options;
+    const { sentinelPort = 0 } = options;
     this.io = io;
     this.directory = directory;
     this.panel = new LivePanel(io);
@@ -189,11 +199,12 @@ class LocalCluster {
     this.supervisor = new Supervisor({
       members,
       directory,
-      flags: () => [
+      flags: (member) => [
         `--peer-secret-file=${secretFile}`,
         ...NO_OTHER_SECRETS,
         ...tls.flags,
         ...NO_HTTP,
+        `--sentinel-port=${sentinelPort === 0 ? 'off' : sentinelPort + members.indexOf(member)}`,
         ...(flags ?? []),
       ],
       ...nodes,

@@ -52,7 +52,7 @@ export class DemoCluster extends Supervisor {
     super({
       members,
       directory,
-      flags: () => [...NO_OTHER_SECRETS, ...NO_TLS.flags, ...NO_HTTP],
+      flags: () => [...NO_OTHER_SECRETS, ...NO_TLS.flags, ...NO_HTTP, '--sentinel-port=off'],
       onExit: (name, exit) => {
         if (exit.wanted) return;
         broken.resolve(new CliError(ExitCode.Other, `${name}: ${exitText(exit)}`));

@@ -38,6 +38,7 @@ export interface Operation<K extends string, T> {
   /** The command can leave more data than before. The caller of `apply` has to call
    *  `CommandContext.undoIfDataGrows` while `CommandContext.isOutOfMemory`. */
   readonly needsMemory: boolean;
+  readonly isRead: boolean;
   /** The reply depends on more than the keys, or the command changes something. So it goes through the
    *  log at every read level. */
   readonly needsEntry: boolean;
@@ -73,6 +74,7 @@ export function run<T>(
   replyRoom?: number,
 ): Reply {
   state.eventNames = definition.events ?? PLAIN_EVENTS;
+  if (definition.isRead) state.countLookups(command as object);
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;
@@ -285,6 +287,7 @@ const requestOf = <K extends string, T>(
 
 type OperationDefaults = keyof typeof operationDefaults;
 const operationDefaults = {
+  isRead: false,
   needsEntry: true,
   needsMemory: false,
   returnsValues: false,

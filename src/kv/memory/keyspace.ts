@@ -226,6 +226,11 @@ export class Keyspace {
     return this.find(key) !== NOWHERE;
   }
 
+  /** Like `has`, but counts no work, so that only some of the nodes may call it. */
+  hasWithoutCost(key: Uint8Array): boolean {
+    return this.unlessDue(this.table.lookUp(key)) !== NOWHERE;
+  }
+
   /** Whether the key is stored, even if it has expired. */
   isStored(key: Uint8Array): boolean {
     return this.findStored(key) !== NOWHERE;
@@ -557,7 +562,10 @@ export class Keyspace {
   /** The address of a key's cell, or NOWHERE if it is missing or has expired. Valid until the next
    *  change. */
   private find(key: Uint8Array): Address {
-    const address = this.findStored(key);
+    return this.unlessDue(this.findStored(key));
+  }
+
+  private unlessDue(address: Address): Address {
     if (address === NOWHERE || !this.hasDue) return address;
     const deadlineMs = this.cells.deadlineMs(address);
     return deadlineMs !== NO_DEADLINE && deadlineMs <= this.clock ? NOWHERE : address;

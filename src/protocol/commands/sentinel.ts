@@ -15,7 +15,7 @@ export const sentinelCommands = defineConnectionCommands([
   {
     ...sentinel,
     name: 'sentinel|get-master-addr-by-name',
-    summary: 'Returns the host and the port of the leader, or null if there is none.',
+    summary: 'Returns the host and the port of the leader.',
     syntax: 'SENTINEL GET-MASTER-ADDR-BY-NAME master-name',
     remark,
   },

@@ -128,12 +128,11 @@ export const serverCommands = defineConnectionCommands([
     name: 'slowlog|get',
     examples: ['slowlog get 5'],
     flags: ['admin'],
-    summary: 'Returns slow commands of the last ten minutes, the newest first.',
+    summary: 'Returns the commands that were slow to apply on this node, the newest first.',
     syntax: 'SLOWLOG GET [count]',
     inOrder: true,
     remark:
-      'Has the commands of `EXPLAIN RECENT`: a sample, timed by the leader from arrival to reply, ' +
-      'without arguments and clients.',
+      'Of the arguments, it has only the first key, and only for users who may read that key.',
   },
   { ...server, ...helpAbout('slowlog') },
   {

@@ -9,7 +9,8 @@ import { tlsFilesOf, tlsOptions } from '../../host/settings/tls-options.ts';
 import type { Log } from '../../platform/log.ts';
 import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import type { FollowerMode } from '../../service/options.ts';
-import { DEFAULT_MASTER_NAME, isMasterName } from '../../service/sentinel/sentinel.ts';
+import { isMasterName } from '../../service/sentinel/announcements.ts';
+import { DEFAULT_MASTER_NAME } from '../../service/sentinel/sentinel.ts';
 import { isUnused } from '../directory/new-directory.ts';
 import { isRestored } from '../directory/restored-mark.ts';
 import type { JoinSettings } from '../joining/join-cluster.ts';
@@ -18,6 +19,7 @@ import type { ServeSettings } from '../serve-contract.ts';
 import type { ServerTlsFiles } from '../server-tls.ts';
 import { administratorOf, adminPasswordOption, adminUserOption } from './admin-password.ts';
 import {
+  type Endpoint,
   isLoopback,
   type MemberAddress,
   parseEndpoint,
@@ -74,6 +76,10 @@ export const serveOptions: readonly OptionSpec[] = [
   ),
   followerOption,
   sentinelMastersOption,
+  option(
+    'sentinel-port PORT',
+    'with --follower sentinel: a second port that is only a Sentinel; the client port then describes itself as a standalone Redis',
+  ),
   readsOption,
   ...peerSecretOptions,
   adminPasswordOption,
@@ -127,6 +133,27 @@ export function sentinelMastersOf(settings: Settings): readonly string[] {
   throw usageError(
     `--sentinel-masters must be a list of names, not ${JSON.stringify(text)}`,
     'a name has up to 256 ASCII characters, and no spaces',
+  );
+}
+
+/**
+ * The value of `--sentinel-port`; 0 if there is none.
+ * @param nodes the nodes that get this port and the following ones
+ * @throws CliError
+ */
+export function sentinelPortOf(settings: Settings, nodes: readonly Endpoint[]): number {
+  if (settings.isOff('sentinel-port')) return 0;
+  const first = settings.count('sentinel-port', 1, 65_536 - nodes.length);
+  if (followerModeOf(settings) !== 'sentinel') {
+    throw usageError('--sentinel-port needs --follower sentinel');
+  }
+  const taken = nodes
+    .flatMap(({ peerPort, port }) => [port, peerPort])
+    .find((port) => first <= port && port < first + nodes.length);
+  if (taken === undefined) return first;
+  throw usageError(
+    `--sentinel-port can't use ${taken}, which is a port for clients or peers`,
+    'the usual port of a Sentinel is 26379',
   );
 }
 
@@ -193,6 +220,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     timing: { heartbeatMs, electionTimeoutMs },
     follower: followerModeOf(settings),
     sentinelMasters: sentinelMastersOf(settings),
+    sentinelPort: sentinelPortOf(settings, [endpoint]),
     reads: readLevelOf(settings),
     isSupervised: settings.flag('supervised'),
   };

@@ -11,7 +11,7 @@ import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
  * tools read them first. It also returns the read level, and the node's limits at the cluster's feature
  * level (base/limits.ts).
  */
-export const get: ConnectionHandler<'router'> = (_connection, services, args) => {
+export const get: ConnectionHandler<'router' | 'sentinel'> = (_connection, services, args) => {
   const patterns: NamePattern[] = [];
   for (const arg of args.slice(2)) {
     if (arg.length > PATTERN_BYTES_MAX) return tooLong('pattern', arg.length, PATTERN_BYTES_MAX);
@@ -31,8 +31,9 @@ function settings({
   limits,
   machine,
   router,
+  sentinel,
   view,
-}: Services<'router'>): readonly (readonly [string, string])[] {
+}: Services<'router' | 'sentinel'>): readonly (readonly [string, string])[] {
   const redis: (readonly [string, string])[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
     ['maxclients', String(limits.clientsMax)],
@@ -42,10 +43,13 @@ function settings({
     ['proto-max-bulk-len', String(limits.valueBytesMax)],
     ...machine.shownSettings,
   ];
+  if (sentinel !== null && sentinel.port !== 0) {
+    redis.push(['cluster-enabled', 'no'], ['sentinel-port', String(sentinel.port)]);
+  }
   const own = Object.entries(limits)
     .filter(([, value]) => typeof value !== 'object')
     .map(([name, value]): readonly [string, string] => [kebabCase(name), String(value)]);
-  return [...redis, ['reads', router.readLevel], ...own];
+  return [...new Map(redis), ['reads', router.readLevel], ...own];
 }
 
 /** The value of `client-output-buffer-limit`: a hard limit in bytes for each class of clients, and no

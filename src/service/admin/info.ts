@@ -4,15 +4,18 @@ import { REDIS_VERSION, VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
 
 /** The parts of the node whose figures INFO shows. */
-type Counted = 'connections' | 'stats' | 'subscriptions' | 'waiting';
+type Counted = 'connections' | 'runId' | 'sentinel' | 'stats' | 'subscriptions' | 'waiting';
 /** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
 
+type Section = readonly [string, (services: Services<Counted>, mode: ServerMode) => Fields];
+
 /** The sections in their order. Fields that Redis has, too, have the same names and meanings; a
  *  replication offset is an index of the log. */
-const sections: readonly (readonly [string, (services: Services<Counted>) => Fields])[] = [
+const sections: readonly Section[] = [
   ['Server', serverFields],
   ['Clients', clientFields],
   ['Memory', memoryFields],
@@ -21,9 +24,17 @@ const sections: readonly (readonly [string, (services: Services<Counted>) => Fie
   ['Replication', replicationFields],
   ['CPU', cpuFields],
   ['Commandstats', ({ stats }) => stats.commands.fields],
-  ['Cluster', () => [['cluster_enabled', 1]]],
+  ['Cluster', (_services, mode) => [['cluster_enabled', mode === 'cluster' ? 1 : 0]]],
   ['Raft', raftFields],
   ['Keyspace', keyspaceFields],
+];
+
+const sentinelSections: readonly Section[] = [
+  ['Server', serverFields],
+  ['Clients', clientFields],
+  ['Stats', statsFields],
+  ['CPU', cpuFields],
+  ['Sentinel', sentinelFields],
 ];
 
 /** The INFO section that, as in Redis, is returned only if it is asked for by name, or with `all` or
@@ -31,21 +42,22 @@ const sections: readonly (readonly [string, (services: Services<Counted>) => Fie
 const NOT_BY_DEFAULT = 'Commandstats';
 
 /** Fields that tell how much data there is. A user who may not access all keys doesn't get them. */
-const ABOUT_ALL_KEYS = /^(used_memory|mem_|log_bytes_|snapshot_bytes|total_net_|expired_keys|db0)/;
+const ABOUT_ALL_KEYS =
+  /^(used_memory|mem_|log_bytes_|snapshot_bytes|total_net_|expired_keys|keyspace_|db0)/;
 
 /** INFO [section …]: as in Redis, each section appears once, in the standard order. */
-export const info: ConnectionHandler<Counted> = ({ rights }, services, args) => {
+export const info: ConnectionHandler<Counted> = ({ mode, rights }, services, args) => {
   const asked = new Set(args.slice(1).map((arg) => byteString(arg).toLowerCase()));
   const all = asked.has('all') || asked.has('everything');
   const isDefault = asked.size === 0 || asked.has('default');
   const seesAll = rights?.mayAccessAllKeys(0) === true;
   const isVisible = ([field]: Fields[number]) => seesAll || !ABOUT_ALL_KEYS.test(field);
-  const texts = sections
+  const texts = (mode === 'sentinel' ? sentinelSections : sections)
     .filter(
       ([name]) => all || asked.has(name.toLowerCase()) || (isDefault && name !== NOT_BY_DEFAULT),
     )
     .map(([name, fields]) => {
-      const lines = fields(services)
+      const lines = fields(services, mode)
         .filter(isVisible)
         .map(([field, value]) => `${field}:${value}\r\n`);
       return `# ${name}\r\n${lines.join('')}`;
@@ -53,14 +65,14 @@ export const info: ConnectionHandler<Counted> = ({ rights }, services, args) => 
   return verbatim(texts.join('\r\n'));
 };
 
-function serverFields({ view }: Services): Fields {
+function serverFields({ runId, sentinel, view }: Services<Counted>, mode: ServerMode): Fields {
   const seconds = Math.floor(view.figures.uptimeMs / 1000);
   const { host } = view.figures;
   return [
     ['redis_version', REDIS_VERSION],
     ['server_name', 'dkvs'],
     ['dkvs_version', VERSION],
-    ['redis_mode', 'cluster'],
+    ['redis_mode', mode],
     ...(host === null
       ? []
       : ([
@@ -68,7 +80,8 @@ function serverFields({ view }: Services): Fields {
           ['runtime', host.runtime],
           ['process_id', host.processId],
         ] as const)),
-    ['tcp_port', view.self.port],
+    ['run_id', runId],
+    ['tcp_port', mode === 'sentinel' ? sentinel!.port : view.self.port],
     ['server_time_usec', Math.floor(view.wallMs * 1000)],
     ['uptime_in_seconds', seconds],
     ['uptime_in_days', Math.floor(seconds / 86_400)],
@@ -145,24 +158,20 @@ function persistenceFields({ view }: Services): Fields {
 }
 
 /** The counters since the start of the node, by their names in INFO. */
-function counters({
-  stats,
-  connections,
-  view,
-}: Services<'connections' | 'stats'>): ReadonlyMap<string, number> {
-  let commands = stats.commandsOfGone;
-  for (const connection of connections) commands += connection.commands;
+function counters({ machine, stats, view }: Services<'stats'>): ReadonlyMap<string, number> {
   return new Map([
     ['total_connections_received', stats.accepted],
-    ['total_commands_processed', commands],
+    ['total_commands_processed', stats.rate.total()],
     ['total_net_input_bytes', stats.inputBytes],
     ['total_net_output_bytes', stats.outputBytes],
     ['rejected_connections', stats.refused],
     ['expired_keys', view.figures.expiry.expiredKeys],
+    ['keyspace_hits', machine.lookups.hits],
+    ['keyspace_misses', machine.lookups.misses],
   ]);
 }
 
-export const resetStatistics: ConnectionHandler<'connections' | 'stats'> = (_client, services) => {
+export const resetStatistics: ConnectionHandler<'stats'> = (_client, services) => {
   services.stats.atReset = counters(services);
   services.stats.commands.reset();
   return OK;
@@ -175,6 +184,7 @@ function statsFields(services: Services<Counted>): Fields {
       counters(services),
       ([name, count]) => [name, count - (stats.atReset.get(name) ?? 0)] as const,
     ),
+    ['instantaneous_ops_per_sec', stats.rate.perSecond(services.now())],
     ['evicted_keys', 0],
     ['pubsub_channels', subscriptions.count('channel')],
     ['pubsub_patterns', subscriptions.count('pattern')],
@@ -217,6 +227,18 @@ function replicationFields({ view }: Services): Fields {
     ['slave_read_only', 1],
     ['connected_slaves', 0],
     ['master_repl_offset', view.lastIndex],
+  ];
+}
+
+function sentinelFields({ sentinel, view }: Services<'sentinel'>): Fields {
+  const { leader, members, voters } = view;
+  const { masterNames } = sentinel!;
+  const status = leader === null ? 'sdown' : `ok,address=${formatAddress(leader)}`;
+  const text = `status=${status},slaves=${voters.length - 1},sentinels=${members.length}`;
+  return [
+    ['sentinel_masters', masterNames.length],
+    ['sentinel_tilt', 0],
+    ...masterNames.map((name, i) => [`master${i}`, `name=${name},${text}`] as const),
   ];
 }
 

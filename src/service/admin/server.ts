@@ -6,7 +6,7 @@ import { isWord } from '../../protocol/commands/word-hash.ts';
 import { notAnInteger } from '../../protocol/errors.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import { statusJson } from '../../replica/reports/status-json.ts';
-import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
+import type { ConnectionHandler } from '../clients/client.ts';
 
 // The handlers of small commands that describe this node, such as ROLE. INFO is in info.ts.
 
@@ -21,7 +21,10 @@ export const time: ConnectionHandler = (_connection, { view }) => {
 };
 
 /** ROLE. Its replication offsets are log indexes, where Redis counts bytes. */
-export const role: ConnectionHandler<never, RequestingClient> = (_connection, { view }): Reply => {
+export const role: ConnectionHandler<'sentinel'> = ({ mode }, { sentinel, view }): Reply => {
+  if (mode === 'sentinel') {
+    return array([bulk('sentinel'), array(sentinel!.masterNames.map((name) => bulk(name)))]);
+  }
   if (view.role === 'leader') {
     const heard = view.followers.filter(
       (follower) => !isSilent(follower) && view.voters.some(({ id }) => id === follower.id),

@@ -146,8 +146,10 @@ const greeting = (connection: ConnectedClient, services: Services): Reply =>
     [bulk('version'), bulk(REDIS_VERSION)],
     [bulk('proto'), integer(connection.protocol)],
     [bulk('id'), integer(connection.id)],
-    [bulk('mode'), bulk('cluster')],
-    [bulk('role'), bulk(services.view.role === 'leader' ? 'master' : 'replica')],
+    [bulk('mode'), bulk(connection.mode)],
+    ...(connection.mode === 'sentinel'
+      ? []
+      : [[bulk('role'), bulk(services.view.role === 'leader' ? 'master' : 'replica')] as const]),
     [bulk('modules'), array([])],
   ]);
 

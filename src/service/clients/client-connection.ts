@@ -17,7 +17,8 @@ import { Identity } from '../access/identity.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import { Detour } from '../requests/detour.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
-import type { Request } from '../requests/request.ts';
+import type { Origin, Request } from '../requests/request.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
 import { Transaction } from '../transactions/transaction.ts';
 import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
 import {
@@ -65,6 +66,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   // The facts about the connection that CLIENT LIST shows.
   readonly id: number;
   readonly remote: Address;
+  readonly mode: ServerMode;
   readonly connectedMs: number;
   activeMs: number;
   lastCommand: CommandSpec | null = null;
@@ -99,11 +101,12 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
    *  would be taken for the missing one. */
   private hasHungUp = false;
 
-  constructor(stream: Stream, clients: Clients, id: number, remote: Address) {
+  constructor(stream: Stream, clients: Clients, id: number, remote: Address, mode: ServerMode) {
     this.stream = stream;
     this.clients = clients;
     this.id = id;
     this.remote = remote;
+    this.mode = mode;
     this.connectedMs = clients.now();
     this.activeMs = this.connectedMs;
     this.identity = new Identity(clients.machine, clients.firstAdministrator);
@@ -127,6 +130,26 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   get refusalWindow(): RefusalWindow | null {
     return this.capabilities.ordered ? this.window : null;
+  }
+
+  /** Whether this is DKVS's own client or another member, which find the leader without a Sentinel. */
+  get isOwnClient(): boolean {
+    const { capabilities, identity } = this;
+    const isMember = identity.isMember || identity.challenge !== null;
+    return capabilities.redirect || capabilities.ordered || isMember;
+  }
+
+  get origin(): Origin {
+    const { capabilities, profile, remote } = this;
+    // The library name of a follower's shared connection names that follower.
+    return { remote, name: capabilities.nowait ? profile.libraryName : profile.name };
+  }
+
+  /** Whether the client has begun no command or transaction that still needs a reply. */
+  private get isIdle(): boolean {
+    const { dispatcher, parser, transaction } = this;
+    if (this.owesReplies || this.deferred !== null || dispatcher.postponed !== null) return false;
+    return parser.unread === 0 && !transaction.isQueueing && !transaction.isGuarded;
   }
 
   get unparsedBytes(): number {
@@ -270,7 +293,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   /** Whether this error would make a Sentinel client exit, so that the connection must be closed instead
    *  (sentinel/sentinel.ts). */
   private isFatal(reply: ErrorReply): boolean {
-    return !this.capabilities.redirect && this.clients.sentinel?.endsConnection(reply) === true;
+    return !this.isOwnClient && this.clients.sentinel?.endsConnection(reply) === true;
   }
 
   /** Ends the connection in place of an error. Earlier commands get their replies; later ones get none,
@@ -301,6 +324,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** Sends what this turn has produced, in one write. */
   flush(): void {
+    if (this.clients.sentinel?.dismisses(this) && !this.isOwnClient && this.isIdle) this.finish();
     this.flushing = false;
     if (this.state === 'closed') return;
     this.output.send();
@@ -450,7 +474,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     this.flushLater();
   }
 
-  private flushLater(): void {
+  flushLater(): void {
     if (this.flushing || this.state === 'closed') return;
     this.flushing = true;
     this.clients.flushLater(this);

@@ -13,6 +13,13 @@ const TOO_MUCH = {
     'part of the JavaScript heap. Use fewer, or raise --max-old-space-size in NODE_OPTIONS',
 } as const;
 
+/** A connection that has sent no command yet. */
+interface Stranger {
+  readonly acceptedMs: number;
+  /** When its time for the first command began. */
+  sinceMs: number;
+}
+
 /** A connection that this node has ended, and that the client has not closed yet. */
 interface Ending {
   /** When the connection was last checked. */
@@ -29,14 +36,16 @@ interface Ending {
  * one that uses most memory when strangers use too much, and every one at a deadline. A client is
  * disconnected only when all connections together use too much memory, and then the one that uses
  * most. A connection that this node has ended is closed if the client does not close it.
+ *
+ * Pools open connections long before they use them. So the deadline counts from the first byte, unless
+ * a login is required.
  */
 export class ClientLimits {
   private readonly limits: Limits;
   private readonly clock: Clock;
   private readonly log: Log;
-  /** The connections that have sent no command yet, oldest first, each with the time when it was
-   *  accepted. */
-  private readonly strangers = new Map<ClientConnection, number>();
+  /** The strangers, oldest first. */
+  private readonly strangers = new Map<ClientConnection, Stranger>();
   private readonly endings = new Map<ClientConnection, Ending>();
   private readonly ofAll: MemoryAccount<ClientConnection>;
   private readonly ofStrangers: MemoryAccount<ClientConnection>;
@@ -63,8 +72,8 @@ export class ClientLimits {
    *  necessary. */
   hasRoom(count: number): boolean {
     if (count < this.limits.clientsMax) return true;
-    for (const [oldest, sinceMs] of this.strangers) {
-      if (this.clock.now() - sinceMs < this.limits.clientStrangerGraceMs) return false;
+    for (const [oldest, { acceptedMs }] of this.strangers) {
+      if (this.clock.now() - acceptedMs < this.limits.clientStrangerGraceMs) return false;
       oldest.shed();
       return true;
     }
@@ -72,7 +81,8 @@ export class ClientLimits {
   }
 
   entered(connection: ClientConnection): void {
-    this.strangers.set(connection, this.clock.now());
+    const nowMs = this.clock.now();
+    this.strangers.set(connection, { acceptedMs: nowMs, sinceMs: nowMs });
     this.lookLater();
   }
 
@@ -144,9 +154,9 @@ export class ClientLimits {
 
   private look(): void {
     const nowMs = this.clock.now();
-    for (const [connection, sinceMs] of this.strangers) {
-      if (nowMs - sinceMs <= this.limits.clientStrangerMs) break;
-      connection.shed();
+    for (const [connection, stranger] of this.strangers) {
+      if (connection.inputBytes === 0 && connection.rights !== null) stranger.sinceMs = nowMs;
+      else if (nowMs - stranger.sinceMs > this.limits.clientStrangerMs) connection.shed();
     }
     for (const [connection, ending] of this.endings) {
       if (nowMs - ending.seenMs <= this.limits.clientLingerMs) continue;

@@ -23,7 +23,10 @@ import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import type { Router } from '../requests/router.ts';
 import type { Sentinel } from '../sentinel/sentinel.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
+import type { CommandRate } from '../timing/command-rate.ts';
 import type { CommandStats } from '../timing/command-stats.ts';
+import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
@@ -80,6 +83,8 @@ export interface Capabilities {
 export interface Client {
   /** The connection's id. Ids start at 1 at every start of the node. */
   readonly id: number;
+  /** The kind of Redis that the connection's port describes itself as. */
+  readonly mode: ServerMode;
   readonly identity: Identity;
   /** The permissions of the client's user; null if the client has to log in. */
   readonly rights: Rights | null;
@@ -174,6 +179,7 @@ export interface ClientStats {
   /** The counters in INFO at the last CONFIG RESETSTAT, by name. */
   atReset: ReadonlyMap<string, number>;
   readonly commands: CommandStats;
+  readonly rate: CommandRate;
   /** The largest size of the data at the end of a turn. */
   dataBytesPeak: number;
 }
@@ -204,6 +210,9 @@ export interface NodeParts {
   readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;
   readonly traces: Traces;
+  readonly slowLog: SlowLog;
+  /** Identifies this start of the node, in 40 hexadecimal digits. */
+  readonly runId: string;
   readonly random: Prng;
   readonly passwords: Passwords;
   /** The secret that all members share; null: there is none. */

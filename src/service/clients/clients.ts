@@ -3,12 +3,14 @@ import { assert } from '../../base/assert.ts';
 import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { type Limits, limitsAt } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
+import { sha1Hex } from '../../base/sha1.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Listener, Stream } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { NodeView } from '../../replica/node-view.ts';
+import type { Listening } from '../../replica/service.ts';
 import type { FirstAdministrator } from '../access/first-administrator.ts';
 import { Logins } from '../access/logins.ts';
 import { Members } from '../admin/member-changes.ts';
@@ -18,8 +20,11 @@ import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
 import type { Router } from '../requests/router.ts';
 import { Sentinel } from '../sentinel/sentinel.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { CommandRate } from '../timing/command-rate.ts';
 import { CommandStats } from '../timing/command-stats.ts';
+import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { ClientStats, NodeParts } from './client.ts';
@@ -64,6 +69,7 @@ export class Clients implements NodeParts {
     outputBytes: 0,
     atReset: new Map(),
     commands: new CommandStats(),
+    rate: new CommandRate(() => this.commandCount),
     dataBytesPeak: 0,
   };
   readonly machine: StateMachine;
@@ -76,12 +82,17 @@ export class Clients implements NodeParts {
   readonly logins: Logins;
   readonly firstAdministrator: FirstAdministrator;
   readonly traces: Traces;
+  readonly slowLog: SlowLog;
+  readonly runId: string;
+  /** The id of the newest connection. */
+  lastId = 0;
   readonly clock: Clock;
   private readonly context: ServiceContext;
   private readonly earlierLimits: Limits;
   private readonly deferred = new DeferredReplies<ClientConnection>();
   private readonly memory: ClientLimits;
-  private listener: Listener | null = null;
+  /** The client port, and then the Sentinel port if there is one. */
+  private readonly listeners: Listener[] = [];
   /** The number of commands that this turn may still run. */
   private budget: number;
   /** The time limit of the turn is next checked when the remaining budget of commands falls below this
@@ -89,7 +100,6 @@ export class Clients implements NodeParts {
   private checkBelow: number;
   private spendingSinceMs = NEVER;
   private nowMs: number;
-  private lastId = 0;
   /** The connections that have output to send at the end of the turn. */
   private toFlush: ClientConnection[] = [];
   /** Connections whose input waits for the next turn. */
@@ -102,14 +112,15 @@ export class Clients implements NodeParts {
     this.changeReaders = new ChangeReaders(context.machine);
     this.waiting = new WaitingCommands(context);
     this.subscriptions = context.subscriptions;
-    const isSentinel = options.follower === 'sentinel';
-    this.sentinel = isSentinel ? new Sentinel(context) : null;
-    this.otherNodes = isSentinel ? new OtherNodes(context) : null;
+    this.otherNodes = options.follower === 'sentinel' ? new OtherNodes(context) : null;
+    this.sentinel = this.otherNodes && new Sentinel(context, this, this.otherNodes);
     this.random = options.random;
     this.passwords = options.passwords;
     this.peerAuth = options.peerAuth;
     this.firstAdministrator = context.firstAdministrator;
     this.traces = context.traces;
+    this.slowLog = context.slowLog;
+    this.runId = sha1Hex(options.freshStartId);
     this.logins = new Logins(context, () => this.wake());
     this.clock = options.clock;
     this.fullLimits = options.limits;
@@ -136,20 +147,38 @@ export class Clients implements NodeParts {
 
   /** The address that clients connect to. */
   get address(): Address {
-    return this.listener!.address;
+    return this.listeners[0]!.address;
   }
 
-  listen(address: Address, done: (error: string | null) => void): void {
-    this.listener = this.context.options.network.listen(
-      address,
-      (stream, remote) => this.accept(stream, remote),
-      done,
-    );
+  private get commandCount(): number {
+    let count = this.stats.commandsOfGone;
+    for (const { commands } of this.connections) count += commands;
+    return count;
   }
 
-  private accept(stream: Stream, remote: Address): ClientConnection {
+  listen(address: Address, done: Listening): void {
+    const port = this.sentinel?.port ?? 0;
+    this.sentinel?.watch();
+    this.listenAs(port === 0 ? 'cluster' : 'standalone', address, (error) => {
+      if (error !== null || port === 0) done(error, address);
+      else this.listenAs('sentinel', { host: address.host, port }, done);
+    });
+  }
+
+  private listenAs(mode: ServerMode, address: Address, done: Listening): void {
+    const { network } = this.context.options;
+    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode);
+    this.listeners.push(network.listen(address, accept, (error) => done(error, address)));
+  }
+
+  private accept(stream: Stream, remote: Address, mode: ServerMode): ClientConnection {
     this.lastId++;
-    const connection = new ClientConnection(stream, this, this.lastId, remote);
+    const connection = new ClientConnection(stream, this, this.lastId, remote, mode);
+    // Lettuce asks the next Sentinel only if it can't connect to this one.
+    if (mode === 'sentinel' && this.sentinel!.isCutOff) {
+      connection.shed();
+      return connection;
+    }
     if (this.memory.hasRoom(this.connections.size)) {
       this.stats.accepted++;
       this.connections.add(connection);
@@ -163,7 +192,7 @@ export class Clients implements NodeParts {
   }
 
   stopListening(): void {
-    this.listener?.close();
+    for (const listener of this.listeners) listener.close();
   }
 
   close(): void {
@@ -185,6 +214,10 @@ export class Clients implements NodeParts {
     }
   }
 
+  flushAll(): void {
+    for (const connection of this.connections) connection.flushLater();
+  }
+
   // The methods that run in each turn, which is one pass of the node's event loop.
 
   /** Begins a turn with a new budget of commands. Input left over from the last turn is processed
@@ -195,6 +228,7 @@ export class Clients implements NodeParts {
     this.checkBelow = this.budget - COMMANDS_PER_CHECK;
     this.spendingSinceMs = NEVER;
     this.backups.expire(this.nowMs);
+    this.stats.rate.sample(this.nowMs);
     if (this.toProcess.length === 0) return;
     const waiting = this.toProcess;
     this.toProcess = [];

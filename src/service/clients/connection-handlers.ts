@@ -19,7 +19,7 @@ import * as counts from '../messages/pubsub-counts.ts';
 import { reads } from '../requests/reads-command.ts';
 import * as sentinel from '../sentinel/sentinel-commands.ts';
 import { explain } from '../timing/explain.ts';
-import * as slowlog from '../timing/slowlog.ts';
+import * as slowlog from '../timing/slowlog-commands.ts';
 import { once } from '../transactions/once.ts';
 import * as transaction from '../transactions/transaction-commands.ts';
 import type { ConnectionHandler, ListedClient, NodeParts, RequestingClient } from './client.ts';

@@ -10,6 +10,7 @@ import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
 import type { Request } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
+import { refusalInMode } from '../sentinel/server-mode.ts';
 import { redirectWhileQueueing } from '../transactions/transaction-commands.ts';
 import { deferUntilAclApplied } from './await-acl.ts';
 import type { OuterCommand, RequestEntrance } from './client.ts';
@@ -121,7 +122,8 @@ export class Dispatcher implements RequestEntrance {
       this.rejectRequest(args, forbidden);
       return null;
     }
-    const refusal = refusalInSubscribedMode(connection, spec);
+    const refusal =
+      refusalInMode(connection, spec, args) ?? refusalInSubscribedMode(connection, spec);
     if (refusal !== null) {
       connection.reply(connection.transaction.reject(args[0]!, refusal));
       return null;

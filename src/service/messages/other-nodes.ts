@@ -22,8 +22,8 @@ const IS_DOWN: ReadonlySet<ConnectionTrouble | null> = new Set([
   null,
 ]);
 
-/** One PUBSUB command for one member. */
-interface Question extends PipelinedCommand {
+/** One command for one member. */
+export interface Question extends PipelinedCommand {
   readonly member: Member;
   /** The member's reply; null until it has answered, and `down` if it never will. */
   answer: Reply | 'down' | null;
@@ -38,7 +38,7 @@ interface Question extends PipelinedCommand {
  */
 export class OtherNodes {
   private readonly context: ServiceContext;
-  /** The connection to each member. It is opened for the first PUBSUB command, and then stays open. */
+  /** The connection to each member. It is opened for the first command, and then stays open. */
   private readonly links = new Map<NodeId, QuestionConnection>();
 
   constructor(context: ServiceContext) {
@@ -55,14 +55,20 @@ export class OtherNodes {
     const command = encodeRequest(args);
     const questions = view.members
       .filter(({ id }) => id !== view.self.id && view.isConnectedTo(id))
-      .map((member): Question => ({ member, command, isSent: false, answer: null }));
-    for (const question of questions) this.linkTo(question.member).send(question);
+      .map((member) => this.askMember(member, command));
     const untilMs = options.clock.now() + options.requestTiming.outcomeWaitMs;
     return new AwaitedReply(untilMs, (_nowMs, isLate) => {
       if (!isLate && questions.some(({ answer }) => answer === null)) return null;
       const replies = this.repliesTo(questions);
       return 'kind' in replies ? replies : combine(replies);
     });
+  }
+
+  /** Sends an encoded command to one member. */
+  askMember(member: Member, command: Uint8Array): Question {
+    const question: Question = { member, command, isSent: false, answer: null };
+    this.linkTo(member).send(question);
+    return question;
   }
 
   private repliesTo(questions: readonly Question[]): readonly Reply[] | ErrorReply {

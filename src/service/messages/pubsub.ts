@@ -18,14 +18,17 @@ function countOf({ subscribed }: ConnectedClient, kind: SubscriptionKind): Reply
  * Just after its start, a node doesn't know yet which messages are new. It waits for a leader as long as
  * other commands do. After that it accepts the subscription, as Redis does without a master, and
  * disconnects the client once there is a leader, because messages may have been missed.
+ *
+ * A Sentinel that is cut off disconnects its subscribers. New ones wait too, or they would reconnect in
+ * a tight loop.
  */
 const subscribing =
   (
     word: string,
     kind: SubscriptionKind,
-  ): ConnectionHandler<'router' | 'subscriptions', ConnectedClient> =>
+  ): ConnectionHandler<'router' | 'sentinel' | 'subscriptions', ConnectedClient> =>
   (connection, services, args) => {
-    const { router, subscriptions } = services;
+    const { router, sentinel, subscriptions } = services;
     const names = args.slice(1).map((name) => byteString(name));
     const subscribe = () => {
       const replies: Reply[][] = [];
@@ -38,15 +41,15 @@ const subscribing =
       }
       return push(replies);
     };
-    const { start } = subscriptions;
-    if (start.isKnown) return subscribe();
+    const canDeliver = () => subscriptions.start.isKnown && sentinel?.isCutOff !== true;
+    if (canDeliver()) return subscribe();
     const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
     // Permissions are checked again after the wait. The user may have lost them while there was no
     // subscription yet to end.
     const refusal = () => connection.identity.refusalTo(findCommand(kept[0]!)!, kept);
     return new AwaitedReply(
       services.now() + router.timing.electionWaitMs,
-      (_nowMs, isLate) => (start.isKnown || isLate ? (refusal() ?? subscribe()) : null),
+      (_nowMs, isLate) => (canDeliver() || isLate ? (refusal() ?? subscribe()) : null),
       { isBlocking: true },
     );
   };

@@ -47,6 +47,10 @@ export class Subscribed {
     return true;
   }
 
+  has(kind: SubscriptionKind, name: string): boolean {
+    return this.sets[kind].has(name);
+  }
+
   names(kind: SubscriptionKind): readonly string[] {
     return [...this.sets[kind]];
   }

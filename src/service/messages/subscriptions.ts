@@ -6,6 +6,7 @@ import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import { type ProtocolVersion, RespWriter } from '../../protocol/resp/reply-writer.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ChannelPattern } from './channel-pattern.ts';
 import { DeliveryStart } from './delivery-start.ts';
 import type { Subscribed, SubscriptionKind } from './subscribed.ts';
@@ -14,6 +15,8 @@ import type { Subscribed, SubscriptionKind } from './subscribed.ts';
 export interface Subscriber {
   readonly subscribed: Subscribed;
   readonly protocol: ProtocolVersion;
+  /** A client of the Sentinel port gets only announcements. */
+  readonly mode: ServerMode;
   /** The permissions of the client's user; null if the client has to log in. */
   readonly rights: Rights | null;
   /** Sends encoded messages. May disconnect the client. */
@@ -159,11 +162,17 @@ export class Subscriptions {
   /** As in Redis, a client gets the message once for its channel and once for each pattern. */
   private deliver({ channel, isSharded, text }: Publication): number {
     const key = isSharded ? null : keyOfEvent(channel, text);
+    const isAnnouncement = this.reserved.has(channel);
     const word = bulk(isSharded ? 'smessage' : 'message');
     const audience = this.audiences[isSharded ? 'shard' : 'channel'].get(channel);
     let receivers = 0;
     if (audience !== undefined) {
-      receivers += this.pass([word, bulk(channel), bulk(text)], audience.subscribers, key);
+      receivers += this.pass(
+        [word, bulk(channel), bulk(text)],
+        audience.subscribers,
+        key,
+        isAnnouncement,
+      );
     }
     if (isSharded) return receivers;
     for (const { pattern, subscribers } of this.audiences.pattern.values()) {
@@ -174,7 +183,7 @@ export class Subscriptions {
       if (isMatch === 'too costly') for (const subscriber of subscribers) subscriber.shed();
       if (isMatch !== true) continue;
       const items = [bulk('pmessage'), bulk(pattern.text), bulk(channel), bulk(text)];
-      receivers += this.pass(items, subscribers, key);
+      receivers += this.pass(items, subscribers, key, isAnnouncement);
     }
     return receivers;
   }
@@ -187,10 +196,12 @@ export class Subscriptions {
     items: readonly Reply[],
     subscribers: ReadonlySet<Subscriber>,
     key: string | null,
+    isAnnouncement: boolean,
   ): number {
     const encoded: Record<ProtocolVersion, Uint8Array | null> = { 2: null, 3: null };
     let receivers = 0;
     for (const subscriber of subscribers) {
+      if (subscriber.mode === 'sentinel' && !isAnnouncement) continue;
       const { protocol, rights } = subscriber;
       if (key !== null && rights?.areFull !== true && !rights?.mayAccess(key, READ)) continue;
       receivers++;

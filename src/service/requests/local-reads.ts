@@ -97,10 +97,11 @@ export class LocalReads {
   run(nowMs: number): void {
     if (this.stale.length === 0 && this.batches.length === 0) return;
     this.learnIndexes();
-    const { machine, turns, view } = this.context;
+    const { machine, slowLog, turns, view } = this.context;
     const workMax = machine.work + WORK_PER_TURN;
     const timeMs = view.log!.timeMs(nowMs);
     let bytes = 0;
+    slowLog.begin(false);
     for (let queue = this.ready(); queue !== null; queue = this.ready()) {
       if (bytes >= REPLY_BYTES_PER_TURN || machine.work > workMax) {
         turns.soon();
@@ -121,6 +122,7 @@ export class LocalReads {
       else {
         bytes += roughReplyBytes(reply);
         this.answer(request, reply);
+        slowLog.ran(request.record, request);
       }
     }
   }

@@ -112,6 +112,12 @@ export class Proposals {
     return head !== undefined && (head.index <= entry.index || head.term < entry.term);
   }
 
+  /** The oldest pending request, if this is its entry; otherwise null. */
+  requestOf({ index, term }: Entry): Request | null {
+    const head = this.queue.peek();
+    return head?.index === index && head.term === term ? head : null;
+  }
+
   /** The reply to a request that has timed out before it could be appended. */
   refusal(): ErrorReply {
     return this.isLogFull ? logFull(this.timing.electionWaitMs) : noLeader(this.view);

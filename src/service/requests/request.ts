@@ -1,6 +1,7 @@
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import type { Reply } from '../../base/reply.ts';
 import { isCancelled } from '../../kv/commands/once.ts';
+import type { Address } from '../../platform/network.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import {
   type ErrorReply,
@@ -63,8 +64,16 @@ const cancelledInSlot = tryAgain('the disks were almost full when this arrived')
 export const isCancellation = (reply: Reply): boolean =>
   verdictCode(reply) !== '' && isCancelled(reply);
 
+/** A client as SLOWLOG names it. */
+export interface Origin {
+  readonly remote: Address;
+  readonly name: string;
+}
+
 /** The client of a request. */
 export interface Requester {
+  /** Absent if the node itself makes the request. */
+  readonly origin?: Origin | undefined;
   /** The index of the last command that this node has appended for the client; 0: none; ELSEWHERE:
    *  the last one was forwarded. */
   lastIndex: Index;

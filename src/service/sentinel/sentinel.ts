@@ -2,42 +2,32 @@ import type { ErrorReply } from '../../base/reply.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { Member } from '../../raft/configuration.ts';
+import { nodeName } from '../admin/cluster-details.ts';
+import type { OtherNodes } from '../messages/other-nodes.ts';
+import type { Subscribed } from '../messages/subscribed.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { Announcements, type Instance, wantsAnnouncements } from './announcements.ts';
+import { SentinelPorts } from './sentinel-ports.ts';
+import type { ServerMode } from './server-mode.ts';
 
 /*
  * With `--follower sentinel`, a cluster looks like one Redis that Sentinels watch. That is the only form
- * of failover that many programs know. It has four parts, and none of them touches the log:
+ * of failover that many programs know. None of its parts touches the log:
  *
- * - Every node names the leader as the master (sentinel-commands.ts), and announces a new one (here).
- * - Followers forward commands (requests/route.ts), so a client may stay with a former leader.
+ * - Every node names the leader as the master (sentinel-commands.ts), and announces changes
+ *   (announcements.ts).
+ * - A client looks for the master only when its connection ends. So a node ends the connections that
+ *   belong elsewhere (`dismisses`). Until then it forwards their commands (requests/route.ts).
  * - A connection ends where it would get an error that Redis never sends (`endsConnection`).
  * - PUBSUB counts the subscribers of all nodes (messages/other-nodes.ts).
+ * - With `--sentinel-port`, the Sentinel and the master have a port each (server-mode.ts).
  */
 
 /** The default master name. Redis's examples use it, and many clients default to it. */
 export const DEFAULT_MASTER_NAME = 'mymaster';
 
-/** Whether the name can stand in an announcement, whose parts are separated by spaces. */
-export const isMasterName = (name: string): boolean => /^[!-~]{1,256}$/.test(name);
-
-/** The most master names, besides the configured ones, that are remembered from clients' requests and
- *  used in announcements. */
-const ASKED_NAMES_MAX = 64;
-
-/** The pub/sub channels on which a Sentinel announces changes of the master. */
-const CHANNELS = ['+switch-master', '+slave', '+sdown', '-sdown'] as const;
-type Channel = (typeof CHANNELS)[number];
-
-/**
- * `+switch-master` is delayed until the clients that were looking for a master have found it. ioredis
- * gives up its connection for good if the message arrives during that search.
- */
-const SWITCH_DELAY_MS = 500;
-/** The longest pause that ioredis makes between two rounds of searching for the master. Its pauses grow
- *  as the search goes on. */
-const CLIENT_PAUSE_MAX_MS = 1000;
-
-const addressOf = ({ host, port }: Member): string => `${host} ${port}`;
+/** How often the node checks which members it reaches. */
+const CHECK_MS = 250;
 
 /** The error codes that only DKVS sends, and that programs written for a single Redis treat as fatal. */
 const UNKNOWN_TO_REDIS: ReadonlySet<string> = new Set([
@@ -47,82 +37,141 @@ const UNKNOWN_TO_REDIS: ReadonlySet<string> = new Set([
   'UNKNOWN',
 ]);
 
+/** What a Sentinel needs of the node's client connections. */
+interface Connections {
+  /** The id of the newest connection. */
+  readonly lastId: number;
+  /** Makes every connection ask `dismisses` again. */
+  flushAll(): void;
+}
+
+interface Connection {
+  readonly id: number;
+  readonly mode: ServerMode;
+  readonly subscribed: Subscribed;
+  readonly lastCommand: { readonly name: string } | null;
+}
+
 /** What one node does as a Sentinel, apart from answering the command SENTINEL. */
 export class Sentinel {
   /** The names that SENTINEL MASTERS lists. */
   readonly masterNames: readonly string[];
+  /** The value of `--sentinel-port`; 0: there is none. */
+  readonly port: number;
+  readonly announcements: Announcements;
+  /** This node has known no leader for longer than commands wait for one. Other nodes may have one. */
+  isCutOff = false;
   /** The leader that this node has known last; null: none since its start. */
-  lastLeader: Member | null = null;
-  /** Other names that clients have asked for, the least recent first. */
-  private readonly askedNames = new Set<string>();
+  private lastLeader: Member | null = null;
   /** Since when this node has known no leader; null while it knows one. */
-  private lostAtMs: number | null = null;
-  /** The leader whose successor has yet to be announced on `+switch-master`; null: none. */
-  private replaced: Member | null = null;
-  private switchTimer: Timer | null = null;
+  private lostAtMs: number | null;
+  /** The connections up to this id were opened before another node replaced this one as the leader. */
+  private lastIdAsMaster = 0;
+  private timer: Timer | null = null;
+  private readonly otherPorts: SentinelPorts;
   private readonly context: ServiceContext;
+  private readonly connections: Connections;
 
-  constructor(context: ServiceContext) {
+  constructor(context: ServiceContext, connections: Connections, otherNodes: OtherNodes) {
+    const { options, subscriptions, view } = context;
     this.context = context;
-    this.masterNames = context.options.sentinelMasters ?? [DEFAULT_MASTER_NAME];
-    // Clients must not be able to publish on the announcement channels. Some clients connect to the
-    // address in an announcement, and send their password there.
-    context.subscriptions.reserve(CHANNELS);
+    this.connections = connections;
+    this.masterNames = options.sentinelMasters ?? [DEFAULT_MASTER_NAME];
+    this.port = options.sentinelPort ?? 0;
+    this.announcements = new Announcements(subscriptions, options.clock, this.masterNames);
+    this.otherPorts = new SentinelPorts(view, otherNodes);
+    this.lostAtMs = options.clock.now();
   }
 
-  /** Remembers a master name, because clients ignore announcements for any name but their own. */
-  askedFor(name: string): void {
-    const { askedNames } = this;
-    if (!isMasterName(name) || this.masterNames.includes(name)) return;
-    askedNames.delete(name);
-    askedNames.add(name);
-    if (askedNames.size > ASKED_NAMES_MAX) askedNames.delete(askedNames.values().next().value!);
+  /** Checks the members now, and regularly until `close`. */
+  watch(): void {
+    const { clock, requestTiming } = this.context.options;
+    const nowMs = clock.now();
+    if (!this.isCutOff && nowMs - (this.lostAtMs ?? nowMs) >= requestTiming.electionWaitMs) {
+      this.isCutOff = true;
+      this.connections.flushAll();
+    }
+    if (this.port !== 0 && this.lostAtMs === null) this.otherPorts.refresh(nowMs);
+    this.announceChanges();
+    this.timer = clock.timer(nowMs + CHECK_MS, () => this.watch());
   }
 
-  /** Tells subscribers that the leader is lost, is back, or has been replaced. */
   leaderMayHaveChanged(): void {
-    const { lastLeader, lostAtMs } = this;
-    const { leader } = this.context.view;
+    const { leader, self } = this.context.view;
     const nowMs = this.context.options.clock.now();
-    this.lastLeader = leader ?? lastLeader;
-    this.lostAtMs = leader === null ? (lostAtMs ?? nowMs) : null;
-    if (lastLeader === null) return;
-    this.switchTimer?.cancel();
-    const from = addressOf(lastLeader);
+    // The failure of a master is announced before its successor.
+    this.announceChanges();
     if (leader === null) {
-      if (lostAtMs === null) this.announce('+sdown', (name) => `master ${name} ${from}`);
+      this.lostAtMs ??= nowMs;
+      this.announcements.cancelSwitch();
       return;
     }
-    const to = addressOf(leader);
-    if (to !== from) {
-      this.replaced = lastLeader;
-      // The former leader is also announced with `+slave`. node-redis needs that message, because it
-      // subscribes to `switch-master` without the plus.
-      const replica = `${lastLeader.host}:${lastLeader.port} ${from}`;
-      this.announce('+slave', (name) => `slave ${replica} @ ${name} ${to}`);
-    } else if (lostAtMs !== null) this.announce('-sdown', (name) => `master ${name} ${from}`);
-    const pauseMs = Math.min(nowMs - (lostAtMs ?? nowMs), CLIENT_PAUSE_MAX_MS);
-    this.announceSwitchAt(nowMs + pauseMs + SWITCH_DELAY_MS, leader);
-  }
-
-  private announceSwitchAt(atMs: number, leader: Member): void {
-    const { replaced } = this;
-    if (replaced === null) return;
-    this.switchTimer = this.context.options.clock.timer(atMs, () => {
-      this.replaced = null;
-      const addresses = `${addressOf(replaced)} ${addressOf(leader)}`;
-      this.announce('+switch-master', (name) => `${name} ${addresses}`);
-    });
+    if (leader.id === self.id) this.lastIdAsMaster = 0;
+    else if (this.lastLeader?.id === self.id) {
+      this.lastIdAsMaster = this.connections.lastId;
+      this.connections.flushAll();
+    }
+    this.lastLeader = leader;
+    this.isCutOff = false;
+    this.announceChanges();
+    this.announcements.scheduleSwitch(nowMs - (this.lostAtMs ?? nowMs));
+    this.lostAtMs = null;
   }
 
   close(): void {
-    this.switchTimer?.cancel();
+    this.timer?.cancel();
+    this.announcements.cancelSwitch();
   }
 
-  private announce(channel: Channel, textFor: (name: string) => string): void {
-    for (const name of [...this.masterNames, ...this.askedNames]) {
-      this.context.subscriptions.announce(channel, textFor(name));
-    }
+  private announceChanges(): void {
+    const { lastLeader } = this;
+    if (lastLeader === null) return;
+    const others = [...this.replicasOf(lastLeader), ...this.otherSentinels(this.port !== 0)];
+    this.announcements.update(this.asMaster(lastLeader), others);
+  }
+
+  /** A leader that this node hears is up, even if this node can't connect to it. */
+  asMaster(leader: Member): Instance {
+    const master = this.instanceOf(leader, 'master', '');
+    const isHeard = this.context.view.leader?.id === leader.id;
+    return { ...master, isDown: !isHeard && (master.isDown || this.isCutOff) };
+  }
+
+  replicasOf(leader: Member): readonly Instance[] {
+    return this.context.view.voters
+      .filter(({ id }) => id !== leader.id)
+      .map((member) => this.instanceOf(member, 'slave', `${member.host}:${member.port}`));
+  }
+
+  /** @param atSentinelPorts false: at their client ports */
+  otherSentinels(atSentinelPorts: boolean): readonly Instance[] {
+    const { view } = this.context;
+    return view.members
+      .filter(({ id }) => id !== view.self.id)
+      .map((member) => ({
+        ...this.instanceOf(member, 'sentinel', nodeName(view, member)),
+        port: atSentinelPorts ? this.otherPorts.of(member.id) : member.port,
+      }))
+      .filter(({ port }) => port !== 0);
+  }
+
+  private instanceOf(member: Member, role: Instance['role'], name: string): Instance {
+    const { view } = this.context;
+    const { host, id, port } = member;
+    const isDown = !view.isConnectedTo(id);
+    return { role, name, host, port, runId: nodeName(view, member), isDown };
+  }
+
+  /**
+   * Whether a Redis client has to look for the master again: it has connected to a leader that was then
+   * replaced, or it waits for messages that can't reach this node. A client that uses this node as its
+   * Sentinel stays.
+   */
+  dismisses({ id, lastCommand, mode, subscribed }: Connection): boolean {
+    if (id > this.lastIdAsMaster && !(this.isCutOff && !subscribed.isEmpty)) return false;
+    // Before its first command, a connection may turn out to be anything.
+    if (mode === 'sentinel' || lastCommand === null) return false;
+    return !lastCommand.name.startsWith('sentinel|') && !wantsAnnouncements(subscribed);
   }
 
   /**

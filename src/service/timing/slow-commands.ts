@@ -4,8 +4,6 @@ const KEPT_MS = 10 * 60 * 1000;
 const KEPT_MAX = 50;
 
 export interface SlowCommand {
-  /** The id of the slow command, which increases with each one that is kept. */
-  readonly id: number;
   readonly atMs: number;
   readonly explanation: Explanation;
 }
@@ -14,7 +12,6 @@ export interface SlowCommand {
 export class SlowCommands {
   /** The kept commands, slowest first. */
   private kept: SlowCommand[] = [];
-  private nextId = 0;
 
   add(atMs: number, explanation: Explanation): void {
     this.forget(atMs);
@@ -24,7 +21,7 @@ export class SlowCommands {
       this.kept.pop();
     }
     const at = this.kept.findIndex((other) => other.explanation.totalUs < totalUs);
-    this.kept.splice(at < 0 ? this.kept.length : at, 0, { id: this.nextId++, atMs, explanation });
+    this.kept.splice(at < 0 ? this.kept.length : at, 0, { atMs, explanation });
   }
 
   /** The slow commands of the last ten minutes, slowest first. */

@@ -297,6 +297,10 @@ export class WaitingCommand implements Deferred, Requester {
     this.client.lastIndex = index;
   }
 
+  get origin(): Requester['origin'] {
+    return this.client.origin;
+  }
+
   get counts(): Requester['counts'] {
     return this.client.counts;
   }

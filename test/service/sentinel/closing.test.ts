@@ -12,18 +12,6 @@ const encoded = (lines: readonly string[]): Uint8Array =>
   concatBytes(lines.map((line) => encodeRequest(line.split(' '))));
 
 describe('with --follower sentinel, a connection', () => {
-  test('stays with its node through a change of leader', () => {
-    const { world, leader, followers } = started(1);
-    const waiting = clientAfter(world, leader);
-    waiting.send('BRPOP', 'q', '0');
-    world.run(50);
-    world.client(leader).ask('TRANSFER', followers[0].member.name);
-    assert.equal(world.elect(), followers[0]);
-    assert.equal(world.client(followers[1]).ask('LPUSH', 'q', 'job'), ':1');
-    world.until(() => waiting.replies.length > 0);
-    assert.deepEqual(shown(waiting), ['[$q $job]']);
-  });
-
   const pipelines = [
     { lines: ['PING', 'SET a 1', 'PING', 'SET b 1'], replies: ['+PONG'] },
     { lines: ['READS INDEX', 'GET a', 'PING'], replies: ['+OK'] },

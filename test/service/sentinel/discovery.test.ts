@@ -69,13 +69,15 @@ describe('a node as a Sentinel', () => {
   });
 
   test('sends clients to the next node while it is cut off', () => {
-    const { world, leader } = started(3);
-    const client = clientAfter(world, leader, 'HELLO 3');
-    cutOff(world, leader);
-    world.run(5000);
-    assert.equal(client.ask(...ADDRESS), '(nil)');
-    assert.equal(servers(client, 'MASTERS')[0]!['flags'], 'master,s_down,o_down,disconnected');
-    assert.equal(client.ask('SENTINEL', 'MASTER', 'any'), '(closed)');
+    for (const role of ['leader', 'follower']) {
+      const { world, leader, followers } = started(3);
+      const node = role === 'leader' ? leader : followers[0];
+      cutOff(world, node);
+      world.run(2000);
+      for (const words of ['GET-MASTER-ADDR-BY-NAME any', 'MASTER any', 'MASTERS', 'SLAVES any']) {
+        assert.equal(world.client(node).ask('SENTINEL', ...words.split(' ')), '(closed)', words);
+      }
+    }
   });
 
   test('announces a new leader once for each name that its clients use', () => {
@@ -90,9 +92,12 @@ describe('a node as a Sentinel', () => {
       shown(plain),
       ['mymaster', 'jobs'].map((name) => `[$message $+switch-master $${name} ${from} ${to}]`),
     );
-    assert.deepEqual(shown(patterns), [
+    const isAboutLeader = (text: string) =>
+      /\$(?:master \S+|slave \S+) (\S+ \d+)/.exec(text)?.[1] === from;
+    assert.deepEqual(shown(patterns).filter(isAboutLeader), [
       `>[$pmessage $[-+]sdown $+sdown $master mymaster ${from}]`,
       `>[$pmessage $+slave $+slave $slave ${leader.member.host}:7001 ${from} @ mymaster ${to}]`,
+      `>[$pmessage $[-+]sdown $+sdown $slave ${leader.member.host}:7001 ${from} @ mymaster ${to}]`,
     ]);
   });
 
@@ -118,16 +123,14 @@ describe('a node as a Sentinel', () => {
 
   test('announces that the same leader is back', () => {
     const { world, leader, followers } = started(5);
-    const client = clientAfter(world, followers[0], 'PSUBSCRIBE *');
+    const client = clientAfter(world, followers[0], 'SUBSCRIBE +sdown -sdown');
+    const aboutMaster = () => shown(client).filter((text) => text.includes('$master '));
     cutOff(world, followers[0]);
-    world.until(() => client.replies.length === 1);
+    world.until(() => aboutMaster().length === 1);
     world.network.healAll();
-    world.until(() => client.replies.length === 2);
+    world.until(() => aboutMaster().length === 2);
     const text = `$master mymaster ${leader.member.host} 7001`;
-    assert.deepEqual(shown(client), [
-      `[$pmessage $* $+sdown ${text}]`,
-      `[$pmessage $* $-sdown ${text}]`,
-    ]);
+    assert.deepEqual(aboutMaster(), [`[$message $+sdown ${text}]`, `[$message $-sdown ${text}]`]);
   });
 
   test('lets no client forge an announcement', () => {

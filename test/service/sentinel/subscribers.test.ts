@@ -63,6 +63,8 @@ describe('PUBSUB with --follower sentinel', () => {
     assert.deepEqual([count(), count()], ['[$all :2]', '[$all :2]']);
     world.network.healAll();
     world.run(3000);
+    // The node has disconnected its subscriber meanwhile.
+    clientAfter(world, followers[0], 'SUBSCRIBE all');
     assert.equal(count(), '[$all :3]');
     world.kill(followers[0]);
     assert.equal(count(), '[$all :2]');

@@ -1,0 +1,102 @@
+import { byteString } from '../../base/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { decodeCommand } from '../../kv/commands/command.ts';
+import { mainKeysOf } from '../../kv/commands/command-keys.ts';
+import { type Command, definitionOf } from '../../kv/commands/definitions.ts';
+import { commandIn } from '../../kv/commands/transaction.ts';
+import { type ChangedSettings, shownSettings } from '../../kv/redis-settings.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Origin, Request } from '../requests/request.ts';
+
+/** The most entries, whatever `slowlog-max-len` says, because each keeps a whole key. */
+const ENTRIES_MAX = 1024;
+
+/** A command that was slow to apply. It has no argument but a key, so no value and no password. */
+export interface SlowLogEntry {
+  readonly id: number;
+  readonly wallMs: number;
+  readonly durationUs: number;
+  /** The name, as in the table of commands. */
+  readonly command: string;
+  /** The first key that the command works on; null if it names none. */
+  readonly key: string | null;
+  /** Null if no client of this node waited for the reply. */
+  readonly origin: Origin | null;
+}
+
+/**
+ * Times every command that this node applies, and keeps the slow ones for SLOWLOG. The end of one command
+ * is the start of the next, so each costs one reading of the clock.
+ */
+export class SlowLog {
+  /** The entries, newest first. */
+  readonly entries: SlowLogEntry[] = [];
+  private nextId = 0;
+  /** When the current command began; Infinity if it isn't timed. */
+  private startedMs = Number.POSITIVE_INFINITY;
+  /** The settings from which the next two were read. */
+  private settings: ChangedSettings | null = null;
+  private thresholdMs = 0;
+  private lengthMax = 0;
+  private readonly clock: Clock;
+  private readonly machine: StateMachine;
+
+  constructor(clock: Clock, machine: StateMachine) {
+    this.clock = clock;
+    this.machine = machine;
+  }
+
+  /** Called before a run of commands. @param isReplay they are from before the start of the node */
+  begin(isReplay: boolean): void {
+    this.startedMs = isReplay ? Number.POSITIVE_INFINITY : this.clock.now();
+  }
+
+  /** Called after each command. @param request null if no client of this node has sent it */
+  ran(record: Uint8Array, request: Request | null): void {
+    const { startedMs } = this;
+    if (startedMs === Number.POSITIVE_INFINITY) return;
+    this.startedMs = this.clock.now();
+    if (this.settings !== this.machine.changedSettings) this.readSettings();
+    if (this.startedMs - startedMs < this.thresholdMs) return;
+    this.add(record, request, this.startedMs - startedMs);
+    this.startedMs = this.clock.now();
+  }
+
+  private add(record: Uint8Array, request: Request | null, durationMs: number): void {
+    const command = decodeCommand(record, ENTRY_HEADER_BYTES);
+    if (typeof command === 'string') return;
+    const definition = request?.countedAs ?? definitionOf(command);
+    // Only the commands of clients have a syntax. The others are those that nodes append.
+    if (!('syntax' in definition)) return;
+    const key = firstKeyOf(command);
+    this.entries.unshift({
+      id: this.nextId++,
+      wallMs: this.clock.wallMs(),
+      durationUs: Math.round(1000 * durationMs),
+      command: definition.name,
+      key: key === undefined ? null : byteString(key),
+      origin: request?.connection.origin ?? null,
+    });
+    this.entries.splice(this.lengthMax);
+  }
+
+  private readSettings(): void {
+    this.settings = this.machine.changedSettings;
+    const all = new Map(shownSettings(this.settings));
+    const numberOf = (name: string) => Number.parseInt(all.get(name)!, 10);
+    const thresholdUs = numberOf('slowlog-log-slower-than');
+    this.thresholdMs = thresholdUs < 0 ? Number.POSITIVE_INFINITY : thresholdUs / 1000;
+    this.lengthMax = Math.max(0, Math.min(numberOf('slowlog-max-len'), ENTRIES_MAX));
+    this.entries.splice(this.lengthMax);
+  }
+}
+
+function firstKeyOf(command: Command): Uint8Array | undefined {
+  if (command.kind !== 'transaction') return mainKeysOf(command as object)[0];
+  for (const operation of command.operations) {
+    const [key] = mainKeysOf((commandIn(operation) ?? {}) as object);
+    if (key !== undefined) return key;
+  }
+  return undefined;
+}
