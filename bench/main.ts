@@ -6,6 +6,7 @@ import { parseArguments } from '../src/cli/arguments/arguments.ts';
 import { CliError, usageError } from '../src/host/exit.ts';
 import type { OptionSpec } from '../src/host/settings/options.ts';
 import { resolveSettings, type Settings } from '../src/host/settings/settings.ts';
+import { archive } from './archive.ts';
 import { client } from './client/client.ts';
 import { complexity } from './complexity/complexity.ts';
 import { cost } from './cost.ts';
@@ -58,6 +59,7 @@ export const benchmarks: readonly Benchmark[] = [
   ...[slowFollower, catchUp, joinBenchmark],
   ...[restart, start, plannedRestart],
   security,
+  archive,
   guard,
 ];
 

@@ -171,3 +171,29 @@ tests:
             exp_annotations:
               summary: The clock of n2 is wrong.
               description: Set it, and keep it right with NTP.
+
+  # The archive stops after the first minute, and has a gap.
+  - interval: 1m
+    input_series:
+      - series: 'dkvs_archive_caught_up_timestamp_seconds{archive="a"}'
+        values: 0 60x20
+      - series: 'dkvs_archive_gaps{archive="a"}'
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: DkvsArchiveBehind
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: DkvsArchiveBehind
+        exp_alerts:
+          - exp_labels: { archive: a, severity: warning }
+            exp_annotations:
+              summary: The archive lacks the latest writes.
+              description: See the log of "dkvs backup --follow".
+      - eval_time: 16m
+        alertname: DkvsArchiveIncomplete
+        exp_alerts:
+          - exp_labels: { archive: a, severity: warning }
+            exp_annotations:
+              summary: The archive has a gap or a corrupt file.
+              description: Run "dkvs snapshot verify" to see what it can restore.

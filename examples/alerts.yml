@@ -117,3 +117,19 @@ groups:
         annotations:
           summary: "{{ $labels.node }} has {{ $value | humanizePercentage }} of the clients that it accepts."
           description: Raise --max-clients, or look for clients that don't close their connections.
+
+      # These two need "dkvs backup --follow" with --metrics-file, and the node exporter.
+      - alert: DkvsArchiveBehind
+        expr: time() - dkvs_archive_caught_up_timestamp_seconds > 120
+        labels: { severity: warning }
+        annotations:
+          summary: The archive lacks the latest writes.
+          description: See the log of "dkvs backup --follow".
+
+      - alert: DkvsArchiveIncomplete
+        expr: dkvs_archive_gaps > 0 or dkvs_archive_corrupt_files > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The archive has a gap or a corrupt file.
+          description: Run "dkvs snapshot verify" to see what it can restore.

@@ -199,6 +199,7 @@ export const notACount: ErrorReply = error('ERR COUNT must be an integer above 0
  *  a minute" */
 export const noBackup = (why: string): ErrorReply =>
   error(`NOBACKUP ${why}: BACKUP BEGIN again, here or at another node`);
+export const noEntries = (why: string): ErrorReply => error(`NOBACKUP ${why}: try another node`);
 export const badSnapshotId: ErrorReply = error('ERR snapshot-id is not an integer or out of range');
 export const badIndex: ErrorReply = error('ERR index is not an integer or out of range');
 export const pointElsewhere: ErrorReply = error(

@@ -78,7 +78,12 @@ describe('the examples for operators', () => {
 
   it('have units that systemd accepts', { skip: missingTool('systemd-analyze') }, async () => {
     const operator = await Operator.create();
-    const files = ['dkvs.service', 'dkvs-backup.service', 'dkvs-backup.timer'].map((name) => {
+    const files = [
+      'dkvs.service',
+      'dkvs-archive.service',
+      'dkvs-backup.service',
+      'dkvs-backup.timer',
+    ].map((name) => {
       const unit = readFileSync(join(EXAMPLES, name), 'utf8');
       const file = join(operator.directory, name);
       // systemd also checks that the program exists.

@@ -114,6 +114,15 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
     await site.run({ script: environment + script, shown: null });
   }
 
+  const archive = commandOf('dkvs-archive.service', 'ExecStart').script;
+  const follower = site.start(site.toLocal(`${environment}exec ${archive}`, OPERATOR), OPERATOR);
+  await follower.prints(/is up to date/).finally(() => follower.end('SIGTERM'));
+  await site.run({ script: 'dkvs snapshot verify /var/lib/dkvs-archive/archive', shown: null });
+  await refused(
+    'dkvs backup --follow other --user monitor --password-file monitor-password',
+    'NOPERM',
+  );
+
   // The port of the fourth machine is still free.
   const [drill, read] = page
     .stepsOf('Restore one', 2)

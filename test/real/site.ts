@@ -128,7 +128,8 @@ export class Site {
     return { code, output: this.toPage(io.stdout.text + io.stderr.text, OPERATOR) };
   }
 
-  private start(script: string, machine: string): Program {
+  /** Starts a script with local addresses and paths. The caller ends it. */
+  start(script: string, machine: string): Program {
     const cwd = this.file(machine);
     mkdirSync(cwd, { recursive: true });
     const PATH = this.directory + delimiter + process.env['PATH'];

@@ -62,6 +62,22 @@ function readAll(client: SimClient, { id, bytes, index }: Begun): ReadonlyMap<st
 }
 
 describe('BACKUP', () => {
+  test('ENTRIES continues after its last reply, and never returns an uncommitted entry', () => {
+    const { world, leader, client } = started(1);
+    client.ask('SET', 'k', 'committed');
+    for (const node of world.followers) world.kill(node);
+    world.client(leader).send('SET', 'k', 'pending');
+    world.run(20);
+    const { base, last, snapshots } = JSON.parse(client.ask('BACKUP', 'LOG').slice(1));
+    assert.deepEqual([base, snapshots], [0, []]);
+    assert.ok(leader.replica!.view.lastIndex > last);
+    assert.match(client.ask('BACKUP', 'ENTRIES', `${last}`, 'AFTER', '1'), /committed/);
+    assert.equal(client.ask('BACKUP', 'ENTRIES', `${last}`), '$');
+    assert.match(client.ask('BACKUP', 'ENTRIES', `${last + 1}`), /^-TRYAGAIN/);
+    assert.match(client.ask('BACKUP', 'ENTRIES', '1', 'AFTER', '-1'), /^-ERR index/);
+    assert.match(client.ask('BACKUP', 'OPEN', '1'), /^-NOBACKUP/);
+  });
+
   test('a follower returns everything that was acknowledged before, while the leader continues', () => {
     const { world, follower, client } = started(1);
     for (let i = 0; i < 50; i++) client.ask('SET', `k${i}`, `v${i}`.padEnd(500, '.'));

@@ -166,7 +166,7 @@ describe('the documentation', () => {
       [...text.matchAll(/\bevent: '([a-z-]+)'/g)].map(([, event]) => event!),
     );
     assert.ok(logged.length > 10);
-    const { text } = page('docs/operating/monitoring.md');
+    const text = page('docs/operating/monitoring.md').text + page('docs/operating/archive.md').text;
     for (const event of logged) assert.ok(text.includes(`\`${event}\``), event);
   });
 

@@ -51,7 +51,7 @@ export async function withBackup<T>(
 }
 
 /** Copies an input into a temporary file. @returns the file descriptor of the copy */
-async function temporaryCopy(chunks: Chunks, name: string): Promise<number> {
+export async function temporaryCopy(chunks: Chunks, name: string): Promise<number> {
   const path = join(tmpdir(), `dkvs-${randomBytes(12).toString('hex')}`);
   let descriptor: number | null = null;
   try {
@@ -76,16 +76,25 @@ export async function* chunksOf(descriptor: number, name: string): AsyncGenerato
   try {
     const isFile = fstatSync(descriptor).isFile();
     for (let offset = 0; ; ) {
-      const buffer = Buffer.allocUnsafe(READ_BYTES);
-      const position = isFile ? offset : null;
-      const { bytesRead: length } = await readAsync(descriptor, buffer, 0, READ_BYTES, position);
-      if (length === 0) return;
-      offset += length;
-      yield new Uint8Array(buffer.buffer, buffer.byteOffset, length);
+      const bytes = await readRange(descriptor, isFile ? offset : null, READ_BYTES);
+      if (bytes.length === 0) return;
+      offset += bytes.length;
+      yield bytes;
     }
   } catch (error) {
     throw unreadable(name, error);
   }
+}
+
+/** Reads up to `length` bytes into a new buffer. @param offset null for a pipe */
+export async function readRange(
+  descriptor: number,
+  offset: number | null,
+  length: number,
+): Promise<Uint8Array> {
+  const buffer = Buffer.allocUnsafe(length);
+  const { bytesRead } = await readAsync(descriptor, buffer, 0, length, offset);
+  return new Uint8Array(buffer.buffer, buffer.byteOffset, bytesRead);
 }
 
 /** Opens a file for reading, and returns its descriptor. @throws CliError */

@@ -1,12 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { byteString } from '../../base/bytes.ts';
 import { parseAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
-import { ReplyError } from '../../client/errors.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
-import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { isAccessError } from '../client-errors.ts';
 import {
   askAll,
   askStatus,
@@ -17,10 +13,11 @@ import {
 } from '../monitor/node-status.ts';
 import type { Interruption } from '../output/interruption.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
-import { NodeGone, NodeSession } from './node-session.ts';
-import { PieceRequests, READ_MS } from './piece-requests.ts';
+import { type Announced, announcedIn, isNodesFault, NodeFailed } from './node-replies.ts';
+import { NodeSession } from './node-session.ts';
+import { READ_MS, snapshotPieces } from './piece-requests.ts';
 import type { FetchProgress } from './progress.ts';
-import { CorruptSnapshot, SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
+import { SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
 
 /** Time limit for a node to write its snapshot, as long as it answers status requests meanwhile. */
 const BEGIN_MS = 600_000;
@@ -63,15 +60,6 @@ export interface FetchOptions {
 export interface FetchedBackup extends WholeSnapshot {
   readonly node: string;
 }
-
-interface Announced {
-  /** The unique id of the snapshot. */
-  readonly id: number;
-  readonly bytes: number;
-}
-
-/** Thrown when one node can't send the backup, although another one may. */
-class NodeFailed extends Error {}
 
 /**
  * Reads a snapshot from a running cluster. It contains every write acknowledged before the start.
@@ -143,14 +131,11 @@ export class BackupFetcher {
     try {
       const announced = await this.begin(session, reachedAt(node), point);
       const stream = new SnapshotStream({ onItem: (item) => sink.item?.(item) });
-      const pieces = new PieceRequests(session, announced.id, announced.bytes);
-      while (!stream.isWhole) {
-        this.checkStopped();
-        const bytes = pieceIn(await pieces.next(stream.offset));
-        if (stream.take(bytes) !== bytes.length) throw new NodeFailed('it sent half a piece');
+      for await (const bytes of snapshotPieces(session, announced, stream)) {
         sink.write(bytes);
         progress.received(stream.offset, announced.bytes);
         await this.untilTaken(session, announced.id);
+        if (!stream.isWhole) this.checkStopped();
       }
       const whole = stream.end();
       const { id, index } = whole.snapshot;
@@ -235,39 +220,4 @@ export function chooseNode(
   return usable.reduce<MemberStatus | null>((best, status) => {
     return best === null || rank(status) > rank(best) ? status : best;
   }, null);
-}
-
-function isNodesFault(error: unknown): error is Error {
-  return (
-    error instanceof NodeFailed || error instanceof NodeGone || error instanceof CorruptSnapshot
-  );
-}
-
-/**
- * Parses the reply in which a node announces its snapshot.
- * @throws NodeFailed; ReplyError if the user has no permission for backups
- */
-function announcedIn(reply: RespValue): Announced {
-  if (reply.kind === 'error' && isAccessError(reply.text)) throw new ReplyError(reply.text);
-  if (reply.kind === 'error') throw new NodeFailed(reply.text);
-  const items = reply.kind === 'array' ? reply.items : [];
-  const fields = new Map<string, number>();
-  for (let i = 0; i + 1 < items.length; i += 2) {
-    const [name, value] = [items[i]!, items[i + 1]!];
-    if (name.kind !== 'bulk' || value.kind !== 'integer') continue;
-    fields.set(byteString(name.bytes), Number(value.value));
-  }
-  const field = (name: string): number => {
-    const value = fields.get(name);
-    if (value === undefined) throw new NodeFailed(`its reply to BACKUP BEGIN has no ${name}`);
-    return value;
-  };
-  return { id: field('id'), bytes: field('bytes') };
-}
-
-/** Returns the piece of the snapshot that a reply contains. @throws NodeFailed */
-function pieceIn(reply: RespValue): Uint8Array {
-  if (reply.kind === 'error') throw new NodeFailed(reply.text);
-  if (reply.kind !== 'bulk' || reply.bytes.length === 0) throw new NodeFailed('it sent no piece');
-  return reply.bytes;
 }

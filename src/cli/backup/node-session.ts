@@ -2,6 +2,7 @@ import type { Address } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { Connection } from '../../client/nodes/connection.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 
@@ -15,9 +16,11 @@ export class NodeGone extends Error {
  * for it, so the client library, which replaces lost connections silently, can't be used.
  */
 export class NodeSession {
+  readonly clock: Clock;
   private readonly connection: Connection;
 
   constructor({ transport }: Client, address: Address) {
+    this.clock = transport.clock;
     this.connection = new Connection(transport, address, () => {});
   }
 
@@ -35,12 +38,12 @@ export class NodeSession {
     return new Promise((resolve, reject) => {
       const check = () => {
         const leftMs = this.connection.isOpen ? silentMsMax - this.connection.silentMs() : 0;
-        if (leftMs > 0) timer = setTimeout(check, leftMs);
+        if (leftMs > 0) timer = this.clock.timer(this.clock.now() + Math.ceil(leftMs), check);
         else this.connection.destroy("it didn't answer in time");
       };
-      let timer = setTimeout(check, silentMsMax);
+      let timer = this.clock.timer(this.clock.now() + silentMsMax, check);
       this.connection.send(encodeRequest(args), (outcome) => {
-        clearTimeout(timer);
+        timer.cancel();
         if (outcome.kind === 'reply') resolve(outcome.value);
         else if (outcome.kind === 'refused') reject(new ReplyError(outcome.reason));
         else reject(new NodeGone(outcome.reason));

@@ -7,18 +7,34 @@ import {
   decodeSnapshotHeader,
   type SnapshotShape,
 } from '../../storage/snapshot/snapshot-file.ts';
+import { type Announced, bytesIn, NodeFailed } from './node-replies.ts';
 import type { NodeSession } from './node-session.ts';
+import type { SnapshotStream } from './snapshot-stream.ts';
 
 /** How long a node may be silent while it owes a piece of its snapshot. */
 export const READ_MS = 10_000;
 const FIRST_WINDOW_BYTES = 1024 * 1024;
 const WINDOW_BYTES_MAX = 16 * 1024 * 1024;
 
+/** Yields the file of a snapshot that the node keeps for this session, as `stream` verifies it. */
+export async function* snapshotPieces(
+  session: NodeSession,
+  { id, bytes }: Announced,
+  stream: SnapshotStream,
+): AsyncGenerator<Uint8Array> {
+  const requests = new PieceRequests(session, id, bytes);
+  while (!stream.isWhole) {
+    const piece = bytesIn(await requests.next(stream.offset));
+    if (stream.take(piece) !== piece.length) throw new NodeFailed('it sent half a piece');
+    yield piece;
+  }
+}
+
 /**
  * Pipelines the BACKUP READ commands for one snapshot. A node answers each with one block, so the offsets
  * of all follow from the header. Only `next` sends commands, so a slow consumer slows the transfer down.
  */
-export class PieceRequests {
+class PieceRequests {
   private readonly session: NodeSession;
   private readonly id: number;
   private readonly bytes: number;
@@ -58,7 +74,7 @@ export class PieceRequests {
       WINDOW_BYTES_MAX,
     );
     const { window } = this;
-    const nowMs = performance.now();
+    const nowMs = this.session.clock.now();
     window.acknowledged(nowMs, takenOffset);
     while (window.hasRoom) {
       const offset = window.sentOffset;

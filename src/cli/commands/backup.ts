@@ -2,11 +2,13 @@ import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
 import { bytesText, counted } from '../../host/texts.ts';
+import { checkFollowFlags, follow, followOptions } from '../archive/follow-command.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import { configurationOf } from '../backup/snapshot-files.ts';
 import { readState, sourceOptions } from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
+import { outliveOutput } from '../output/lasting-command.ts';
 import { jsonOption } from '../output/reply-format.ts';
 
 export const forceOption: OptionSpec = flag('force', 'replace FILE if it exists');
@@ -15,7 +17,7 @@ export const command: CliCommand = {
   name: 'backup',
   group: 'cluster',
   summary: 'Writes a consistent backup of a cluster to a file.',
-  usage: 'FILE|- [--node NAME | --data DIR …] [--force]',
+  usage: 'FILE|- [--node NAME | --data DIR …] [--force] | --follow DIR [--keep TIME]',
   description: [
     'The backup is a consistent snapshot of every write acknowledged before the command started. The',
     'cluster keeps serving. The backup comes from a follower, unless --node names another node.',
@@ -26,22 +28,35 @@ export const command: CliCommand = {
     'With --data, the backup is read from the data directories of stopped members, which stay as they',
     'are. Name all directories that are left: only a majority has every acknowledged write.',
     'dkvs restore creates a cluster from the backup, and dkvs snapshot verify checks it.',
+    'With --follow, it runs until it is stopped, and keeps an archive in DIR about a second behind the',
+    'cluster: snapshots, and every committed entry after them. Each moment in it can be restored.',
   ],
   examples: [
     'dkvs backup monday.backup',
     'dkvs backup monday.backup --node n2 --connect 10.0.0.1:7001 --json',
     'dkvs backup - | zstd > monday.backup.zst',
     'dkvs backup last.backup --data ./dkvs-data/n1 --data ./dkvs-data/n2',
+    'dkvs backup --follow ./archive --keep 7d',
   ],
-  options: [...sourceOptions, forceOption, jsonOption],
+  options: [...sourceOptions, forceOption, ...followOptions, jsonOption],
   async run({ settings, positionals }, io) {
+    checkFollowFlags(settings);
+    installNodeNative();
+    if (settings.flag('follow')) {
+      const folder = onlyArgument(
+        positionals,
+        'name one folder',
+        'usage: dkvs backup --follow DIR',
+      );
+      outliveOutput(io, 'stop-on-terminal');
+      return await follow(folder, settings, io);
+    }
     const usage = 'usage: dkvs backup FILE, or - for standard output';
     const file = onlyArgument(positionals, 'name one file', usage);
     const isJson = settings.flag('json');
     if (isJson && isStandardOutput(file)) {
       throw usageError('--json and the backup would both go to standard output');
     }
-    installNodeNative();
     const startedMs = performance.now();
     const options = { force: settings.flag('force'), isBinary: true, inputs: settings.paths() };
     const target = await openTarget(file, options, io);

@@ -1,6 +1,8 @@
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { bytesText, counted } from '../../host/texts.ts';
+import { isArchive } from '../archive/open-folder.ts';
+import { reportArchive } from '../archive/verify.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';
 import { STANDARD_INPUT, withBackup } from '../backup/backup-input.ts';
 import {
@@ -20,7 +22,7 @@ const ACTIONS = ['inspect', 'verify'] as const;
 export const command: CliCommand = {
   name: 'snapshot',
   group: 'tools',
-  summary: 'Reads a backup, or the snapshots in a data directory, without a node.',
+  summary: 'Reads a backup, an archive, or the snapshots in a data directory.',
   usage: 'inspect FILE|DIR | verify FILE|DIR',
   description: [
     'inspect prints the log entry, revision and feature level of a snapshot, its cluster, its number of',
@@ -28,11 +30,14 @@ export const command: CliCommand = {
     'verify reads the whole file and checks every checksum, every item, and the hash of the state. It',
     'exits with 0 if the snapshot is intact. Otherwise it exits with 1 and says which block is corrupt.',
     'For a data directory DIR, both read all its snapshots, newest first. verify - reads a pipe.',
+    'For an archive of dkvs backup --follow, both print the spans that it can restore, and exit with 1',
+    'if it has a gap. verify also reads every file.',
     'With --json, they print one object per line.',
   ],
   examples: [
     'dkvs snapshot inspect monday.backup',
     'dkvs snapshot verify monday.backup',
+    'dkvs snapshot verify ./archive',
     'dkvs snapshot verify ./dkvs-data/n1 --json',
   ],
   options: [jsonOption],
@@ -46,6 +51,11 @@ export const command: CliCommand = {
     let code: ExitCode = ExitCode.Ok;
     if (path === '-' && action === 'inspect') {
       throw usageError('inspect needs a file', 'to check a pipe: dkvs snapshot verify -');
+    }
+    if (isArchive(path)) {
+      return (await reportArchive(path, action === 'verify', io, isJson))
+        ? ExitCode.Ok
+        : ExitCode.Other;
     }
     for (const file of path === '-' ? [path] : snapshotFilesAt(path)) {
       const isGood =

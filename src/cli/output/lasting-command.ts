@@ -28,8 +28,7 @@ export function lasting(command: CliCommand, hangUp: HangUp): CliCommand {
   return {
     ...command,
     run(args, io) {
-      // Only the real process is changed, not that of a test, which passes an `Io` of its own.
-      if (io.env === process.env) outliveOutput(io, hangUp);
+      outliveOutput(io, hangUp);
       return command.run(args, io);
     },
   };
@@ -39,7 +38,9 @@ export function lasting(command: CliCommand, hangUp: HangUp): CliCommand {
  * Replaces `write` of `process.stdout` and `process.stderr`. `console` and Node's warnings use it
  * too.
  */
-function outliveOutput(io: Io, hangUp: HangUp): void {
+export function outliveOutput(io: Io, hangUp: HangUp): void {
+  // Only the real process is changed, not that of a test, which passes an `Io` of its own.
+  if (io.env !== process.env) return;
   const { stdout, stderr } = process;
   const outputs = [
     replaceWrite(stdout, new LastingOutput(stdout.fd, reportInWords(stdout))),

@@ -11,10 +11,10 @@ const styles: Record<LogLevel, Style> = {
 
 /** Writes log lines to standard error: on a terminal as time, level and message, and
  *  otherwise as JSON. */
-export function logger(io: Io, node: string, lowest: LogLevel): Log {
+export function logger(io: Io, node: string, lowest: LogLevel, isJson = false): Log {
   return filtered(lowest, (line) => {
     const record = logRecord(line, node);
-    if (!io.stderr.isTty) {
+    if (isJson || !io.stderr.isTty) {
       io.stderr.write(`${JSON.stringify(record)}\n`);
       return;
     }

@@ -8,7 +8,7 @@ const backup = {
   inOrder: true,
 } as const;
 
-/** The commands with which `dkvs backup` reads a node's snapshot (docs/internals/snapshots.md). */
+/** The commands with which `dkvs backup` reads snapshots and the log (docs/internals/snapshots.md). */
 export const backupCommands = defineConnectionCommands([
   {
     ...backup,
@@ -28,8 +28,31 @@ export const backupCommands = defineConnectionCommands([
   },
   {
     ...backup,
+    name: 'backup|entries',
+    access: { allKeys: READ },
+    complexity: 'O(N) where N is the length of the reply',
+    argumentsMax: 5,
+    flags: ['admin', 'blocking'],
+    summary: 'Returns the next committed entries of the log.',
+    syntax: 'BACKUP ENTRIES last-index [AFTER index]',
+  },
+  {
+    ...backup,
     ...helpAbout('backup'),
     inOrder: false,
+  },
+  {
+    ...backup,
+    name: 'backup|log',
+    summary: 'Returns which committed entries and snapshots this node has.',
+    syntax: 'BACKUP LOG',
+  },
+  {
+    ...backup,
+    name: 'backup|open',
+    access: { allKeys: READ },
+    summary: 'Keeps an existing snapshot for reading.',
+    syntax: 'BACKUP OPEN index',
   },
   {
     ...backup,

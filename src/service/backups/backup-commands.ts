@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { type Index, index } from '../../base/ids.ts';
 import { parseInt64 } from '../../base/int64.ts';
-import { integer } from '../../base/reply.ts';
+import { type ErrorReply, integer } from '../../base/reply.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   badIndex,
@@ -17,14 +17,26 @@ import { ELSEWHERE } from '../requests/request.ts';
 
 /** BACKUP BEGIN [AFTER index]: reserves a snapshot for this connection to read. */
 export const begin: ConnectionHandler<'backups'> = (connection, services, args) => {
-  let after: Index | null = null;
-  if (args.length > 2) {
-    if (args.length !== 4 || !isWord(args[2]!, 'after')) return syntaxError;
-    const wanted = wholeNumber(args[3]!);
-    if (wanted === null) return badIndex;
-    after = index(wanted);
-  }
+  const after = afterOption(args, 2);
+  if (after !== null && typeof after === 'object') return after;
   return services.backups.begin(connection, after, services.now());
+};
+
+/** BACKUP OPEN index: like BEGIN, but for a snapshot that exists. */
+export const open: ConnectionHandler<'backups'> = (connection, services, args) => {
+  const at = wholeNumber(args[2]!);
+  return at === null ? badIndex : services.backups.open(connection, index(at), services.now());
+};
+
+/** BACKUP LOG: which entries and snapshots this node has. */
+export const log: ConnectionHandler<'logReaders'> = (_, { logReaders }) => logReaders.extent();
+
+/** BACKUP ENTRIES last-index [AFTER index]: returns the next records of the committed log. */
+export const entries: ConnectionHandler<'logReaders'> = (connection, { logReaders }, args) => {
+  const after = afterOption(args, 3);
+  if (after !== null && typeof after === 'object') return after;
+  const last = wholeNumber(args[2]!);
+  return last === null ? badIndex : logReaders.read(connection, after, index(last));
 };
 
 /** BACKUP READ snapshot-id offset: returns the next bytes of the snapshot file. */
@@ -49,6 +61,14 @@ export const end: ConnectionHandler<'backups'> = (connection, services, args) =>
  */
 export const point: ConnectionHandler<never, RequestingClient> = ({ lastIndex }) =>
   lastIndex === ELSEWHERE ? pointElsewhere : integer(lastIndex);
+
+/** Parses `[AFTER index]` at the end of a command. */
+function afterOption(args: readonly Uint8Array[], at: number): Index | ErrorReply | null {
+  if (args.length === at) return null;
+  if (args.length !== at + 2 || !isWord(args[at]!, 'after')) return syntaxError;
+  const after = wholeNumber(args[at + 1]!);
+  return after === null ? badIndex : index(after);
+}
 
 /** Parses an argument as an integer from 0 to 2^53 - 1; null if it isn't one. */
 function wholeNumber(arg: Uint8Array): number | null {

@@ -93,6 +93,14 @@ export class Backups {
     );
   }
 
+  /** Reserves the snapshot that this node already has at this index. */
+  open(owner: object, index: Index, nowMs: number): Reply {
+    this.letGo(owner);
+    const found = [this.files.previous, this.files.newest].find((each) => each?.index === index);
+    if (found) return this.hold(owner, found, nowMs);
+    return noBackup(`${this.view.self.name} has no snapshot at entry ${index}`);
+  }
+
   /** Reads whole pieces of the file from `offset` on: at least one, and no more than fit into a
    *  block. */
   read(owner: object, id: number, offset: number, nowMs: number): Reply | Deferred {

@@ -17,6 +17,7 @@ import type { Identity } from '../access/identity.ts';
 import type { Logins } from '../access/logins.ts';
 import type { Members } from '../admin/member-changes.ts';
 import type { Backups } from '../backups/backups.ts';
+import type { LogReaders } from '../backups/log-readers.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
@@ -201,6 +202,7 @@ export interface NodeParts {
   readonly router: Router;
   /** The snapshots that clients are reading. */
   readonly backups: Backups;
+  readonly logReaders: LogReaders;
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
   readonly subscriptions: Subscriptions;

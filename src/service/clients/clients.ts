@@ -15,6 +15,7 @@ import type { FirstAdministrator } from '../access/first-administrator.ts';
 import { Logins } from '../access/logins.ts';
 import { Members } from '../admin/member-changes.ts';
 import { Backups } from '../backups/backups.ts';
+import { LogReaders } from '../backups/log-readers.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
@@ -56,6 +57,7 @@ export class Clients implements NodeParts {
   readonly router: Router;
   /** The snapshots that clients are reading. */
   readonly backups: Backups;
+  readonly logReaders: LogReaders;
   readonly uploads: ForwardedUploads;
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
@@ -135,6 +137,7 @@ export class Clients implements NodeParts {
     this.nowMs = options.clock.now();
     const { snapshotChunkBytesMax } = options.limits;
     this.backups = new Backups(storage.snapshots, view, snapshotChunkBytesMax, turns);
+    this.logReaders = new LogReaders(context);
     this.memory = new ClientLimits(options);
   }
 

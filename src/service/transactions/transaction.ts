@@ -40,6 +40,9 @@ const NOT_ALLOWED: ReadonlySet<string> = new Set([
   'reads',
   'backup|begin',
   'backup|end',
+  'backup|entries',
+  'backup|log',
+  'backup|open',
   'backup|point',
   'backup|read',
 ]);

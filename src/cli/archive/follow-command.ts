@@ -1,0 +1,100 @@
+import { resolve } from 'node:path';
+import { msOf } from '../../client/duration.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { systemText } from '../../host/system-error.ts';
+import type { Log } from '../../platform/log.ts';
+import { withClient } from '../connect.ts';
+import type { Io } from '../output/io.ts';
+import { logger } from '../output/node-log.ts';
+import { ArchiveFollower, type Progress } from './follower.ts';
+import { memberLister } from './members.ts';
+import { writeMetrics } from './metrics-file.ts';
+import { withLockedFolder } from './open-folder.ts';
+import { ARCHIVE_LIMITS } from './upkeep.ts';
+
+const PROGRESS_LINE_MS = 60_000;
+
+export const followOptions: readonly OptionSpec[] = [
+  { ...flag('follow', 'keep an archive of every write in DIR, until stopped'), flagOnly: true },
+  option(
+    'keep TIME',
+    'with --follow: how far back the archive reaches, such as 7d (default: no limit)',
+  ),
+  option('metrics-file FILE', "with --follow: write the archive's metrics here, for Prometheus"),
+];
+
+/** Refuses flags that belong to the other kind of backup. @throws CliError */
+export function checkFollowFlags(settings: Settings): void {
+  const follows = settings.flag('follow');
+  const others = follows ? ['data', 'force', 'from', 'until'] : ['keep', 'metrics-file'];
+  const wrong = others.find((name) => settings.isTyped(name));
+  if (wrong !== undefined)
+    throw usageError(`--${wrong} ${follows ? "doesn't go with" : 'needs'} --follow`);
+}
+
+/** `dkvs backup --follow`. */
+export async function follow(path: string, settings: Settings, io: Io): Promise<ExitCode> {
+  if (path === '-')
+    throw usageError('an archive is a folder', 'for example: dkvs backup --follow ./archive');
+  const keepMs = keepMsOf(settings);
+  const timeoutMs = settings.duration('timeout', 1);
+  const log = logger(io, 'archive', 'info', settings.flag('json'));
+  const warn = (message: string) => log({ level: 'warn', event: 'lock', message, fields: {} });
+  await withClient(settings, io, (client) =>
+    withLockedFolder(path, warn, async (folder) => {
+      const follower = new ArchiveFollower({
+        folder,
+        clock: client.transport.clock,
+        log,
+        limits: ARCHIVE_LIMITS,
+        keepMs,
+        members: memberLister(client, settings),
+        timeoutMs,
+        onProgress: progressReporter(path, settings, log),
+      });
+      await follower.run().finally(io.onStop(() => follower.stop()));
+      const last = follower.end?.last ?? 0;
+      const message = `stopped; ${path} ${last === 0 ? 'is empty' : `ends at entry ${last}`}`;
+      log({ level: 'info', event: 'archive-stopped', message, fields: { last } });
+    }),
+  );
+  return ExitCode.Ok;
+}
+
+function keepMsOf(settings: Settings): number {
+  if (!settings.has('keep')) return Number.POSITIVE_INFINITY;
+  const text = settings.text('keep');
+  // A bare number means milliseconds elsewhere, and "1M" a minute. Either would delete nearly everything.
+  if (/^[1-9]\d{0,5}(\.\d+)?[smhd]$/.test(text)) return msOf(text, '--keep');
+  throw usageError(`--keep must be a time with a unit, such as 30m, 12h or 7d, not "${text}"`);
+}
+
+function progressReporter(
+  path: string,
+  settings: Settings,
+  log: Log,
+): (progress: Progress) => void {
+  let lineAtMs = 0;
+  let trouble = '';
+  return (progress) => {
+    const { isRestorable, ...fields } = progress;
+    if (isRestorable && performance.now() >= lineAtMs) {
+      lineAtMs = performance.now() + PROGRESS_LINE_MS;
+      const message = `${path} is up to date at entry ${progress.last}`;
+      log({ level: 'info', event: 'archive-current', message, fields });
+    }
+    if (!settings.has('metrics-file')) return;
+    const file = settings.text('metrics-file');
+    try {
+      writeMetrics(file, resolve(path), progress);
+      trouble = '';
+    } catch (error) {
+      const message = `can't write ${file}: ${systemText(error as NodeJS.ErrnoException)}`;
+      if (message !== trouble)
+        log({ level: 'error', event: 'archive-metrics', message, fields: {} });
+      trouble = message;
+    }
+  };
+}
