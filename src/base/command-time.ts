@@ -13,6 +13,8 @@ import { readU32, readU64, writeU64 } from './bytes.ts';
 export const VERSION_WITH_TIME = 2;
 /** The payload version that has a user besides the time. */
 export const VERSION_WITH_USER = 5;
+/** The payload version that names a database. */
+export const VERSION_WITH_SCOPE = 9;
 const TIME_AT = 2;
 const CEILING_AT = TIME_AT + 6;
 const HAS_CEILING = 0x80;
@@ -73,7 +75,7 @@ export function writeCeiling(bytes: Uint8Array, at: number, ceilingBytes: number
 }
 
 const hasTime = (version: number | undefined): boolean =>
-  version === VERSION_WITH_TIME || version === VERSION_WITH_USER;
+  version === VERSION_WITH_TIME || version === VERSION_WITH_USER || version === VERSION_WITH_SCOPE;
 
 const hasCeiling = (bytes: Uint8Array, at: number): boolean =>
   bytes[at + CEILING_AT + 1]! >= HAS_CEILING;

@@ -61,7 +61,14 @@ export const LEVEL_WITH = {
   unsettledTime: 9,
   /** A state whose time was reset by a restore refuses the sessions from before it. */
   clockReset: 9,
+  /** A cluster can have several databases. */
+  databases: 9,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
+
+/** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other
+ *  cluster takes two steps (raft/feature-level.ts). */
+export const isRiseOfNewCluster = (from: FeatureLevel, to: FeatureLevel): boolean =>
+  from === FIRST_FEATURE_LEVEL && to >= LEVEL_WITH.databases;
 
 /** The payload of a FeatureLevel entry: u32, little-endian. */
 export function encodeFeatureLevel(level: FeatureLevel): Uint8Array {

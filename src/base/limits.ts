@@ -4,6 +4,9 @@ import { type FeatureLevel, LEVEL_WITH } from './feature-level.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
+/** The most databases of a cluster. Stored formats have four bits for the number of a database. */
+export const DATABASES = 16;
+
 /** The limits that decide whether a command is valid. The leader checks them, so they may differ between
  *  nodes. */
 export interface CommandLimits {
@@ -17,6 +20,8 @@ export interface CommandLimits {
   readonly commandKeysMax: number;
   /** Whether clients may use FLUSHALL and FLUSHDB, which delete all keys. */
   readonly allowFlushall: boolean;
+  /** The databases in which FLUSHDB is allowed even without `allowFlushall`: one bit for each. */
+  readonly flushableDatabases: number;
   /** The feature level of the cluster, for the commands of a script, which all nodes parse. Absent: that
    *  of this build. */
   readonly level?: FeatureLevel;
@@ -181,6 +186,7 @@ export const defaultLimits: Limits = {
     argumentsMax: 65_536,
   },
   allowFlushall: false,
+  flushableDatabases: 0,
   appendEntriesBytesMax: 512 * KIB,
   readBackBytesMax: 64 * KIB,
   catchUpBytesPerSecond: 20 * MIB,

@@ -4,7 +4,16 @@ import type { Revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
 import type { ErrorReply, Reply } from '../base/reply.ts';
 import type { Account, Users } from './access/users.ts';
-import { DEL, EXPIRE, EXPIRED, FLUSHALL, type History, SET, UPDATE } from './changes/history.ts';
+import {
+  DEL,
+  EXPIRE,
+  EXPIRED,
+  FLUSHALL,
+  FLUSHDB,
+  type History,
+  SET,
+  UPDATE,
+} from './changes/history.ts';
 import { groupOf } from './changes/key-events.ts';
 import { borrowedBlock } from './collections/block.ts';
 import type { BlockAge } from './collections/block-age.ts';
@@ -56,6 +65,8 @@ export class CommandContext extends ReplicatedState {
   /** Whether a limit that the current command reaches undoes a transaction. */
   runsTransaction = false;
   readonly lookups: Lookups = new Lookups();
+  /** `CommandScope.flushable` of the current entry. */
+  flushable = 0;
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;
@@ -160,7 +171,7 @@ export class CommandContext extends ReplicatedState {
 
   get isOutOfMemory(): boolean {
     const { dataBytesMax } = this.parts;
-    return dataBytesMax !== 0 && this.currentKeyspace.dataBytes > dataBytesMax;
+    return dataBytesMax !== 0 && this.dataBytes > dataBytesMax;
   }
 
   /**
@@ -175,7 +186,7 @@ export class CommandContext extends ReplicatedState {
       if (this.reading === null) this.removeIfDue(key);
       else this.reading.needsEntry = true;
     }
-    return keyspace.get(key)?.modRevision ?? this.parts.removals.revisionOf(key);
+    return keyspace.get(key)?.modRevision ?? this.parts.removals.revisionOf(key, this.database);
   }
 
   /**
@@ -189,7 +200,7 @@ export class CommandContext extends ReplicatedState {
     const reading = { timeMs, needsEntry: false };
     this.reading = reading;
     this.work.beginEntry();
-    const reply = expires ? this.currentKeyspace.at(timeMs, command) : command();
+    const reply = expires ? this.databases.commons.at(timeMs, command) : command();
     this.reading = null;
     return reading.needsEntry ? null : reply;
   }
@@ -440,12 +451,17 @@ export class CommandContext extends ReplicatedState {
   }
 
   /** Removes keys whose deadline has passed, and then fields of hashes: the earliest deadline first, and
-   *  among equal ones the oldest key. */
+   *  among equal ones the lowest database and the oldest key. */
   removeDue(keysMax: number): void {
-    const { currentKeyspace: keyspace } = this;
-    let left = keysMax;
-    for (; left > 0 && keyspace.hasDue; left--) this.changeKey(EXPIRED, keyspace.earliestKey);
-    while (left > 0 && keyspace.hasDueField) left -= this.removeDueFields(left);
+    for (let left = keysMax; left > 0 && this.earliestDeadlineMs <= this.clockMs; ) {
+      const keyspace = this.databases.nextToExpire;
+      this.select(keyspace.database);
+      if (keyspace.hasDue) {
+        this.changeKey(EXPIRED, keyspace.earliestKey);
+        left--;
+      } else left -= this.removeDueFields(left);
+    }
+    this.select(0);
   }
 
   /**
@@ -474,9 +490,13 @@ export class CommandContext extends ReplicatedState {
     else this.copyingUndo.keep(key);
   }
 
-  /** Deletes all keys, in constant time. */
+  /** Deletes the keys of all databases, in constant time. */
   clear(): void {
-    if (this.currentKeyspace.storedSize > 0) this.changeKey(FLUSHALL, EMPTY_BYTES);
+    if (this.databases.storedSize > 0) this.changeKey(FLUSHALL, EMPTY_BYTES);
+  }
+
+  clearDatabase(): void {
+    if (this.keyspace.storedSize > 0) this.changeKey(FLUSHDB, EMPTY_BYTES);
   }
 }
 

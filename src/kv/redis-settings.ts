@@ -53,6 +53,7 @@ const FIXED: ReadonlyMap<string, string> = new Map([
   ['appendfsync', 'always'],
   ['save', ''],
   ['cluster-enabled', 'yes'],
+  // Until the cluster gets all of them (database-count.ts).
   ['databases', '1'],
   ['maxmemory-policy', 'noeviction'],
   ['requirepass', ''],
@@ -102,6 +103,6 @@ export const decodeSettings = (bytes: Uint8Array): ChangedSettings =>
 
 /** The names and values that `CONFIG GET` shows, also under their earlier names. */
 export function shownSettings(changed: ChangedSettings): readonly (readonly [string, string])[] {
-  const all = new Map([...WITHOUT_EFFECT, ...changed, ...FIXED]);
+  const all = new Map([...WITHOUT_EFFECT, ...FIXED, ...changed]);
   return [...all, ...Array.from(EARLIER, ([name, now]) => [name, all.get(now)!] as const)];
 }

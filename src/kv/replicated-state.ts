@@ -4,8 +4,17 @@ import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts
 import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
-import { AwaitedKeys } from './changes/awaited-keys.ts';
-import { type ChangeCode, DEL, EXPIRE, EXPIRED, FLUSHALL, SET, UPDATE } from './changes/history.ts';
+import { AwaitedKeys, fullName } from './changes/awaited-keys.ts';
+import {
+  type ChangeCode,
+  DEL,
+  EXPIRE,
+  EXPIRED,
+  FLUSHALL,
+  FLUSHDB,
+  SET,
+  UPDATE,
+} from './changes/history.ts';
 import {
   EVENT_BITS,
   type EventGroup,
@@ -19,11 +28,13 @@ import { Publications } from './changes/publications.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import type { LargeCollection } from './collections/stored.ts';
 import { typeName, typeWord, ValueType } from './collections/value-type.ts';
+import { databaseCountOf } from './database-count.ts';
 import { CopyingUndo } from './earlier/copying-undo.ts';
 import { rulesAt } from './earlier/levels.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
+import { Databases } from './memory/databases.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
-import { KEY_OVERHEAD_BYTES, Keyspace } from './memory/keyspace.ts';
+import { KEY_OVERHEAD_BYTES, type Keyspace } from './memory/keyspace.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import { mix } from './murmur3.ts';
 import { Removals } from './removals.ts';
@@ -78,8 +89,6 @@ export type KeyspaceReader = Pick<
   Keyspace,
   | 'size'
   | 'storedSize'
-  | 'expiringSize'
-  | 'averageDeadlineMs'
   | 'keysCreated'
   | 'has'
   | 'get'
@@ -110,6 +119,10 @@ export class ReplicatedState {
   runsScript = false;
   readonly work: Work;
   readonly limits: StateLimits;
+  /** How many databases commands may use. It is derived from the settings. */
+  databaseCount = 1;
+  databases: Databases;
+  /** The keyspace of the selected database. Between entries, that is database 0. */
   protected currentKeyspace: Keyspace;
   protected stage: Stage = 'compound';
   protected parts: StateParts = noParts();
@@ -134,7 +147,8 @@ export class ReplicatedState {
 
   constructor(hashKey: HashKey, limits: StateLimits) {
     this.limits = limits;
-    this.currentKeyspace = new Keyspace(hashKey);
+    this.databases = new Databases(hashKey);
+    this.currentKeyspace = this.databases.open(0);
     this.work = this.currentKeyspace.age.work;
     this.work.costs = this.rules.costs;
     this.parts.history.bytesMax = limits.historyBytesMax;
@@ -143,6 +157,27 @@ export class ReplicatedState {
 
   get keyspace(): KeyspaceReader {
     return this.currentKeyspace;
+  }
+
+  /** The selected database, to which all keys refer. */
+  get database(): number {
+    return this.currentKeyspace.database;
+  }
+
+  /** Changes the database until the surrounding `inDatabase` ends. */
+  select(database: number): void {
+    this.currentKeyspace = this.databases.open(database);
+  }
+
+  /** Runs `action` in a database, and then returns to the one that was selected. */
+  inDatabase<T>(database: number, action: () => T): T {
+    const before = this.currentKeyspace;
+    this.select(database);
+    try {
+      return action();
+    } finally {
+      this.currentKeyspace = before;
+    }
   }
 
   /** The store's revision. It grows by one with every entry that changes at least one key. */
@@ -163,13 +198,13 @@ export class ReplicatedState {
   /** The latest time in any entry applied, in ms since 1970; 0 before the first. It never goes
    *  back. */
   get clockMs(): number {
-    return this.currentKeyspace.clockMs;
+    return this.databases.commons.clockMs;
   }
 
   /** The earliest deadline of any stored key, in ms since 1970. It is in the past while an expired key
    *  awaits removal, and Infinity if no key has a deadline. */
   get earliestDeadlineMs(): number {
-    return this.currentKeyspace.earliestDeadlineMs;
+    return this.databases.nextToExpire.earliestDeadlineMs;
   }
 
   /** The steps that a script may take. */
@@ -179,12 +214,12 @@ export class ReplicatedState {
 
   /** The size of the data: see `Keyspace.dataBytes`. */
   get dataBytes(): number {
-    return this.currentKeyspace.dataBytes;
+    return this.databases.dataBytes;
   }
 
   /** About how long a snapshot of this state is. */
   get snapshotBytes(): number {
-    const { dataBytes, storedSize } = this.currentKeyspace;
+    const { dataBytes, storedSize } = this.databases;
     const { history, scripts, sessions } = this.parts;
     const items = dataBytes - storedSize * (KEY_OVERHEAD_BYTES - ITEM_HEAD_BYTES);
     return items + history.bytes + scripts.bytes + sessions.bytes;
@@ -232,7 +267,7 @@ export class ReplicatedState {
 
   /** Starts an entry. Its changes share one revision. */
   begin(index: Index): void {
-    this.currentKeyspace.keepCompact();
+    this.databases.keepCompact();
     this.appliedIndex = index;
     this.progress.hasChanged = false;
     this.draws = 0;
@@ -249,21 +284,22 @@ export class ReplicatedState {
 
   /** How many bytes of old keys and values are kept so that the current changes can be undone. */
   get undoBytes(): number {
-    return (this.currentKeyspace.undo ?? this.copyingUndo).bytes;
+    return this.databases.undoBytes + this.copyingUndo.bytes;
   }
 
   /** About how much heap the current entry holds for its changes and messages. It is the same on all
    *  nodes, with or without subscribers, so it can count against the memory of a script. */
   get heldBytes(): number {
-    return this.held + (this.currentKeyspace.undo ?? this.copyingUndo).heapBytes;
+    return this.held + this.databases.undoHeapBytes + this.copyingUndo.heapBytes;
   }
 
-  /** Runs `action`, and undoes all its changes and messages if it returns false. */
+  /** Runs `action`, and undoes all its changes and messages if it returns false. A SELECT within it
+   *  ends with it. */
   attempt(action: () => boolean): void {
     const savepoint = this.savepoint();
     // Only the commands within may be stopped, because an exception would leave the savepoint open.
     this.work.mustFinish();
-    if (action()) savepoint.commit();
+    if (this.inDatabase(this.database, action)) savepoint.commit();
     else {
       savepoint.rollBack();
       this.adoptSettings();
@@ -278,14 +314,15 @@ export class ReplicatedState {
       this.updated.savepoint(),
       this.publications.savepoint(),
     ];
+    const at = progress.hasChanged ? progress.revision : progress.revision + 1;
     if (rules.fullSavepoints)
-      all.push(keyspace.savepoint(progress.revision, progress.hasChanged), savepointOf(parts));
+      all.push(this.databases.savepoint(keyspace, at, progress.hasChanged), savepointOf(parts));
     else all.push(this.copyingUndo.savepoint(keyspace, parts, rules.nestedUndo));
     return allOf(all);
   }
 
   advanceClock(ms: number): void {
-    this.currentKeyspace.advanceClock(ms);
+    this.databases.commons.advanceClock(ms);
   }
 
   raiseFeatureLevel(level: FeatureLevel): void {
@@ -304,6 +341,7 @@ export class ReplicatedState {
    *  changes. */
   protected adoptSettings(): void {
     this.stepsMax = scriptStepsOf(this.parts.settings, this.rules);
+    this.databaseCount = databaseCountOf(this.parts.settings);
     if (!this.rules.measuredWork) return;
     this.work.enforce(entryWorkFor(this.stepsMax, this.limits.entryWorkMax));
   }
@@ -332,13 +370,14 @@ export class ReplicatedState {
   ): void {
     const { currentKeyspace: keyspace, parts, copyingUndo, updated } = this;
     this.work.mustFinish();
-    const { dataBytes, undo } = keyspace;
+    const { database, dataBytes, undo } = keyspace;
+    const isFlush = code === FLUSHALL || code === FLUSHDB;
     const keptBytes = undo?.bytes ?? 0;
     if (code !== EXPIRED) {
       this.stage = 'writing';
       keyspace.age.commit();
     } else if (this.stage === 'preparing') this.stage = 'compound';
-    if (copyingUndo.isOpen && code !== FLUSHALL) copyingUndo.keep(partOf(key, keyFrom, keyTo));
+    if (copyingUndo.isOpen && !isFlush) copyingUndo.keep(partOf(key, keyFrom, keyTo));
     const hasEvents = parts.keyEvents !== 0;
     const typeBefore = hasEvents ? keyspace.typeOf(key.subarray(keyFrom, keyTo)) : undefined;
     const at = this.changeRevision();
@@ -356,33 +395,38 @@ export class ReplicatedState {
       case EXPIRE:
         updated.delete(keyspace.setDeadline(key, at, deadlineMs));
         break;
+      case FLUSHDB:
+        keyspace.clear();
+        parts.removals.flushed(database, at);
+        break;
       case FLUSHALL: {
+        this.databases.clearExcept(keyspace);
         copyingUndo.keepCleared(keyspace.clear(), parts.removals);
         if (this.rules.removalRevisions) parts.removals = new Removals(at);
         break;
       }
       default:
         keyspace.delete(key);
-        if (this.rules.removalRevisions) parts.removals.removed(key, at);
+        if (this.rules.removalRevisions) parts.removals.removed(key, at, database);
         if (code === EXPIRED) this.progress.expiredKeys++;
     }
     const bytes = keyTo - keyFrom + valueTo - valueFrom;
     const growth = keyspace.dataBytes - dataBytes;
     this.work.measureStored(bytes, growth, CHANGE_UNITS);
-    if (undo !== null) this.spendOnUndo(code, undo.bytes - keptBytes + Math.min(0, growth));
+    if (undo !== null) this.spendOnUndo(isFlush, undo.bytes - keptBytes + Math.min(0, growth));
     const { awaitedKeys } = this;
     if (awaitedKeys.count > 0) {
-      if (code === FLUSHALL) awaitedKeys.allChanged();
-      else awaitedKeys.changed(byteString(key, keyFrom, keyTo));
+      if (isFlush) awaitedKeys.allChanged();
+      else awaitedKeys.changed(fullName(database, byteString(key, keyFrom, keyTo)));
     }
     if (code !== UPDATE)
-      parts.history.append(code, at, key, keyFrom, keyTo, value, valueFrom, valueTo);
+      parts.history.append(code, at, key, keyFrom, keyTo, value, valueFrom, valueTo, database);
     if (hasEvents) this.publish(code, key.subarray(keyFrom, keyTo), typeBefore, type, deadlineMs);
   }
 
   /** @param doubledBytes how much of the key is in memory twice until the savepoint ends */
-  private spendOnUndo(code: ChangeCode, doubledBytes: number): void {
-    if (this.runsScript) this.spend(code === FLUSHALL ? CLEARED_UNITS : KEPT_UNITS);
+  private spendOnUndo(isFlush: boolean, doubledBytes: number): void {
+    if (this.runsScript) this.spend(isFlush ? CLEARED_UNITS : KEPT_UNITS);
     if (doubledBytes > 0) this.spend(doubledBytes * DOUBLED_BYTE_UNITS);
   }
 
@@ -390,7 +434,7 @@ export class ReplicatedState {
   private recordUpdate(at: Revision, key: Uint8Array, type: ValueType): void {
     this.held += UPDATED_BYTES + key.length;
     const word = typeWord(type);
-    this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length);
+    this.parts.history.append(UPDATE, at, key, 0, key.length, word, 0, word.length, this.database);
   }
 
   private changeRevision(): Revision {
@@ -443,8 +487,9 @@ export class ReplicatedState {
     const { keyEvents } = this.parts;
     if ((keyEvents & EVENT_BITS[group]) === 0) return;
     const name = byteString(key);
-    if ((keyEvents & KEYSPACE) !== 0) this.sendMessage(`__keyspace@0__:${name}`, event);
-    if ((keyEvents & KEYEVENT) !== 0) this.sendMessage(`__keyevent@0__:${event}`, name);
+    const { database } = this;
+    if ((keyEvents & KEYSPACE) !== 0) this.sendMessage(`__keyspace@${database}__:${name}`, event);
+    if ((keyEvents & KEYEVENT) !== 0) this.sendMessage(`__keyevent@${database}__:${event}`, name);
   }
 
   /** Sends a message to this node's subscribers when the entry ends, unless the command is undone. */
@@ -455,10 +500,12 @@ export class ReplicatedState {
 
   /** Replaces everything with the state of a snapshot. */
   restore(state: RestoredState, lastApplied: Index): void {
-    state.keyspace.advanceClock(this.clockMs);
-    state.keyspace.age.work = this.work;
-    state.keyspace.age.commit();
-    this.currentKeyspace = state.keyspace;
+    const { commons } = state.databases;
+    commons.advanceClock(this.clockMs);
+    commons.age.work = this.work;
+    commons.age.commit();
+    this.databases = state.databases;
+    this.select(0);
     state.parts.history.bytesMax = this.parts.history.bytesMax;
     state.parts.sessions.limits = this.parts.sessions.limits;
     this.parts = state.parts;
@@ -478,14 +525,14 @@ export class ReplicatedState {
   /** A hash of the whole state (snapshot/state-hash.ts). It is maintained incrementally, so a call is
    *  cheap. */
   hash(): number {
-    const { digest, keysCreated } = this.currentKeyspace;
+    const { commons, digest } = this.databases;
     const whole = (digest + partsDigest(this.parts)) | 0;
-    return stateHash(whole, this.progress.revision, keysCreated);
+    return stateHash(whole, this.progress.revision, commons.keysCreated);
   }
 
   /** Searches for corrupt memory in everything that stores values (memory/reread.ts). */
   *reread(findings: RereadFindings): Reread {
-    yield* this.currentKeyspace.reread(findings);
+    for (const keyspace of this.databases.all) yield* keyspace.reread(findings);
     const { history, scripts, sessions, users } = this.parts;
     for (const part of [users, scripts, sessions, history]) yield* part.reread(findings);
   }
@@ -493,17 +540,7 @@ export class ReplicatedState {
   /** Begins a snapshot of the current state, which can be read while the state keeps changing. Only one
    *  may be in progress. */
   beginSnapshot(): StateSnapshot {
-    const { currentKeyspace, level, parts } = this;
-    return new StateSnapshot(currentKeyspace, this.revision, level, encodeParts(parts));
-  }
-
-  /** Postpones sorting the keys until `arrange`, which speeds up the replay of a log. */
-  postponeOrder(): void {
-    this.currentKeyspace.postponeOrder();
-  }
-
-  /** Continues the postponed sorting of the keys. @returns whether there is more to do */
-  arrange(workMax: number): boolean {
-    return this.currentKeyspace.arrange(workMax);
+    const { databases, level, parts } = this;
+    return new StateSnapshot(databases, this.revision, level, encodeParts(parts));
   }
 }

@@ -24,6 +24,8 @@ const rules = {
   /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
    *  one when it deletes a field. */
   completeKeyEvents: true,
+  /** Scripts and transactions know the commands and options for other databases. */
+  databases: true,
 
   // Single commands.
 

@@ -48,8 +48,21 @@ function shiftFields(state: CommandContext, key: Uint8Array, byMs: number): void
   store(state, key, hash);
 }
 
-/** The keys that pass a test, newest first. The caller may change them during the iteration. */
+/** The keys of all databases that pass a test. Each is yielded while its database is selected, and the
+ *  caller may change it. */
 export function* keysWhere(
+  state: CommandContext,
+  isWanted: (item: Item) => boolean,
+): Generator<Uint8Array, void> {
+  const before = state.database;
+  for (const { database } of state.databases.all) {
+    state.select(database);
+    yield* selectedKeysWhere(state, isWanted);
+  }
+  state.select(before);
+}
+
+function* selectedKeysWhere(
   state: CommandContext,
   isWanted: (item: Item) => boolean,
 ): Generator<Uint8Array, void> {

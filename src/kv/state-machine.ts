@@ -2,10 +2,15 @@ import { AssertionError, assert } from '../base/assert.ts';
 import { bytesOf } from '../base/bytes.ts';
 import { ceilingOf } from '../base/command-time.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
-import { decodeFeatureLevel, type FeatureLevel } from '../base/feature-level.ts';
+import {
+  decodeFeatureLevel,
+  type FeatureLevel,
+  isRiseOfNewCluster,
+} from '../base/feature-level.ts';
 import type { Index, Revision } from '../base/ids.ts';
 import { defaultLimits, type StateLimits } from '../base/limits.ts';
 import { asResult, error, OK, type Reply } from '../base/reply.ts';
+import { databaseRefusal } from './access/refusal.ts';
 import type { Users } from './access/users.ts';
 import { belowCeiling, mayOutgrow } from './ceiling.ts';
 import type { AwaitedKeys } from './changes/awaited-keys.ts';
@@ -19,6 +24,7 @@ import { isTimeOperation } from './commands/cluster/clock.ts';
 import {
   type CommandSession,
   findOperation,
+  scopeOf,
   sessionOf,
   timeOf,
   userOf,
@@ -27,9 +33,11 @@ import { run } from './commands/definition.ts';
 import { type AnyOperation, definitionWithCode } from './commands/definitions.ts';
 import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
+import { withAllDatabases } from './database-count.ts';
 import type { Lookups } from './lookups.ts';
 import type { HashKey } from './memory/half-sip-hash.ts';
 import type { Item } from './memory/item.ts';
+import type { Keyspace } from './memory/keyspace.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import { type ChangedSettings, shownSettings } from './redis-settings.ts';
 import { SCRIPT_STEPS_SETTING } from './script-steps.ts';
@@ -71,11 +79,14 @@ const rightsChanged = error(
   'TRYAGAIN the rights of the user have changed meanwhile; nothing was applied',
 );
 
+export type DatabaseFigures = Pick<
+  Keyspace,
+  'database' | 'size' | 'expiringSize' | 'averageDeadlineMs'
+>;
+
 export interface ExpiryFigures {
   /** The number of keys with a deadline. */
   readonly keys: number;
-  /** The mean deadline of the keys that have one, in ms since 1970; an estimate if there are many. */
-  readonly averageDeadlineMs: number;
   /** How many keys have expired since the start of this node. */
   readonly expiredKeys: number;
 }
@@ -156,15 +167,24 @@ export class StateMachine {
     this.state.spendOnThisNode(units);
   }
 
-  /** The number of keys. */
+  /** The number of keys in all databases. */
   get size(): number {
-    return this.state.keyspace.size;
+    return this.state.databases.size;
+  }
+
+  /** How many databases the cluster has (database-count.ts). */
+  get databaseCount(): number {
+    return this.state.databaseCount;
+  }
+
+  /** The databases that have keys. */
+  get databases(): readonly DatabaseFigures[] {
+    return this.state.databases.all.filter(({ size }) => size > 0);
   }
 
   get expiry(): ExpiryFigures {
-    const { expiredKeys, keyspace } = this.state;
-    const { expiringSize: keys, averageDeadlineMs } = keyspace;
-    return { keys, averageDeadlineMs, expiredKeys };
+    const keys = this.databases.reduce((sum, { expiringSize }) => sum + expiringSize, 0);
+    return { keys, expiredKeys: this.state.expiredKeys };
   }
 
   /** The size of the data: the lengths of all keys and values, and a fixed overhead for each key. */
@@ -219,13 +239,13 @@ export class StateMachine {
   }
 
   /** Tells which of the blocking commands that wait for this key would now find something in it. */
-  supplyOf(key: Uint8Array): KeySupply {
-    return new KeySupply(this.state, key);
+  supplyOf(database: number, key: Uint8Array): KeySupply {
+    return new KeySupply(this.state, database, key);
   }
 
   /** Whether the key exists and has a value of another type. */
-  hasOtherType(key: Uint8Array, type: ValueType): boolean {
-    return this.state.hasOtherType(key, type);
+  hasOtherType(database: number, key: Uint8Array, type: ValueType): boolean {
+    return this.state.inDatabase(database, () => this.state.hasOtherType(key, type));
   }
 
   /** Reads the change feed from a revision on (`History.read`). */
@@ -235,9 +255,10 @@ export class StateMachine {
     countMax: number,
     bytesMax: number,
     scanBytesMax?: number,
+    database = 0,
   ): Changes {
     const { history, revision } = this.state;
-    return history.read(prefix, from, revision, countMax, bytesMax, scanBytesMax);
+    return history.read(prefix, from, revision, countMax, bytesMax, scanBytesMax, database);
   }
 
   /**
@@ -250,25 +271,25 @@ export class StateMachine {
 
   /** Postpones sorting the keys until `arrange`, which speeds up the replay of a log. */
   postponeOrder(): void {
-    this.state.postponeOrder();
+    this.state.databases.postponeOrder();
   }
 
   /** Continues the postponed sorting of the keys, and the emptying of sparse pages.
    *  @returns whether there is more to do */
   arrange(workMax: number): boolean {
-    return this.state.arrange(workMax);
+    return this.state.databases.arrange(workMax);
   }
 
   /** The unexpired keys whose creation number (serial) is below this one, newest first. Don't apply
    *  entries during the iteration. */
-  *keysBefore(serial: number): Iterable<Item> {
-    const { keyspace } = this.state;
+  *keysBefore(serial: number, database = 0): Iterable<Item> {
+    const keyspace = this.state.databases.open(database);
     for (const item of keyspace.createdBefore(serial)) if (!keyspace.isDue(item)) yield item;
   }
 
   /** The keys that are not below `start`, in byte order. Don't apply anything during the iteration. */
-  keysFrom(start: string): Iterable<string> {
-    return this.state.keyspace.keysFrom(bytesOf(start));
+  keysFrom(start: string, database = 0): Iterable<string> {
+    return this.state.databases.open(database).keysFrom(bytesOf(start));
   }
 
   /**
@@ -320,9 +341,16 @@ export class StateMachine {
     if (entry.type === EntryType.Command) return this.applyCommand(entry.record, isAwaited);
     if (entry.type === EntryType.FeatureLevel) {
       const level = decodeFeatureLevel(entry.payload);
-      if (level !== null) this.state.raiseFeatureLevel(level);
+      if (level !== null) this.raiseFeatureLevel(level);
     }
     return OK;
+  }
+
+  private raiseFeatureLevel(level: FeatureLevel): void {
+    const { state } = this;
+    if (isRiseOfNewCluster(state.featureLevel, level))
+      state.settings = withAllDatabases(state.settings);
+    state.raiseFeatureLevel(level);
   }
 
   /**
@@ -388,8 +416,21 @@ export class StateMachine {
     return reply;
   }
 
-  /** Decodes and runs the command in a record. @param at the offset of the operation code */
+  /** Runs the command of a record in its database. @param at the offset of the operation code */
   private execute(record: Uint8Array, at: number): Reply {
+    const { state } = this;
+    const { database, flushable } = scopeOf(record, ENTRY_HEADER_BYTES);
+    state.flushable = flushable;
+    if (database === 0) return this.decodeAndRun(record, at);
+    const refusal = databaseRefusal(state, database);
+    if (refusal !== null) return asResult(refusal);
+    state.select(database);
+    const reply = this.decodeAndRun(record, at);
+    state.select(0);
+    return reply;
+  }
+
+  private decodeAndRun(record: Uint8Array, at: number): Reply {
     const { state, plainSet } = this;
     if (!state.isOutOfMemory && plainSet.read(record, at)) {
       const { keyFrom, keyTo } = plainSet;

@@ -1,6 +1,11 @@
 import { EntryType, unsealedRecord } from '../base/entry.ts';
-import { encodeFeatureLevel, type FeatureLevel } from '../base/feature-level.ts';
-import { type Index, NOBODY, type NodeId } from '../base/ids.ts';
+import {
+  encodeFeatureLevel,
+  type FeatureLevel,
+  isRiseOfNewCluster,
+  LEVEL_WITH,
+} from '../base/feature-level.ts';
+import { type Index, index, NOBODY, type NodeId } from '../base/ids.ts';
 import { appendEntry } from './leader.ts';
 import type { RaftState } from './state.ts';
 
@@ -26,7 +31,22 @@ export function raiseFeatureLevel(state: RaftState, leaving: NodeId = NOBODY): I
     if (peer !== leaving) level = Math.min(level, featureLevel);
   }
   if (level <= log.clusterLevel) return null;
-  return appendEntry(state, EntryType.FeatureLevel, unsealedRecord(encodeFeatureLevel(level)));
+  if (isRiseOfNewCluster(log.clusterLevel, level) && hasEarlierCommands(state))
+    appendLevel(state, LEVEL_WITH.databases - 1);
+  return appendLevel(state, level);
+}
+
+const appendLevel = (state: RaftState, level: FeatureLevel): Index =>
+  appendEntry(state, EntryType.FeatureLevel, unsealedRecord(encodeFeatureLevel(level)));
+
+/** Whether earlier leaders, which may have run an older build, have appended more than the first
+ *  configuration and one no-op each. */
+function hasEarlierCommands({ log, termStart }: RaftState): boolean {
+  if (termStart === 1) return false;
+  if (log.base.index > 0) return true;
+  for (let at = 3; at < termStart; at++)
+    if (log.termAt(index(at)) === log.termAt(index(at - 1))) return true;
+  return false;
 }
 
 /** A member that the cluster has to wait for before it can have a higher feature level. */

@@ -1,6 +1,5 @@
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
-import type { Item } from '../kv/memory/item.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { Role } from '../raft/trace.ts';
 import type { NodeFigures } from './reports/node-figures.ts';
@@ -81,9 +80,6 @@ export interface NodeView {
   /** The number of other members that are known to have all entries up to `index` on disk, if this
    *  node leads; 0 otherwise. */
   othersHolding(index: Index): number;
-  /** The keys in this node's state whose serial number is below `serial`, newest first. The state must
-   *  not change while they are read. */
-  keysBefore(serial: number): Iterable<Pick<Item, 'key' | 'serial'>>;
 }
 
 /** Elections since the start of this node. */

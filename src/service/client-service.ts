@@ -37,6 +37,7 @@ export class ClientService implements Service {
   private readonly lostPermissionsNotice: LostPermissionsNotice;
   /** The value of `Users.changes` when the permissions of all connections were last checked. */
   private usersChanges = 0;
+  private databaseCount = 1;
 
   constructor(replica: ReplicaContext, options: NodeOptions) {
     const { machine, storage, turns, view } = replica;
@@ -72,6 +73,7 @@ export class ClientService implements Service {
   }
 
   started(): void {
+    this.reviewDatabases();
     this.openClusterNotice.start();
     this.lostPermissionsNotice.start();
   }
@@ -190,6 +192,7 @@ export class ClientService implements Service {
       this.router.forwarder.ownResults.applied(reply);
     }
     this.reviewUsers(false);
+    this.reviewDatabases();
     const receivers = subscriptions.applied(entry.index);
     const isCounted = receivers > 0 && isPublish(entry.record);
     if (traces.isActive) traces.applied(entry);
@@ -206,6 +209,14 @@ export class ClientService implements Service {
     this.proposals.jumped(info);
     subscriptions.disconnectAll();
     this.reviewUsers(true);
+    this.reviewDatabases();
+  }
+
+  private reviewDatabases(): void {
+    const { databaseCount } = this.context.machine;
+    if (databaseCount === this.databaseCount) return;
+    this.databaseCount = databaseCount;
+    this.connections.databasesAdded();
   }
 
   /** Disconnects the clients that a change of the users concerns, even if they send nothing. */

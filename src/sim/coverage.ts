@@ -235,6 +235,9 @@ export class Coverage extends Observer {
 
 const CHANGES: ReadonlyMap<string, string> = new Map([
   ['FLUSHALL', 'all keys deleted'],
+  ['FLUSHDB', 'database flushed'],
+  ['MOVE', 'MOVE answered'],
+  ['CONFIG', 'databases set'],
   ['HSET', 'hash changed'],
   ['SADD', 'set changed'],
   ['ZADD', 'sorted set changed'],

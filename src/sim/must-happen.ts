@@ -110,6 +110,8 @@ export const MUST_HAPPEN: readonly string[] = [
   'command of a session repeated',
   'command of a forgotten session repeated',
   'all keys deleted',
+  'database flushed',
+  'MOVE answered',
   'hash changed',
   'set changed',
   'sorted set changed',

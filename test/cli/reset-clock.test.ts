@@ -161,3 +161,16 @@ describe('dkvs restore --reset-clock', { skip: slow }, () => {
     }
   });
 });
+
+it('restore --reset-clock shifts all databases, and adds none to older data', {
+  skip: slow,
+}, async () => {
+  const old = new TestMachine({}, machineOfLevel(9));
+  old.clockMs = FUTURE_MS;
+  old.database = 3;
+  old.run('SET k v PX 5000');
+  const kv = await reset(old);
+  kv.database = 3;
+  assert.equal(kv.plain('PEXPIRETIME k'), NOW_MS + 5000);
+  assert.equal((await reset(inFuture('SET k v'))).machine.databaseCount, 1);
+});

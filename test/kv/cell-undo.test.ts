@@ -28,7 +28,11 @@ for (const clearChance of [0, 0.03]) {
     };
     const attempt = (depth: number) => {
       const before = { last, hasChanged, content: content() };
-      const savepoint = keyspace.savepoint(revision(last), hasChanged);
+      const savepoint = keyspace.savepoint({
+        keysCreated: keyspace.keysCreated,
+        entryRevision: hasChanged ? last : last + 1,
+        hasChanged: hasChanged,
+      });
       for (let left = random.below(8); left > 0; left--) {
         if (depth < 3 && random.chance(0.25)) attempt(depth + 1);
         else change();

@@ -14,6 +14,7 @@ import {
   replicatedCommands,
 } from '../../src/kv/commands/definitions.ts';
 import { encodeOperation } from '../../src/kv/commands/transaction.ts';
+import { formAt } from '../../src/kv/earlier/forms.ts';
 import { argumentsOf, bytes } from './commands.ts';
 
 /** The last release, and the SHA-1 of the file up to the line that names it. A release appends such a
@@ -52,11 +53,12 @@ const INTERNAL_FIELDS: Readonly<Record<string, object>> = {
     element: bytes('f'),
     expected: bytes('v'),
   },
+  select: { database: 9 },
   timestep: { stepMs: 9 },
   statecheck: { checked: 9, hashes: [{ key: bytes('n1'), value: bytes('0000000a') }] },
 };
 
-function parsed(request: string): { command: Command; requestLevel: number } {
+function parsed(request: string, level: number): { command: Command; requestLevel: number } {
   const kind = /^\((.*)\)$/.exec(request)?.[1];
   if (kind !== undefined) {
     return { command: { kind, ...INTERNAL_FIELDS[kind] } as Command, requestLevel: 0 };
@@ -68,12 +70,12 @@ function parsed(request: string): { command: Command; requestLevel: number } {
   const limits = { ...limitsAt(defaultLimits, LEVEL_OF_LIMITS), allowFlushall: true };
   const command = spec.parse(args, limits);
   assert.ok(command.kind !== 'error', request);
-  return { command, requestLevel: spec.featureLevel };
+  return { command: formAt(level, command), requestLevel: spec.featureLevel };
 }
 
-/** The line of the file for a request, as this build stores it. */
-function lineFor(request: string): string {
-  const { command, requestLevel } = parsed(request);
+/** The line of the file for a request, as this build stores it at a feature level. */
+function lineFor(request: string, level = FEATURE_LEVEL): string {
+  const { command, requestLevel } = parsed(request, level);
   const { opcode, featureLevel } = definitionOf(command);
   const fields = hex(encodeOperation(command).subarray(1)) || '-';
   return [command.kind, opcode, Math.max(featureLevel, requestLevel), fields, request].join(' ');
@@ -81,12 +83,12 @@ function lineFor(request: string): string {
 
 describe('released-commands.txt', () => {
   it('has the opcode, the feature level and the bytes that this build writes', () => {
-    for (const { line, request } of rows) assert.equal(lineFor(request), line);
+    for (const { level, line, request } of rows) assert.equal(lineFor(request, level), line);
   });
 
   it('has bytes that this build reads as the same commands', () => {
-    for (const { stored, request } of rows) {
-      const [read, { command }] = [decodeCommand(stored), parsed(request)];
+    for (const { level, stored, request } of rows) {
+      const [read, { command }] = [decodeCommand(stored), parsed(request, level)];
       assert.ok(typeof read !== 'string', request);
       // A parser may return fields that aren't stored.
       assert.deepEqual({ ...command, ...read }, command, request);

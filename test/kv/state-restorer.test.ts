@@ -114,7 +114,7 @@ function crafted(keysCreated: number, items: readonly RawItem[], at = 9): Uint8A
 }
 
 test('a duplicate key or serial is rejected, even if the hash is correct', () => {
-  const good = (...items: RawItem[]) => restoreState([crafted(5, items)]).keyspace.size;
+  const good = (...items: RawItem[]) => restoreState([crafted(5, items)]).databases.size;
   const bad = (...items: RawItem[]) => {
     assert.throws(
       () => restoreState([crafted(5, items)]),

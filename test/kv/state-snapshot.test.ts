@@ -207,7 +207,7 @@ test('a snapshot needs memory only for unread bytes, and buffers no item twice',
 
 /** Counts the cells that the walk visits. */
 function countVisits(snapshot: StateSnapshot): () => number {
-  const { cells } = snapshot as unknown as { cells: Cells };
+  const { cells } = (snapshot as unknown as { walks: { cells: Cells }[] }).walks[0]!;
   const { modRevision } = cells;
   let visits = 0;
   cells.modRevision = (address) => {

@@ -12,6 +12,7 @@ export class TestMachine {
   readonly machine: StateMachine;
   /** The leader's time. */
   clockMs = 0;
+  database = 0;
   private readonly limits: Limits;
 
   constructor(limits: Partial<Limits> = {}, machine = new StateMachine()) {
@@ -33,14 +34,16 @@ export class TestMachine {
     const spec = resolveCommand(args);
     if ('kind' in spec) return spec;
     assert.ok(spec.where === 'replicated', words[0]);
-    const command = spec.parse(args, this.limits);
+    const command = spec.parse(args, this.limits, this.database);
     if (command.kind === 'error') return command;
-    return this.machine.apply(entryAt(this.machine.lastApplied + 1, command, this.clockMs));
+    return this.machine.apply(
+      entryAt(this.machine.lastApplied + 1, command, this.clockMs, this.database),
+    );
   }
 
   /** What has happened to keys after this revision: "set k", "del k" and so on. */
   changesSince(revision: number): readonly string[] {
-    const found = this.machine.changesFrom(bytes(''), revision + 1, 1e9, 1e9);
+    const found = this.machine.changesFrom(bytes(''), revision + 1, 1e9, 1e9, 1e9, this.database);
     assert.ok('changes' in found);
     return found.changes.map(({ kind, key }) => `${kind} ${key}`);
   }

@@ -128,7 +128,7 @@ test('Redis commands that DKVS lacks get an error that says so', () => {
   assert.match(refused('function load x'), /^ERR FUNCTION LOAD is not supported .* no functions/);
   assert.match(refused('dump k'), /^ERR unknown command 'dump': .* use `dkvs export`/);
   assert.match(refused('RESTORE k 0 x'), /^ERR unknown command 'RESTORE': .* `dkvs import`/);
-  assert.match(refused('MOVE k 1'), /^ERR unknown command 'MOVE': DKVS has only database 0/);
+  assert.match(refused('SWAPDB 0 1'), /^ERR unknown command 'SWAPDB': DKVS can't swap/);
   assert.match(refused('CLIENT CACHING yes'), /^ERR CLIENT CACHING is not supported by DKVS$/);
 });
 
@@ -169,7 +169,8 @@ test('FLUSHALL and FLUSHDB are rejected unless the node allows them', () => {
     'NOPERM FLUSHALL and FLUSHDB are not allowed on this node: start it with --allow-flushall';
   for (const line of ['FLUSHALL', 'FLUSHDB async', 'FLUSHALL x']) assert.equal(refused(line), text);
   const allowed = { ...limits, allowFlushall: true };
-  for (const line of ['FLUSHALL', 'flushdb SYNC', 'FLUSHALL async']) {
+  assert.deepEqual(parse('flushdb SYNC', allowed), { kind: 'flushdb' });
+  for (const line of ['FLUSHALL', 'FLUSHALL async']) {
     assert.deepEqual(parse(line, allowed), { kind: 'flushall' });
   }
   for (const line of ['FLUSHALL x', 'FLUSHALL SYNC ASYNC']) {

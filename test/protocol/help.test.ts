@@ -11,7 +11,7 @@ test('the topics list every command but the internal ones', () => {
   const lines = topicNames.flatMap((topic) => helpText(topic.split(' '))!.split('\n'));
   const missing = new Set(commands.map(({ name }) => name.split('|')[0]!.toUpperCase()));
   for (const line of lines) missing.delete(line.split(' ')[0]!);
-  assert.deepEqual([...missing].sort(), ['AS', 'ASKING', 'BACKUP', 'FORWARD', 'ONCE']);
+  assert.deepEqual([...missing].sort(), ['AS', 'ASKING', 'BACKUP', 'FORWARD', 'INDB', 'ONCE']);
 });
 
 test('every command has its syntax, and an unknown word has no help', () => {

@@ -179,12 +179,24 @@ for (const [release, level] of LEVELS) {
         assert.equal(await levelOf(cluster), FEATURE_LEVEL);
         await agree(cluster);
 
+        // Databases come only when an administrator asks for them.
+        await assert.rejects(ask('COPY', 'once', 'once', 'DB', '1'), /DB index is out of range/);
+        await underLoad(workers, async () => {
+          await ask('CONFIG', 'SET', 'databases', '16');
+          assert.equal(show(await ask('COPY', 'once', 'once', 'DB', '1')), ':1');
+        });
+        await agree(cluster);
+
         // The nodes start from snapshots, and have what the released build has stored.
         await cluster.killAll();
         await cluster.startAll();
         for (const name of cluster.names) assert.match(cluster.log(name), /Recovered a snapshot/);
         assert.equal(show(await once(1)), ':1');
         assert.equal(show(await once(2)), ':2');
+        assert.equal(
+          show(await ask('TRANSACTION', '2', 'SELECT', '1', '2', 'LLEN', 'once')),
+          '[+OK :1]',
+        );
         await underLoad(workers, async () => {});
         for (const worker of workers) await worker.verify();
         await agree(cluster);

@@ -10,8 +10,7 @@ describe('an idle cluster', () => {
     world.upgraded();
     assert.equal(world.client(leader).ask('SET', 'brief', 'value', 'PX', '500'), '+OK');
     const { view } = leader.replica!;
-    const keys = () =>
-      world.nodes.map(({ replica }) => [...replica!.view.keysBefore(Infinity)].length);
+    const keys = () => world.nodes.map(({ machine }) => [...machine.keysBefore(Infinity)].length);
     const { lastIndex } = view;
     world.run(480);
     assert.deepEqual(keys(), [1, 1, 1]);

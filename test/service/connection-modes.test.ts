@@ -31,7 +31,8 @@ const NOT_QUEUED =
   'send EXEC or DISCARD to end the transaction';
 const ABORTED = '-EXECABORT Transaction discarded because of previous errors.';
 const NOT_SELECTED =
-  '-ERR not run, because the SELECT before it was rejected: ' + 'use database 0, the only one';
+  '-ERR not run, because the SELECT before it was rejected: ' +
+  'select a database that exists first';
 
 describe('a rejected MULTI', () => {
   test('rejects everything up to EXEC, in one write or command by command', () => {
@@ -119,7 +120,7 @@ describe('a rejected MULTI', () => {
 
 describe('a rejected SELECT', () => {
   test('leaves the client in database 0, the only one', () => {
-    const { world, leader } = started(6);
+    const { world, leader } = started(6, 8);
     const client = world.client(leader);
     const lines = ['SELECT 1', 'SET k v', 'SELECT 0', 'GET k'];
     assert.deepEqual(pipeline(world, client, lines), [
@@ -133,11 +134,11 @@ describe('a rejected SELECT', () => {
   test("doesn't let FLUSHDB empty a database that the client didn't mean", () => {
     const { world, leader } = started(7);
     const client = world.client(leader);
-    for (const wrong of ['SELECT 1', 'SELECT x', 'SELECT']) {
+    for (const wrong of ['SELECT 16', 'SELECT x', 'SELECT']) {
       assert.equal(pipeline(world, client, [wrong, 'FLUSHDB', 'RESET'])[1], NOT_SELECTED);
     }
     const [, , , , flushed] = pipeline(world, client, [
-      'SELECT 1',
+      'SELECT 16',
       'MULTI',
       'GET k',
       'EXEC',

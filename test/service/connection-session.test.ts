@@ -123,7 +123,7 @@ test('commands of Redis that DKVS lacks are refused with a clear reason', () => 
   assert.equal(client.ask('CLUSTER', 'FOO'), "-ERR unknown subcommand 'FOO'. Try CLUSTER HELP.");
   assert.match(client.ask('DEBUG', 'HELP'), /^-ERR unknown command 'DEBUG'/);
   assert.equal(client.ask('SELECT', '0'), '+OK');
-  assert.equal(client.ask('SELECT', '1'), '-ERR SELECT is not allowed in cluster mode');
+  assert.equal(client.ask('SELECT', '16'), '-ERR DB index is out of range');
 });
 
 /** As their libraries sent them, recorded from the wire. */

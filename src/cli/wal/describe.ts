@@ -9,6 +9,7 @@ import { counted } from '../../host/texts.ts';
 import {
   type CommandSession,
   decodeCommand,
+  scopeOf,
   sessionOf,
   timeOf,
 } from '../../kv/commands/command.ts';
@@ -18,6 +19,7 @@ import {
   definitionWithCode,
   fieldsOf,
 } from '../../kv/commands/definitions.ts';
+import { revisionWord } from '../../kv/commands/guards.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
 import { batchExtent } from '../../storage/log/batch.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
@@ -119,11 +121,13 @@ function memberList({ members }: Configuration): readonly string[] {
   return members.map((member) => `${member.name}=${formatAddress(member)}@${member.peerPort}`);
 }
 
-/** Describes an entry's timestamp and session, if it has them. */
+/** Describes an entry's database, timestamp and session, if it has them. */
 function describeEnvelope(payload: Uint8Array): string {
   const timeMs = timeOf(payload, 0);
   const session = sessionOf(payload, 0);
-  const time = timeMs === 0 ? '' : `  at ${timeText(timeMs)}`;
+  const { database } = scopeOf(payload, 0);
+  const place = database === 0 ? '' : `  in database ${database}`;
+  const time = timeMs === 0 ? place : `${place}  at ${timeText(timeMs)}`;
   if (session === null) return time;
   const { id, sequence, acknowledged } = session;
   return `${time}, session ${hex(id)} sequence ${sequence} (acknowledged ${acknowledged})`;
@@ -151,7 +155,7 @@ function describeCommand(command: Command): string {
     }
     case 'transaction': {
       const guards = command.guards.map(
-        ({ key, revision }) => ` IFREV ${showKey(key)} ${revision}`,
+        (guard) => ` IFREV ${showKey(guard.key)} ${revisionWord(guard)}`,
       );
       const commands = commandsOf(command).map((each) => {
         return each === null ? 'an unknown command' : describeCommand(each);
@@ -285,6 +289,7 @@ function contentFacts({ type, payload }: Entry): object {
   if (typeof command === 'string') return { defect: command };
   const session = sessionOf(payload, 0);
   return {
+    database: scopeOf(payload, 0).database || undefined,
     timeMs: timeOf(payload, 0) || undefined,
     session: session === null ? undefined : sessionFacts(session),
     command: commandFacts(command),
@@ -312,7 +317,11 @@ function commandFacts(command: Command): object {
     case 'incrby':
       return { name, key: command.key, delta: command.delta };
     case 'transaction': {
-      const guards = command.guards.map(({ key, revision }) => ({ key, revision }));
+      const guards = command.guards.map(({ database, key, revision }) => ({
+        key,
+        revision,
+        database,
+      }));
       const commands = commandsOf(command).map((each) => each && commandFacts(each));
       return { name, guards, commands };
     }

@@ -21,8 +21,8 @@ zremrangebyscore zremrangebylex zpopmin zpopmax zmpop bzpopmin bzpopmax bzmpop z
 zinterstore zdiffstore geoadd geosearchstore georadius georadiusbymember lpush rpush lpushx
 rpushx lpop rpop lmpop lmove rpoplpush blpop brpop blmpop blmove brpoplpush lset linsert lrem
 ltrim xadd xdel xdelex xtrim xsetid xgroup xreadgroup xack xackdel xclaim xautoclaim del unlink
-rename renamenx copy sort expire pexpire expireat pexpireat persist flushall flushdb transaction
-eval evalsha publish spublish`;
+rename renamenx copy move sort expire pexpire expireat pexpireat persist flushall flushdb
+transaction eval evalsha publish spublish`;
 
 /** The commands that can block at their node. */
 export const BLOCKING = `

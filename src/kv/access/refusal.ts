@@ -2,15 +2,19 @@ import { byteString } from '../../base/bytes.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
+import { databaseOutOfRange } from '../commands/errors.ts';
 import { guardsIn, isElementRead } from '../commands/guards.ts';
 import { isWord } from '../commands/keywords.ts';
 import { replicatedCommand } from '../commands/registry.ts';
+import { rulesAt } from '../earlier/levels.ts';
+import type { RightsInfo } from './categories.ts';
 import type { Rights } from './rights.ts';
 import { METADATA } from './user.ts';
+import type { Account } from './users.ts';
 
 const noKey = error('NOPERM No permissions to access a key');
 const noChannel = error('NOPERM No permissions to access a channel');
-const noCommand = (user: string, { name }: CommandInfo): ErrorReply =>
+const noCommand = (user: string, { name }: RightsInfo): ErrorReply =>
   error(`NOPERM User ${user} has no permissions to run the '${name}' command`);
 const NO_COMMAND = /^NOPERM User (\S+) has no permissions to run the '([^']+)' command$/;
 
@@ -20,6 +24,19 @@ export function missingRightIn(
 ): { readonly user: string; readonly command: string } | null {
   const [, user, command] = NO_COMMAND.exec(text) ?? [];
   return user === undefined || command === undefined ? null : { user, command };
+}
+
+/** What decides who may run SELECT. */
+export const SELECT = { name: 'select', group: 'connection', flags: ['fast'] } as const;
+
+/** Checks that a database exists, and that the user may use it. Only database 0 needs no permission. */
+export function databaseRefusal(
+  { actor, databaseCount }: { readonly actor: Account | null; readonly databaseCount: number },
+  database: number,
+): ErrorReply | null {
+  if (database < 0 || database >= databaseCount) return databaseOutOfRange;
+  const isAllowed = database === 0 || actor === null || actor.rights.mayRun(SELECT);
+  return isAllowed ? null : noCommand(actor.name, SELECT);
 }
 
 /**
@@ -38,9 +55,10 @@ export function refusalOf(
   if (rights.areFull) return null;
   const { name } = info;
   if (name === 'transaction') return transactionRefusal(user, rights, info, args, level);
-  // ONCE and READS only wrap another command, which is checked separately.
-  if (name === 'once' || name === 'reads') return null;
+  // INDB, ONCE and READS only wrap another command, which is checked separately.
+  if (name === 'indb' || name === 'once' || name === 'reads') return null;
   if (name === 'explain' && !isWord(args[1]!, 'recent')) return null;
+  if (name === 'select' && byteString(args[1]!) === '0') return null;
   if (!rights.mayRun(info)) return noCommand(user, info);
   return accessRefusal(rights, info, args, level);
 }
@@ -97,11 +115,15 @@ function transactionRefusal(
     const command = args.slice(at + 1, at + 1 + count);
     // The parser will refuse this malformed transaction, so there is nothing to check.
     if (!Number.isSafeInteger(count) || count < 1 || command.length < count) return null;
+    at += 1 + count;
+    const { databases } = rulesAt(level);
+    // The databases of a transaction are checked when it is applied.
+    if (databases && isWord(command[0]!, 'select')) continue;
     const inner = replicatedCommand(command);
+    if (!databases && inner?.name === 'move') return null;
     if (inner === undefined || inner.name === info.name) return null;
     const refusal = refusalOf(user, rights, inner, command, level);
     if (refusal !== null) return refusal;
-    at += 1 + count;
   }
   return null;
 }

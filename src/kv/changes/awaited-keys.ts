@@ -1,11 +1,20 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes.ts';
 import { ChurnMap } from '../../base/churn-map.ts';
+
+/** Identifies a key among those of all databases. @param key a byte string */
+export const fullName = (database: number, key: string): string =>
+  String.fromCharCode(database) + key;
+
+export const splitFullName = (name: string): readonly [database: number, key: Uint8Array] => [
+  name.charCodeAt(0),
+  bytesOf(name).subarray(1),
+];
 
 /** The awaited keys that have changed. If only some consumer groups of a stream have changed, the key
  *  maps to their names, and otherwise to 'all'. */
 export type KeyNews = ReadonlyMap<string, ReadonlySet<string> | 'all'>;
 
-/** The keys for which clients of this node wait, as byte strings, and which of them have changed. Not
+/** The keys for which clients of this node wait, by `fullName`, and which of them have changed. Not
  *  part of the state. */
 export class AwaitedKeys {
   private readonly names = new ChurnMap<string, true>();

@@ -13,7 +13,7 @@ import type { Savepoint } from '../savepoint.ts';
  */
 export type ChangeKind = (typeof KINDS)[number];
 /** The kinds of changes, in the order of their codes. */
-const KINDS = ['set', 'expire', 'del', 'expired', 'flushall', 'update'] as const;
+const KINDS = ['set', 'expire', 'del', 'expired', 'flushall', 'update', 'flushall'] as const;
 export const SET = 0;
 export const EXPIRE = 1;
 export const DEL = 2;
@@ -21,13 +21,10 @@ export const EXPIRED = 3;
 export const FLUSHALL = 4;
 /** A change of a collection. It needs feature level 7. */
 export const UPDATE = 5;
-export type ChangeCode =
-  | typeof SET
-  | typeof EXPIRE
-  | typeof DEL
-  | typeof EXPIRED
-  | typeof FLUSHALL
-  | typeof UPDATE;
+/** To the readers of its database, FLUSHDB looks like FLUSHALL. It needs feature level 9. */
+export const FLUSHDB = 6;
+type KeyCode = typeof SET | typeof EXPIRE | typeof DEL | typeof EXPIRED | typeof UPDATE;
+export type ChangeCode = KeyCode | typeof FLUSHALL | typeof FLUSHDB;
 
 export interface Change {
   readonly revision: Revision;
@@ -50,9 +47,10 @@ export type Changes =
   | { readonly begin: Revision };
 
 /*
- * A record: revision u64 · code u8 · key length u32 · value length u32 · key · value
+ * A record: revision u64 · code and database u8 · key length u32 · value length u32 · key · value
  */
 const KIND_AT = 8;
+const DATABASE_SHIFT = 4;
 const KEY_LENGTH_AT = 9;
 const VALUE_LENGTH_AT = 13;
 const HEAD_BYTES = 17;
@@ -144,6 +142,7 @@ export class History {
     value: Uint8Array,
     valueFrom: number,
     valueTo: number,
+    database = 0,
   ): void {
     if (this.isTooMuch || !this.isRecording) return;
     const keyBytes = keyTo - keyFrom;
@@ -153,7 +152,7 @@ export class History {
     const { view, end } = block;
     view.setUint32(end, at >>> 0, true);
     view.setUint32(end + 4, at / WORD, true);
-    view.setUint8(end + KIND_AT, code);
+    view.setUint8(end + KIND_AT, code | (database << DATABASE_SHIFT));
     view.setUint32(end + KEY_LENGTH_AT, keyBytes, true);
     view.setUint32(end + VALUE_LENGTH_AT, valueBytes, true);
     if (key === value && keyTo === valueFrom) {
@@ -282,6 +281,7 @@ export class History {
     countMax: number,
     bytesMax: number,
     scanBytesMax = Number.POSITIVE_INFINITY,
+    database = 0,
   ): Changes {
     if (!this.isRecording || from < this.beginning) {
       return { begin: revision(this.isRecording ? this.beginning : last + 1) };
@@ -300,7 +300,7 @@ export class History {
           scannedTo = revisionHere;
         }
         if (revisionHere >= from) scannedBytes += length;
-        if (revisionHere >= from && matches(block.bytes, at, prefix)) {
+        if (revisionHere >= from && matches(block.bytes, at, prefix, database)) {
           const isNew = changes.length > 0 && revisionHere > changes.at(-1)!.revision;
           if (isNew && (changes.length >= countMax || bytes >= bytesMax)) {
             return { changes, next: revision(revisionHere) };
@@ -381,7 +381,7 @@ export class History {
       for (let at = 0; at < bytes.length; ) {
         const isWhole = bytes.length - at >= HEAD_BYTES;
         const next = isWhole ? at + recordBytes(bytes, at) : Number.POSITIVE_INFINITY;
-        if (next > bytes.length || KINDS[bytes[at + KIND_AT]!] === undefined) return null;
+        if (next > bytes.length || KINDS[codeAt(bytes, at)] === undefined) return null;
         const own = readU64(bytes, at);
         if (own < last || !Number.isSafeInteger(own)) return null;
         last = own;
@@ -402,9 +402,14 @@ export class History {
 const recordBytes = (bytes: Uint8Array, at: number): number =>
   HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT) + readU32(bytes, at + VALUE_LENGTH_AT);
 
-/** Whether the record at this place is about a key with the prefix, or about all keys. */
-function matches(bytes: Uint8Array, at: number, prefix: Uint8Array): boolean {
-  if (bytes[at + KIND_AT] === FLUSHALL) return true;
+const codeAt = (bytes: Uint8Array, at: number): number =>
+  bytes[at + KIND_AT]! % (1 << DATABASE_SHIFT);
+
+/** Whether the record at this place is about a key of the database with the prefix, or about all. */
+function matches(bytes: Uint8Array, at: number, prefix: Uint8Array, database: number): boolean {
+  const code = codeAt(bytes, at);
+  if (bytes[at + KIND_AT]! >> DATABASE_SHIFT !== database) return code === FLUSHALL;
+  if (code === FLUSHALL || code === FLUSHDB) return true;
   if (readU32(bytes, at + KEY_LENGTH_AT) < prefix.length) return false;
   for (let i = 0; i < prefix.length; i++) {
     if (bytes[at + HEAD_BYTES + i] !== prefix[i]) return false;
@@ -413,7 +418,7 @@ function matches(bytes: Uint8Array, at: number, prefix: Uint8Array): boolean {
 }
 
 function changeAt(bytes: Uint8Array, at: number): Change {
-  const code = bytes[at + KIND_AT]!;
+  const code = codeAt(bytes, at);
   const keyTo = at + HEAD_BYTES + readU32(bytes, at + KEY_LENGTH_AT);
   const valueTo = keyTo + readU32(bytes, at + VALUE_LENGTH_AT);
   const type = code === UPDATE ? { type: byteString(bytes, keyTo, valueTo) } : {};

@@ -2,7 +2,7 @@ import type { ValueType } from '../collections/value-type.ts';
 
 /**
  * The setting `notify-keyspace-events`: which changes of keys are published as messages, on the channels
- * `__keyspace@0__:KEY` (K) and `__keyevent@0__:EVENT` (E). It is stored as one bit for each of these
+ * `__keyspace@N__:KEY` (K) and `__keyevent@N__:EVENT` (E). It is stored as one bit for each of these
  * letters, in this order.
  */
 const LETTERS = 'KEg$lshzxetdnmoc';

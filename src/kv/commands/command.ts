@@ -2,12 +2,14 @@ import type { Arena } from '../../base/arena.ts';
 import { byteString, bytesOf, readU64, writeU64 } from '../../base/bytes.ts';
 import {
   timeOf,
+  VERSION_WITH_SCOPE,
   VERSION_WITH_TIME,
   VERSION_WITH_USER,
   writeTime,
 } from '../../base/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { DATABASES } from '../../base/limits.ts';
 import type { CommandSession } from '../sessions/sessions.ts';
 import { publish } from './cluster/publish.ts';
 import {
@@ -17,6 +19,7 @@ import {
   definitionWithCode,
 } from './definitions.ts';
 import { slice } from './encoding.ts';
+import { select } from './keys/databases.ts';
 
 export { timeOf } from '../../base/command-time.ts';
 export type { CommandSession } from '../sessions/sessions.ts';
@@ -28,15 +31,19 @@ export type { Command, SetCommand } from './definitions.ts';
  *     version 1   1 u8 · operation u8 · fields
  *     version 2   2 u8 · flags u8 (1: session) · time u64 · session, if any · operation u8 · fields
  *     version 5   5 u8 · as version 2 up to the session · user · operation u8 · fields
+ *     version 9   9 u8 · flags u8 (1: session, 2: user) · time u64 · session and user, if any ·
+ *                 database u8 · flushable u16 · operation u8 · fields
  *     session     id, 16 bytes · sequence u64 · acknowledged u64
  *     user        version u64 · length of the name u8 · name
  *     time        from level 8, its highest bits may hold a ceiling on the data (base/command-time.ts)
  *
  * The definition of a command (definition.ts) knows its operation and its fields. Released versions
- * never change. Nodes write version 2 once the cluster's feature level is 2, and version 5 for users
- * with limited permissions. They always read all. The version of the envelope is the level that it needs.
+ * never change. Nodes write version 2 once the cluster's feature level is 2, version 5 for users with
+ * limited permissions, and version 9 for any but the usual scope. They always read all.
+ * The version of the envelope is the level that it needs.
  */
 const FLAG_SESSION = 1;
+const FLAG_USER = 2;
 const FLAGS_AT = 1;
 const SESSION_AT = 10;
 const SESSION_ID_BYTES = 16;
@@ -51,6 +58,16 @@ export interface CommandUser {
 }
 
 const USER_BYTES = 9;
+
+/** Where a command runs. */
+export interface CommandScope {
+  readonly database: number;
+  /** The leader's `CommandLimits.flushableDatabases`, if the command can run a script; otherwise 0. */
+  readonly flushable: number;
+}
+
+export const USUAL_SCOPE: CommandScope = { database: 0, flushable: 0 };
+const SCOPE_BYTES = 3;
 
 /**
  * Why a payload can't be decoded. `unknown`: a newer build may know this version or operation.
@@ -75,6 +92,7 @@ const envelopeBytes = (
  * @param level the cluster's feature level. From 2 on, the caller must call `stampTime` afterwards.
  * @param session needs level 2.
  * @param user needs level 5; null stands for the unchanged user `default` of a new cluster.
+ * @param scope any but the usual one needs level 9.
  */
 export function encodeCommand(
   command: Command,
@@ -82,13 +100,17 @@ export function encodeCommand(
   level: FeatureLevel = FIRST_FEATURE_LEVEL,
   session: CommandSession | null = null,
   user: CommandUser | null = null,
+  scope: CommandScope = USUAL_SCOPE,
 ): Uint8Array {
   const { opcode, encoding } = definitionOf(command);
-  const operationAt = ENTRY_HEADER_BYTES + envelopeBytes(level, session, user);
+  const hasScope = scope.database !== 0 || scope.flushable !== 0;
+  const scopeAt = ENTRY_HEADER_BYTES + envelopeBytes(level, session, user);
+  const operationAt = hasScope ? scopeAt + SCOPE_BYTES : scopeAt;
   const length = operationAt + 1 + encoding.bytes(command);
   const record = arena === undefined ? new Uint8Array(length) : arena.take(length);
   if (level < LEVEL_WITH.logTime) record[ENTRY_HEADER_BYTES] = 1;
   else writeEnvelope(record, ENTRY_HEADER_BYTES, session, user);
+  if (hasScope) addScope(record, scopeAt, scope);
   record[operationAt] = opcode;
   encoding.write(record, operationAt + 1, command);
   return record;
@@ -110,9 +132,25 @@ function writeEnvelope(
   writeU64(record, at + SESSION_AT + SESSION_ID_BYTES + 8, session.acknowledged);
 }
 
+/** Turns the envelope of a record into version 9. */
+function addScope(record: Uint8Array, at: number, { database, flushable }: CommandScope): void {
+  if (hasUser(record, ENTRY_HEADER_BYTES)) record[ENTRY_HEADER_BYTES + FLAGS_AT]! |= FLAG_USER;
+  record[ENTRY_HEADER_BYTES] = VERSION_WITH_SCOPE;
+  record[at] = database;
+  record[at + 1] = flushable & 0xff;
+  record[at + 2] = flushable >> 8;
+}
+
+const hasSession = (bytes: Uint8Array, at: number): boolean =>
+  (bytes[at + FLAGS_AT]! & FLAG_SESSION) !== 0;
+
+const hasUser = (bytes: Uint8Array, at: number): boolean =>
+  bytes[at] === VERSION_WITH_USER ||
+  (bytes[at] === VERSION_WITH_SCOPE && (bytes[at + FLAGS_AT]! & FLAG_USER) !== 0);
+
 /** Where the user is in a payload that has one. */
 const userAt = (bytes: Uint8Array, at: number): number =>
-  at + (bytes[at + FLAGS_AT] === FLAG_SESSION ? SESSION_AT + SESSION_BYTES : SESSION_AT);
+  at + (hasSession(bytes, at) ? SESSION_AT + SESSION_BYTES : SESSION_AT);
 
 function writeUser(record: Uint8Array, at: number, { name, version }: CommandUser): void {
   writeU64(record, at, version);
@@ -139,6 +177,7 @@ export function levelOf(record: Uint8Array): FeatureLevel {
 export function newestOperation(command: Command): Pick<AnyOperation, 'name' | 'featureLevel'> {
   let newest = definitionOf(command);
   if (command.kind !== 'transaction') return newest;
+  if (command.guards.some(({ database }) => database !== undefined)) newest = select;
   for (const [opcode] of command.operations) {
     const inner = definitionWithCode(opcode!)!;
     if (inner.featureLevel > newest.featureLevel) newest = inner;
@@ -154,17 +193,22 @@ export function findOperation(bytes: Uint8Array, at: number): number | CommandDe
 function findInEnvelope(bytes: Uint8Array, at: number): number | CommandDefect {
   const left = bytes.length - at;
   if (left === 0 || bytes[at] === 1) return 'malformed';
-  const hasUser = bytes[at] === VERSION_WITH_USER;
-  if (bytes[at] !== VERSION_WITH_TIME && !hasUser) return 'unknown';
-  const flags = bytes[at + FLAGS_AT];
+  const version = bytes[at];
+  const hasScope = version === VERSION_WITH_SCOPE;
+  if (version !== VERSION_WITH_TIME && version !== VERSION_WITH_USER && !hasScope) return 'unknown';
+  const flagsMax = hasScope ? FLAG_SESSION | FLAG_USER : FLAG_SESSION;
   let end = userAt(bytes, at) - at;
-  if (hasUser) {
+  if (hasUser(bytes, at)) {
     if (left <= end + USER_BYTES || !isSafeU64(bytes, at + end)) return 'malformed';
     end += USER_BYTES + bytes[at + end + 8]!;
   }
-  if (left <= end || flags! > FLAG_SESSION || !Number.isSafeInteger(timeOf(bytes, at)))
+  if (hasScope) {
+    if (bytes[at + end]! >= DATABASES) return 'malformed';
+    end += SCOPE_BYTES;
+  }
+  if (left <= end || bytes[at + FLAGS_AT]! > flagsMax || !Number.isSafeInteger(timeOf(bytes, at)))
     return 'malformed';
-  if (flags === FLAG_SESSION) {
+  if (hasSession(bytes, at)) {
     const sequenceAt = at + SESSION_AT + SESSION_ID_BYTES;
     if (!isSafeU64(bytes, sequenceAt) || !isSafeU64(bytes, sequenceAt + 8)) return 'malformed';
   }
@@ -176,7 +220,7 @@ const isSafeU64 = (bytes: Uint8Array, at: number): boolean =>
 
 /** The session in a payload that `findOperation` accepts, or null. */
 export function sessionOf(bytes: Uint8Array, at: number): CommandSession | null {
-  if (bytes[at] === 1 || bytes[at + FLAGS_AT] !== FLAG_SESSION) return null;
+  if (bytes[at] === 1 || !hasSession(bytes, at)) return null;
   const idAt = at + SESSION_AT;
   const sequenceAt = idAt + SESSION_ID_BYTES;
   return {
@@ -188,11 +232,19 @@ export function sessionOf(bytes: Uint8Array, at: number): CommandSession | null 
 
 /** The user in a payload that `findOperation` accepts, or null. */
 export function userOf(bytes: Uint8Array, at: number): CommandUser | null {
-  if (bytes[at] !== VERSION_WITH_USER) return null;
+  if (!hasUser(bytes, at)) return null;
   const from = userAt(bytes, at);
   const nameAt = from + USER_BYTES;
   const name = byteString(bytes, nameAt, nameAt + bytes[from + 8]!);
   return { name, version: readU64(bytes, from) };
+}
+
+/** The scope in a payload that `findOperation` accepts. */
+export function scopeOf(bytes: Uint8Array, at: number): CommandScope {
+  if (bytes[at] !== VERSION_WITH_SCOPE) return USUAL_SCOPE;
+  let from = userAt(bytes, at);
+  if (hasUser(bytes, at)) from += USER_BYTES + bytes[from + 8]!;
+  return { database: bytes[from]!, flushable: bytes[from + 1]! | (bytes[from + 2]! << 8) };
 }
 
 /** Whether the record is that of a PUBLISH or SPUBLISH without a session. */

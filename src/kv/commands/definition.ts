@@ -104,8 +104,13 @@ export interface Alias<K extends string, T> extends CommandInfo {
 }
 
 /** Turns a request with the right number of arguments into a command, or explains what is wrong.
- *  Everything that depends on this node's limits is decided here. */
-export type Parse<C> = (args: readonly Uint8Array[], limits: CommandLimits) => C | ErrorReply;
+ *  Everything that depends on this node's limits is decided here.
+ *  @param database where the command will run; 0 by default */
+export type Parse<C> = (
+  args: readonly Uint8Array[],
+  limits: CommandLimits,
+  database?: number,
+) => C | ErrorReply;
 
 /** A parsed command. It may be of another kind than the request: DELEX may become a DEL, and SET with a
  *  TTL a SETEX. */
@@ -114,14 +119,22 @@ type Parsed<K, T> =
   | DeleteKeys
   | ({ readonly kind: 'delrev' } & DeleteAtRevision)
   | SetExpiring
+  | { readonly kind: 'flushdb' }
+  | ({ readonly kind: 'copyto'; readonly database: number } & CopyFields)
   | ({ readonly kind: 'xreadgroupclaim'; readonly minIdleMs: number } & GroupRead)
   | ({ readonly kind: 'settings' } & Settings)
   | ({ readonly kind: 'newersettings' } & SettingsV2)
-  | ({ readonly kind: 'settingsv3' } & SettingsV2);
+  | ({ readonly kind: 'settingsv3' } & SettingsV2)
+  | ({ readonly kind: 'settingsv4' } & SettingsV2);
 
-interface EarlierForm {
-  readonly kind: 'ttl';
-  readonly key: Uint8Array;
+type EarlierForm =
+  | { readonly kind: 'ttl'; readonly key: Uint8Array }
+  | { readonly kind: 'flushall' };
+
+export interface CopyFields {
+  readonly source: Uint8Array;
+  readonly destination: Uint8Array;
+  readonly replace: boolean;
 }
 
 export interface SetFields {
@@ -299,6 +312,7 @@ const operationDefaults = {
 export const defineOperation = <const K extends string, T>(
   operation: Omit<Operation<K, T>, OperationDefaults> & {
     readonly changesSettings?: true;
+    readonly needsMemory?: true;
     readonly returnsValues?: true;
   },
 ): Operation<K, T> => ({ ...operationDefaults, ...operation });

@@ -6,7 +6,7 @@ import type { Waiting } from './blocking/waiting.ts';
 import * as access from './cluster/access.ts';
 import { timeSettled, timeStep } from './cluster/clock.ts';
 import * as publish from './cluster/publish.ts';
-import { configSet, settings, settingsV2, settingsV3 } from './cluster/settings.ts';
+import { configSet, settings, settingsV2, settingsV3, settingsV4 } from './cluster/settings.ts';
 import { stateCheck, tick } from './cluster/tick.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
@@ -18,6 +18,7 @@ import * as hashContents from './hashes/contents.ts';
 import * as fieldExpiry from './hashes/field-expiry.ts';
 import * as hashFields from './hashes/fields.ts';
 import * as hashNumbers from './hashes/numbers.ts';
+import * as databases from './keys/databases.ts';
 import * as expiry from './keys/expiry.ts';
 import * as inspection from './keys/inspection.ts';
 import * as keys from './keys/keys.ts';
@@ -237,6 +238,7 @@ const definitions = [
   keys.rename,
   keys.renamenx,
   keys.copy,
+  keys.move,
   sort.sortCommand,
   sort.sortReadOnly,
   search.keys,
@@ -254,9 +256,9 @@ const definitions = [
   inspection.objectEncoding,
   inspection.objectRefcount,
   inspection.memoryUsage,
-  keys.dbsize,
-  keys.flushall,
-  keys.flushdb,
+  databases.dbsize,
+  databases.flushall,
+  databases.flushdb,
   configSet,
   access.setUser,
   access.deleteUsers,
@@ -291,6 +293,10 @@ const internalOperations = [
   settings,
   settingsV2,
   settingsV3,
+  settingsV4,
+  databases.select,
+  databases.flushDatabase,
+  keys.copyTo,
 ] as const;
 
 /** A command of the log. Its byte strings are slices of larger buffers: copy what you keep. */

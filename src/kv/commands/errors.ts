@@ -35,6 +35,12 @@ export const flushNotAllowed = refusal(
   'NOPERM FLUSHALL and FLUSHDB are not allowed on this node: start it with --allow-flushall',
 );
 
+export const flushdbNotAllowed = (database: number): ErrorReply =>
+  refusal(
+    `NOPERM FLUSHDB is not allowed in database ${database} on this node: ` +
+      `start it with --allow-flushdb ${database}`,
+  );
+
 /** The error for a wrong number of arguments. @param name in lower case, a subcommand as "client|capa" */
 export const wrongArity = (name: string): ErrorReply =>
   error(`ERR wrong number of arguments for '${name}' command`);

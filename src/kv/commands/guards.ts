@@ -3,10 +3,16 @@ import { formatDouble } from '../../base/double.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { type ErrorReply, error, NULL, OK, type Reply } from '../../base/reply.ts';
+import type { CommandContext } from '../command-context.ts';
+import { rulesAt } from '../earlier/levels.ts';
+import { keyError } from './checks.ts';
 import { defineOperation, run } from './definition.ts';
 import { fields } from './encoding.ts';
+import { notAnInteger } from './errors.ts';
+import { parseDatabase } from './keys/databases.ts';
 import { isWord } from './keywords.ts';
 import { type AnyCommand, isError, operationsByKind, replicatedCommand } from './registry.ts';
+import { parseRevision } from './strings/conditions.ts';
 
 /*
  * The guards of TRANSACTION, which come before its commands:
@@ -58,6 +64,38 @@ function wordCountOf(word: Uint8Array, level: FeatureLevel): number {
   if (isWord(word, 'ifnull')) return 4;
   return isWord(word, 'ifreply') ? 5 : 0;
 }
+
+/** A condition of a transaction: the key must still have this revision (`CommandContext.revisionOf`). */
+export interface Guard {
+  readonly key: Uint8Array;
+  readonly revision: number;
+  /** The key's database, if the transaction begins in another. It needs feature level 9. */
+  readonly database?: number;
+}
+
+const COLON = 0x3a;
+
+/** Parses the arguments of IFREV. @param word `revision` or `database:revision` */
+export function parseRevisionGuard(
+  key: Uint8Array,
+  word: Uint8Array,
+  limits: CommandLimits,
+): Guard | ErrorReply {
+  const colon = rulesAt(limits.level).databases ? word.indexOf(COLON) : -1;
+  const revision = parseRevision(colon < 0 ? word : word.subarray(colon + 1));
+  if (revision === null) return notAnInteger;
+  if (colon < 0) return keyError(key, limits) ?? { key, revision };
+  const database = parseDatabase(word.subarray(0, colon), limits);
+  if (typeof database !== 'number') return database;
+  return keyError(key, limits) ?? { key, revision, database };
+}
+
+/** The word after the key, as `parseRevisionGuard` reads it. */
+export const revisionWord = ({ database, revision }: Guard): string =>
+  database === undefined ? `${revision}` : `${database}:${revision}`;
+
+export const isUnchanged = (state: CommandContext, { database, key, revision }: Guard): boolean =>
+  state.inDatabase(database ?? state.database, () => state.revisionOf(key)) === revision;
 
 /** The reads that a guard can repeat, each with its command, which still lacks the key. */
 const READS = new Map<string, (element: Uint8Array) => AnyCommand>([

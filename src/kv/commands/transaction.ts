@@ -1,13 +1,13 @@
 import { assert } from '../../base/assert.ts';
 import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
 import { FEATURE_LEVEL } from '../../base/feature-level.ts';
-import type { CommandLimits } from '../../base/limits.ts';
+import { type CommandLimits, DATABASES } from '../../base/limits.ts';
 import { array, type ErrorReply, error, integer, NULL, OK } from '../../base/reply.ts';
+import { databaseRefusal } from '../access/refusal.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { runSplitTransaction } from '../earlier/split-transaction.ts';
-import { keyError } from './checks.ts';
 import { ALL_KEYS, arityFits, NO_KEYS } from './command-info.ts';
 import { type Definition, defineCommand, defineOperation, run } from './definition.ts';
 import { type Encoding, fields as fieldsOf, slice } from './encoding.ts';
@@ -20,8 +20,17 @@ import {
   tooManyKeys,
   wrongArity,
 } from './errors.ts';
-import { guardsIn, ifreply, parseElementGuard } from './guards.ts';
+import {
+  type Guard,
+  guardsIn,
+  ifreply,
+  isUnchanged,
+  parseElementGuard,
+  parseRevisionGuard,
+  revisionWord,
+} from './guards.ts';
 import { anyKeys, oneKey } from './key-arguments.ts';
+import { isSelect, parseSelect } from './keys/databases.ts';
 import { isWord } from './keywords.ts';
 import {
   type AnyCommand,
@@ -35,12 +44,6 @@ import { parseRevision } from './strings/conditions.ts';
 
 /** Transactions, and the revisions that guard them. */
 
-/** A condition of a transaction: the key must still have this revision (`CommandContext.revisionOf`). */
-export interface Guard {
-  readonly key: Uint8Array;
-  readonly revision: number;
-}
-
 export interface TransactionFields {
   readonly guards: readonly Guard[];
   /** The guards on elements and then the commands, each as its operation's code and its fields. */
@@ -51,6 +54,10 @@ export interface TransactionFields {
 const ITEM_OVERHEAD = 12;
 const ENTRY_OVERHEAD = 256;
 
+/** The highest byte of a guard's key length is 0, or its database plus 1. */
+const DATABASE_BYTE = 3;
+const KEY_LENGTHS = 2 ** 24;
+
 /** A transaction is encoded as: guards u32 · (key length u32 · key · revision u64)* · (length u32 ·
  *  operation u8 · fields)* */
 const encoding: Encoding<TransactionFields> = {
@@ -59,8 +66,9 @@ const encoding: Encoding<TransactionFields> = {
   write(record, from, { guards, operations }) {
     writeU32(record, from, guards.length);
     let at = from + 4;
-    for (const { key, revision } of guards) {
+    for (const { database, key, revision } of guards) {
       writeU32(record, at, key.length);
+      if (database !== undefined) record[at + DATABASE_BYTE] = database + 1;
       record.set(key, at + 4);
       writeU64(record, at + 4 + key.length, revision);
       at += ITEM_OVERHEAD + key.length;
@@ -75,8 +83,11 @@ const encoding: Encoding<TransactionFields> = {
     const reader = new ByteReader(bytes, from, bytes.length);
     const guards: Guard[] = [];
     for (let left = reader.u32(); reader.ok && left > 0; left--) {
-      const key = takeSlice(reader);
-      guards.push({ key, revision: reader.u64() });
+      const head = reader.u32();
+      const guard = { key: takeSlice(reader, head % KEY_LENGTHS), revision: reader.u64() };
+      const database = Math.floor(head / KEY_LENGTHS) - 1;
+      if (database >= DATABASES) return null;
+      guards.push(database < 0 ? guard : { ...guard, database });
     }
     const operations: Uint8Array[] = [];
     while (reader.ok && reader.remaining > 0) {
@@ -95,8 +106,8 @@ function transactionBytes({ guards, operations }: TransactionFields): number {
   return bytes;
 }
 
-function takeSlice(reader: ByteReader): Uint8Array {
-  const part = reader.slice(reader.u32());
+function takeSlice(reader: ByteReader, length = reader.u32()): Uint8Array {
+  const part = reader.slice(length);
   return slice(reader.bytes, reader.at - part.length, reader.at);
 }
 
@@ -157,7 +168,8 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   needsMemory: false,
   opcode: 70,
   encoding,
-  parse(args, limits) {
+  parse(args, limits, selected = 0) {
+    let database = selected;
     const guards: Guard[] = [];
     const operations: Uint8Array[] = [];
     const words = guardsIn(args, limits.level ?? FEATURE_LEVEL);
@@ -168,11 +180,9 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
         operations.push(encodeOperation(parsed));
         continue;
       }
-      const revision = parseRevision(guard.revision);
-      if (revision === null) return notAnInteger;
-      const wrong = keyError(guard.key, limits);
-      if (wrong !== null) return wrong;
-      guards.push({ key: guard.key, revision });
+      const parsed = parseRevisionGuard(guard.key, guard.revision, limits);
+      if ('kind' in parsed) return parsed;
+      guards.push(parsed);
     }
     if (words.end > args.length) return syntaxError;
     const elementGuards = operations.length;
@@ -192,12 +202,13 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       const count = parseRevision(args[at]!);
       if (count === null) return notAnInteger;
       if (count === 0 || at + count >= args.length) return syntaxError;
-      const command = parseInner(args.slice(at + 1, at + 1 + count), limits);
+      const command = parseInner(args.slice(at + 1, at + 1 + count), limits, database);
       if (isError(command)) {
         const place = operations.length - elementGuards + 1;
         return error(`${command.text} (in command ${place} of the transaction)`);
       }
       operations.push(encodeOperation(command));
+      if (isSelect(command)) database = command.database;
       at += 1 + count;
     }
     const fields = { guards, operations };
@@ -205,8 +216,10 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   },
   apply(state, fields) {
     const { guards, operations } = fields;
-    for (const { key, revision } of guards) {
-      if (state.revisionOf(key) !== revision) return NULL;
+    for (const guard of guards) {
+      const refusal = databaseRefusal(state, guard.database ?? 0);
+      if (refusal !== null) return refusal;
+      if (!isUnchanged(state, guard)) return NULL;
     }
     const commands = operations.map(commandIn).filter((command) => command !== null);
     if (commands.length < operations.length) return MALFORMED;
@@ -217,6 +230,10 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       if (reply.kind === 'null') return NULL;
     }
     commands.splice(0, checked);
+    for (const command of commands) {
+      const refusal = isSelect(command) ? databaseRefusal(state, command.database) : null;
+      if (refusal !== null) return refusal;
+    }
     const needsMemory = commands.some((command) => operationOf(command).needsMemory);
     const isGuarded = needsMemory && state.isOutOfMemory;
     if (isGuarded && commands.some((command) => operationOf(command).changesSettings))
@@ -261,14 +278,19 @@ export const commandsMaxOf = (limits: CommandLimits): number =>
 export const tooManyCommands = (commandsMax: number): ErrorReply =>
   error(`ERR too many commands in the transaction; the limit is ${commandsMax}`);
 
-function parseInner(args: readonly Uint8Array[], limits: CommandLimits): AnyCommand | ErrorReply {
+function parseInner(
+  args: readonly Uint8Array[],
+  limits: CommandLimits,
+  database: number,
+): AnyCommand | ErrorReply {
   const name = byteString(args[0]!).toLowerCase();
+  if (name === 'select' && rulesAt(limits.level).databases) return parseSelect(args, limits);
   const spec = replicatedCommand(args);
   const isUnknown = spec === undefined || spec.featureLevel > (limits.level ?? FEATURE_LEVEL);
   if (isUnknown || name === 'transaction') {
     return error(`ERR a transaction can't contain '${name.slice(0, 128).replace(/[\r\n]/g, ' ')}'`);
   }
-  return arityFits(spec, args.length) ? spec.parse(args, limits) : wrongArity(name);
+  return arityFits(spec, args.length) ? spec.parse(args, limits, database) : wrongArity(name);
 }
 
 /** The command that `encodeOperation` has encoded; null if the bytes are malformed. */
@@ -288,7 +310,7 @@ export function transactionArguments(
   commands: readonly (readonly Uint8Array[])[],
 ): readonly (string | Uint8Array)[] {
   const args: (string | Uint8Array)[] = ['TRANSACTION'];
-  for (const { key, revision } of guards) args.push('IFREV', key, String(revision));
+  for (const guard of guards) args.push('IFREV', guard.key, revisionWord(guard));
   for (const command of commands) {
     args.push(String(command.length));
     // The arguments are pushed one by one, because spreading very many would overflow the stack.

@@ -20,6 +20,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     fullSavepoints: false,
     scriptsPayOnce: false,
     farBits: false,
+    databases: false,
   },
   8: {
     markedResults: false,

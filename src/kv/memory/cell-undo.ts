@@ -12,6 +12,14 @@ const SERIAL_BYTES = 48;
 const KEY_UNITS = 2;
 const CELL_UNITS = 1 / 8;
 
+/** How things stood when a savepoint was opened. */
+export interface UndoStart {
+  readonly keysCreated: number;
+  /** The revision of the current entry's changes, and whether it had any yet. */
+  readonly entryRevision: number;
+  readonly hasChanged: boolean;
+}
+
 /**
  * A savepoint of the keyspace. When a key changes for the first time, its cell is taken out of the
  * indexes, but neither freed nor overwritten. A rollback puts the cell back, so no value is copied or
@@ -35,11 +43,15 @@ export class CellUndo implements Savepoint {
   /** The keys before all were deleted. All later keys are new. */
   private cleared: ClearedKeys | null = null;
 
-  constructor(keyspace: Keyspace, cells: Cells, entryRevision: number, hasChanged: boolean) {
+  constructor(
+    keyspace: Keyspace,
+    cells: Cells,
+    { entryRevision, hasChanged, keysCreated }: UndoStart,
+  ) {
     this.keyspace = keyspace;
     this.cells = cells;
     this.outer = keyspace.undo;
-    this.keysCreated = keyspace.keysCreated;
+    this.keysCreated = keysCreated;
     this.entryRevision = entryRevision;
     this.serials = hasChanged ? new Set() : null;
   }

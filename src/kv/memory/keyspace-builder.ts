@@ -1,6 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { borrowedBlock } from '../collections/block.ts';
-import { BlockAge } from '../collections/block-age.ts';
+import type { BlockAge } from '../collections/block-age.ts';
 import { type CollectionBuilder, collectionBuilder } from '../collections/collection-builder.ts';
 import { bytesIn, summaryOf } from '../collections/stored.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';
@@ -10,10 +10,11 @@ import { CellTable } from './cell-table.ts';
 import { Cells, LARGE, NO_DEADLINE } from './cells.ts';
 import { CollectionTable } from './collection-table.ts';
 import { CreationOrder } from './creation-order.ts';
+import { Databases } from './databases.ts';
 import { DeadlineOrder } from './deadline-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { KeyOrder } from './key-order.ts';
-import { KEY_OVERHEAD_BYTES, Keyspace } from './keyspace.ts';
+import { KEY_OVERHEAD_BYTES, type KeyspaceParts } from './keyspace.ts';
 import { NumberList } from './number-list.ts';
 import { SerialMap } from './serial-map.ts';
 import { NOWHERE } from './slab.ts';
@@ -28,12 +29,47 @@ interface PartialCollection {
   readonly summary: string;
 }
 
+/** Builds all databases from the items of a snapshot. */
+export class DatabasesBuilder {
+  private readonly hashKey: HashKey;
+  private readonly databases: Databases;
+  private readonly builders: (KeyspaceBuilder | undefined)[] = [];
+  private readonly partial = new SerialMap<PartialCollection>();
+
+  constructor(hashKey: HashKey) {
+    this.hashKey = hashKey;
+    this.databases = new Databases(hashKey);
+  }
+
+  /** Adds the item or piece that the reader has just read. @throws MalformedState */
+  add(item: StateItemReader): void {
+    const { builders, databases, hashKey, partial } = this;
+    if (item.isPiece) {
+      const { bytes, keyTo, serial, valueTo } = item;
+      const isValid = partial.get(serial)?.elements.append(bytes.slice(keyTo, valueTo));
+      if (isValid !== true) throw new MalformedState(`a malformed piece of item ${serial}`);
+      return;
+    }
+    builders[item.database] ??= new KeyspaceBuilder(hashKey, databases.commons.age, partial);
+    builders[item.database]!.add(item);
+  }
+
+  /** Yields the cost of each slice, in cells. @throws MalformedState */
+  *build(keysCreated: number): Generator<number, Databases> {
+    const { builders, databases } = this;
+    databases.commons.keysCreated = keysCreated;
+    databases.postponeOrder();
+    for (const [database, builder] of builders.entries())
+      if (builder !== undefined) databases.open(database).takeOver(yield* builder.build());
+    return databases;
+  }
+}
+
 /**
  * Builds a keyspace from the items of a snapshot as they arrive. It is faster than adding keys with
  * `set`: items are in the order of creation, and have their hashes.
  */
-export class KeyspaceBuilder {
-  private readonly hashKey: HashKey;
+class KeyspaceBuilder {
   private readonly cells = new Cells();
   private readonly table: CellTable;
   private readonly creation = new CreationOrder(this.cells);
@@ -41,14 +77,16 @@ export class KeyspaceBuilder {
   /** Cells that didn't arrive in the order of their creation. */
   private readonly strays = new NumberList();
   private dataBytes = 0;
-  private readonly age = new BlockAge();
+  private digest = 0;
+  private readonly age: BlockAge;
   /** Large collections by the serial of their key, with their summaries. */
-  private readonly partial = new SerialMap<PartialCollection>();
+  private readonly partial: SerialMap<PartialCollection>;
   private readonly largeSerials = new NumberList();
   private readonly collections = new CollectionTable();
 
-  constructor(hashKey: HashKey) {
-    this.hashKey = hashKey;
+  constructor(hashKey: HashKey, age: BlockAge, partial: SerialMap<PartialCollection>) {
+    this.age = age;
+    this.partial = partial;
     this.table = new CellTable(this.cells, hashKey);
   }
 
@@ -56,11 +94,6 @@ export class KeyspaceBuilder {
   add(item: StateItemReader): void {
     const { cells, table } = this;
     const { keyFrom, keyTo, valueTo, bytes, serial, type, deadlineMs } = item;
-    if (item.isPiece) {
-      const isValid = this.partial.get(serial)?.elements.append(bytes.slice(keyTo, valueTo));
-      if (isValid !== true) throw new MalformedState(`a malformed piece of item ${serial}`);
-      return;
-    }
     if (type !== ValueType.String) this.checkCollection(item);
     const hash = table.hash(bytes, keyFrom, keyTo);
     if (table.find(hash, bytes, keyFrom, keyTo) !== NOWHERE) {
@@ -83,6 +116,7 @@ export class KeyspaceBuilder {
     if (deadlineMs !== NO_DEADLINE) this.deadlines.add(address, deadlineMs);
     const valueBytes = type < LARGE ? valueTo - keyTo : bytesIn(bytes, keyTo);
     this.dataBytes += KEY_OVERHEAD_BYTES + keyTo - keyFrom + valueBytes;
+    this.digest = (this.digest + item.share) | 0;
   }
 
   private checkCollection({ bytes, keyTo, valueTo, serial, type }: StateItemReader): void {
@@ -114,8 +148,8 @@ export class KeyspaceBuilder {
    * Yields the cost of each slice, in cells. The order of the keys is postponed (`Keyspace.arrange`).
    * @throws MalformedState if a serial occurs twice.
    */
-  *build(keysCreated: number, digest: number): Generator<number, Keyspace> {
-    const { age, cells, collections, creation, dataBytes, deadlines, strays, table } = this;
+  *build(): Generator<number, KeyspaceParts> {
+    const { cells, collections, creation, dataBytes, deadlines, digest, strays, table } = this;
     for (const [at, address] of strays.values.entries()) {
       const serial = cells.serial(address);
       const [next] = creation.oldestFrom(serial);
@@ -128,8 +162,6 @@ export class KeyspaceBuilder {
     this.endGrowth();
     const order = new KeyOrder(cells, creation);
     order.postpone();
-    const orders = { table, order, creation, deadlines };
-    const parts = { cells, collections, ...orders, keysCreated, digest, dataBytes };
-    return Keyspace.of(this.hashKey, age, parts);
+    return { cells, collections, table, order, creation, deadlines, digest, dataBytes };
   }
 }

@@ -1,16 +1,17 @@
 import { assert } from '../../base/assert.ts';
 import { EMPTY_BYTES, partOf } from '../../base/bytes.ts';
 import type { Revision } from '../../base/ids.ts';
-import { BlockAge } from '../collections/block-age.ts';
+import type { BlockAge } from '../collections/block-age.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { murmur3, murmur3View } from '../murmur3.ts';
-import { itemShare } from '../snapshot/state-hash.ts';
+import { itemCode, itemShare } from '../snapshot/state-hash.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { CellTable } from './cell-table.ts';
-import { CellUndo } from './cell-undo.ts';
+import { CellUndo, type UndoStart } from './cell-undo.ts';
 import { Cells, LARGE, NO_DEADLINE } from './cells.ts';
 import { CollectionTable } from './collection-table.ts';
+import { Commons } from './commons.ts';
 import { CreationOrder } from './creation-order.ts';
 import { DeadlineOrder } from './deadline-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
@@ -67,13 +68,12 @@ export interface KeyspaceParts {
   readonly creation: CreationOrder;
   readonly deadlines: DeadlineOrder;
   readonly collections: CollectionTable;
-  readonly keysCreated: number;
   readonly digest: number;
   readonly dataBytes: number;
 }
 
 /**
- * All keys with their values: a hash table for single keys, a tree for ranges, the order of creation
+ * The keys of one database: a hash table for single keys, a tree for ranges, the order of creation
  * for SCAN, and the order of deadlines for removal.
  *
  * A key is *due* from its deadline on, until it is removed. Look-ups don't find a due key, and `size`
@@ -85,6 +85,8 @@ export class Keyspace {
   /** The copy-on-write state that the trees of all collections share. Code that keeps a second reference
    *  to a large collection must call `protect`. */
   readonly age: BlockAge;
+  readonly database: number;
+  readonly commons: Commons;
   /** The innermost open savepoint. */
   undo: CellUndo | null = null;
   private readonly hashKey: HashKey;
@@ -95,15 +97,15 @@ export class Keyspace {
   private creation: CreationOrder;
   private deadlines: DeadlineOrder;
   private collections = new CollectionTable();
-  private clock = 0;
-  private created = 0;
   private sum = 0;
   private bytes = 0;
   private watch: CellWatch | null = null;
 
   /** @param hashKey the secret of this node's hash table. It has no visible effect. */
-  constructor(hashKey: HashKey, age = new BlockAge()) {
-    this.age = age;
+  constructor(hashKey: HashKey, commons = new Commons(), database = 0) {
+    this.age = commons.age;
+    this.database = database;
+    this.commons = commons;
     this.hashKey = hashKey;
     this.cells = new Cells();
     this.table = new CellTable(this.cells, hashKey);
@@ -112,27 +114,24 @@ export class Keyspace {
     this.deadlines = new DeadlineOrder(this.cells);
   }
 
-  /** Creates a keyspace that takes over these parts. */
-  static of(hashKey: HashKey, age: BlockAge, parts: KeyspaceParts): Keyspace {
-    const keyspace = new Keyspace(hashKey, age);
-    keyspace.takeOver(parts);
-    return keyspace;
-  }
-
-  private takeOver(parts: KeyspaceParts): void {
+  /** Replaces all keys. */
+  takeOver(parts: KeyspaceParts): void {
     this.cells = parts.cells;
     this.table = parts.table;
     this.order = parts.order;
     this.creation = parts.creation;
     this.deadlines = parts.deadlines;
     this.collections = parts.collections;
-    this.created = parts.keysCreated;
     this.sum = parts.digest;
     this.bytes = parts.dataBytes;
   }
 
   get size(): number {
-    return this.hasDue ? this.table.size - this.deadlines.countUpTo(this.clock) : this.table.size;
+    return this.table.size - this.dueSize;
+  }
+
+  private get dueSize(): number {
+    return this.hasDue ? this.deadlines.countUpTo(this.commons.clockMs) : 0;
   }
 
   /** The number of stored keys, including expired ones that haven't been removed yet. */
@@ -142,30 +141,12 @@ export class Keyspace {
 
   /** The number of keys that have a deadline and haven't expired. */
   get expiringSize(): number {
-    return this.deadlines.size - (this.hasDue ? this.deadlines.countUpTo(this.clock) : 0);
+    return this.deadlines.size - this.dueSize;
   }
 
   /** The mean deadline of the keys that have one, in ms since 1970; an estimate if there are many. */
   get averageDeadlineMs(): number {
     return this.deadlines.averageMs;
-  }
-
-  /** The time that decides which keys have expired, in ms since 1970. It never goes back. */
-  get clockMs(): number {
-    return this.clock;
-  }
-
-  advanceClock(ms: number): void {
-    if (ms > this.clock) this.clock = ms;
-  }
-
-  /** Runs `read` as if the clock showed `ms`, if that is later. */
-  at<T>(ms: number, read: () => T): T {
-    const { clock } = this;
-    this.clock = Math.max(clock, ms);
-    const result = read();
-    this.clock = clock;
-    return result;
   }
 
   /** The earliest deadline of any key or field; Infinity if there is none. */
@@ -175,12 +156,12 @@ export class Keyspace {
 
   /** Whether any key has expired but hasn't been removed yet. */
   get hasDue(): boolean {
-    return this.deadlines.earliestMs <= this.clock;
+    return this.deadlines.earliestMs <= this.commons.clockMs;
   }
 
   /** Whether a field of any hash has expired but hasn't been removed yet. */
   get hasDueField(): boolean {
-    return this.collections.earliestMs <= this.clock;
+    return this.collections.earliestMs <= this.commons.clockMs;
   }
 
   /** The key of the hash whose field expires first. The bytes survive one change of the keyspace, but not
@@ -191,7 +172,7 @@ export class Keyspace {
   }
 
   isDue(item: Item): boolean {
-    return item.deadlineMs !== NO_DEADLINE && item.deadlineMs <= this.clock;
+    return item.deadlineMs !== NO_DEADLINE && item.deadlineMs <= this.commons.clockMs;
   }
 
   /** Memory allocated for keys and values, in bytes. */
@@ -210,7 +191,7 @@ export class Keyspace {
    * number.
    */
   get keysCreated(): number {
-    return this.created;
+    return this.commons.keysCreated;
   }
 
   /**
@@ -300,7 +281,8 @@ export class Keyspace {
     let address = found;
     let deadlineBefore = NO_DEADLINE;
     if (found === NOWHERE) {
-      address = cells.create(key, keyFrom, keyTo, valueBytes, ++this.created, deadlineMs, code);
+      const created = ++this.commons.keysCreated;
+      address = cells.create(key, keyFrom, keyTo, valueBytes, created, deadlineMs, code);
       this.bytes += KEY_OVERHEAD_BYTES + keyTo - keyFrom + dataBytes;
       table.add(hash, address);
       this.order.add(address, key, keyFrom, keyTo);
@@ -329,7 +311,7 @@ export class Keyspace {
       if (wasString) this.collections.add(serial, type, stored);
       else this.collections.update(serial, type, stored);
     } else if (!wasString) this.collections.remove(serial);
-    const keyHash = murmur3(key, keyFrom, keyTo, code);
+    const keyHash = murmur3(key, keyFrom, keyTo, itemCode(code, this.database));
     const content = this.hashOf(value, valueFrom, valueTo, keyHash);
     const share = itemShare(content, modRevision, serial, deadlineMs);
     cells.write(address, value, valueFrom, modRevision, share);
@@ -387,7 +369,7 @@ export class Keyspace {
    * @returns what `undoClear` needs
    */
   clear(): ClearedKeys {
-    const { cells, table, order, creation, deadlines, created, sum, bytes, watch } = this;
+    const { cells, table, order, creation, deadlines, sum, bytes, watch } = this;
     const { collections } = this;
     this.watch = null;
     this.collections = new CollectionTable();
@@ -398,7 +380,7 @@ export class Keyspace {
     this.deadlines = new DeadlineOrder(this.cells);
     this.sum = 0;
     this.bytes = 0;
-    const numbers = { keysCreated: created, digest: sum, dataBytes: bytes };
+    const numbers = { digest: sum, dataBytes: bytes };
     const parts = { cells, table, order, creation, deadlines, collections, ...numbers };
     this.undo?.keepCleared({ parts, watch });
     return { parts, watch };
@@ -407,9 +389,8 @@ export class Keyspace {
   // The next methods undo changes without a trace. A snapshot in progress (`walk`) must not advance
   // between a change and its undo.
 
-  /** @param hasChanged whether the current entry has already taken the revision */
-  savepoint(revision: Revision, hasChanged: boolean): CellUndo {
-    this.undo = new CellUndo(this, this.cells, hasChanged ? revision : revision + 1, hasChanged);
+  savepoint(start: UndoStart): CellUndo {
+    this.undo = new CellUndo(this, this.cells, start);
     return this.undo;
   }
 
@@ -450,7 +431,8 @@ export class Keyspace {
     const { value, modRevision, serial, deadlineMs, type, large } = item;
     const code = large === null ? type : type + LARGE;
     const address = cells.create(key, 0, key.length, value.length, serial, deadlineMs, code);
-    const content = murmur3(value, 0, value.length, murmur3(key, 0, key.length, code));
+    const keyHash = murmur3(key, 0, key.length, itemCode(code, this.database));
+    const content = murmur3(value, 0, value.length, keyHash);
     const share = itemShare(content, modRevision, serial, deadlineMs);
     cells.write(address, value, 0, modRevision, share);
     this.link(key, address, large);
@@ -477,7 +459,7 @@ export class Keyspace {
   /** Resets the count of created keys, after those that were created since then have been removed
    *  again. */
   undoCreated(keysCreated: number): void {
-    this.created = keysCreated;
+    this.commons.keysCreated = keysCreated;
   }
 
   /**
@@ -553,8 +535,8 @@ export class Keyspace {
   /** Hashes all keys and values again, to find memory corruption. */
   reread(findings: RereadFindings): Reread {
     const current = () => {
-      const { age, cells, collections, creation, table } = this;
-      return { age, cells, collections, creation, table };
+      const { age, cells, collections, creation, database, table } = this;
+      return { age, cells, collections, creation, database, table };
     };
     return rereadKeys(current, findings);
   }
@@ -568,7 +550,7 @@ export class Keyspace {
   private unlessDue(address: Address): Address {
     if (address === NOWHERE || !this.hasDue) return address;
     const deadlineMs = this.cells.deadlineMs(address);
-    return deadlineMs !== NO_DEADLINE && deadlineMs <= this.clock ? NOWHERE : address;
+    return deadlineMs !== NO_DEADLINE && deadlineMs <= this.commons.clockMs ? NOWHERE : address;
   }
 
   private findStored(key: Uint8Array): Address {

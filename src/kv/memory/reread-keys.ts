@@ -2,7 +2,7 @@ import type { BlockAge } from '../collections/block-age.ts';
 import { rereadLarge } from '../collections/reread-large.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { murmur3 } from '../murmur3.ts';
-import { itemShare } from '../snapshot/state-hash.ts';
+import { itemCode, itemShare } from '../snapshot/state-hash.ts';
 import type { CellTable } from './cell-table.ts';
 import { type Cells, LARGE } from './cells.ts';
 import type { CollectionTable } from './collection-table.ts';
@@ -19,6 +19,7 @@ export interface RereadParts {
   readonly cells: Cells;
   readonly creation: CreationOrder;
   readonly collections: Pick<CollectionTable, 'largeOf'>;
+  readonly database: number;
   readonly table: CellTable;
 }
 
@@ -58,7 +59,7 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
 
 /** What a cell adds to the state's hash, computed from its current bytes; 0 if a look-up doesn't find
  *  it. */
-function shareInMemory({ cells, table }: RereadParts, address: Address): number {
+function shareInMemory({ cells, database, table }: RereadParts, address: Address): number {
   const bytes = cells.bytes(address);
   const keyFrom = cells.keyFrom(address);
   const valueFrom = keyFrom + cells.keyLength(address);
@@ -66,7 +67,7 @@ function shareInMemory({ cells, table }: RereadParts, address: Address): number 
   if (valueFrom < keyFrom || valueTo < valueFrom || valueTo > bytes.length) return 0;
   const hash = table.hash(bytes, keyFrom, valueFrom);
   if (table.find(hash, bytes, keyFrom, valueFrom) !== address) return 0;
-  const seed = murmur3(bytes, keyFrom, valueFrom, cells.type(address));
+  const seed = murmur3(bytes, keyFrom, valueFrom, itemCode(cells.type(address), database));
   const content = murmur3(bytes, valueFrom, valueTo, seed);
   const [revision, serial] = [cells.modRevision(address), cells.serial(address)];
   return itemShare(content, revision, serial, cells.deadlineMs(address));

@@ -1,8 +1,9 @@
 import { byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { array, bulk, error, OK, PONG, type Reply } from '../../base/reply.ts';
+import { databaseRefusal } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
-import { databaseOutOfRange, wrongArity } from '../commands/errors.ts';
+import { wrongArity } from '../commands/errors.ts';
 
 const wrongCount = error('ERR Wrong number of args calling Redis command from script');
 const noIndex = error('ERR value is not an integer or out of range');
@@ -36,12 +37,19 @@ export function plainCommand(args: readonly Uint8Array[], state: CommandContext)
     case 'echo':
       return args.length === 2 ? bulk(operand) : wrongCount;
     case 'select':
-      if (args.length !== 2) return wrongCount;
-      if (parseInt64(operand) === null) return noIndex;
-      return operand === '0' ? OK : databaseOutOfRange;
+      return args.length === 2 ? select(state, operand) : wrongCount;
     default:
       return null;
   }
+}
+
+/** Changes the database for the rest of the script. */
+function select(state: CommandContext, operand: string): Reply {
+  const database = parseInt64(operand);
+  if (database === null) return noIndex;
+  const refusal = databaseRefusal(state, Number(database));
+  if (refusal === null) state.select(Number(database));
+  return refusal ?? OK;
 }
 
 /** A time as Redis's TIME returns it: seconds, and microseconds in that second. */

@@ -7,7 +7,7 @@ export interface ScriptCall {
   readonly keys: readonly string[];
   readonly argv: readonly string[];
   /** The leader's limits. Every node parses the script's commands, and all must use the same limits. */
-  readonly limits: CommandLimits;
+  readonly limits: Omit<CommandLimits, 'flushableDatabases'>;
 }
 
 /** Runs scripts on a state (script-host.ts). */

@@ -142,6 +142,7 @@ export class ScriptHost implements ScriptEngine {
     const level = state.featureLevel;
     this.limits = {
       allowFlushall,
+      flushableDatabases: state.flushable,
       keyBytesMax,
       valueBytesMax,
       entryBytesMax,
@@ -251,7 +252,7 @@ export class ScriptHost implements ScriptEngine {
     if (!isLimited && spec.flags.includes('write')) this.lacksMemory = false;
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
     const oversized = state.rules.limitOnScriptCommands ? oversizedError(args, this.limits!) : null;
-    const command = oversized ?? spec.parse(args, this.limits!);
+    const command = oversized ?? spec.parse(args, this.limits!, state.database);
     if (isError(command)) return command;
     const definition = operationsByKind.get(command.kind)!;
     // Nodes of an older build don't know the command, and all have to come to the same result.

@@ -25,12 +25,12 @@ export class Fingerprints {
     this.second = { low: hashKey.low, high: ~hashKey.high };
   }
 
-  /** Adds the string bytes[from, to). @returns false if it seems to have been added before */
-  add(bytes: Uint8Array, from: number, to: number): boolean {
+  /** Adds the string bytes[from, to) to a group. @returns false if it seems to have been added before */
+  add(bytes: Uint8Array, from: number, to: number, group = 0): boolean {
     const { slots } = this;
     this.table ??= new Int32Array(2 * slots);
     const { table } = this;
-    const first = halfSipHash(bytes, from, to, this.first);
+    const first = halfSipHash(bytes, from, to, this.first) ^ group;
     const second = halfSipHash(bytes, from, to, this.second) || 1;
     let slot = Math.floor(((first >>> 0) / 2 ** 32) * slots);
     for (; table[2 * slot + 1] !== 0; slot = slot + 1 === slots ? 0 : slot + 1) {

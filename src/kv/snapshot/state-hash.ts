@@ -1,6 +1,12 @@
 import type { Revision } from '../../base/ids.ts';
 import { mix } from '../murmur3.ts';
 
+/** How many type codes a cell can have (`Cells.type`). */
+export const TYPE_CODES = 16;
+
+/** An item's type and database as one number. Snapshots store it, and it seeds the hash of the key. */
+export const itemCode = (type: number, database: number): number => type + TYPE_CODES * database;
+
 /**
  * The share of one item in the digest of a keyspace: a signed 32-bit hash of the whole item. The
  * digest is the sum of all shares, so it doesn't depend on the order of the items.

@@ -1,9 +1,10 @@
 import { ByteWriter, EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
 import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { DATABASES } from '../../base/limits.ts';
 import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
 import { LARGE } from '../memory/cells.ts';
 import { murmur3View } from '../murmur3.ts';
-import { itemShare, stateHash } from './state-hash.ts';
+import { itemCode, itemShare, stateHash, TYPE_CODES } from './state-hash.ts';
 import {
   decodeStateHeader,
   headerBytes,
@@ -37,7 +38,7 @@ export class StateItemReader {
   valueTo = 0;
   /** The key's number in the order of creation. */
   serial = 0;
-  /** Whether the serial is higher than that of all earlier items that were in order. */
+  /** Whether the serial is higher than that of all earlier items of its database that were in order. */
   inOrder = true;
   /** The revision that wrote the value. */
   modRevision = 0;
@@ -45,6 +46,8 @@ export class StateItemReader {
   deadlineMs = 0;
   /** The type of the item's value (`Cells.type`). */
   type = 0;
+  /** The database of the item's key. A piece doesn't set it. */
+  database = 0;
   /** Whether the current item is a piece of an earlier one, a large collection with this serial. Then
    *  bytes[keyTo, valueTo) has packed elements, and there is no key. */
   isPiece = false;
@@ -58,7 +61,7 @@ export class StateItemReader {
   /** How many bytes of the stream haven't been pushed yet; null unless its length is known. A salvage
    *  uses it to find where the pieces of large collections end. */
   private unpushedBytes: number | null;
-  private lastInOrder = 0;
+  private readonly lastInOrder: number[] = new Array(DATABASES).fill(0);
   private sum = 0;
   private isEnded = false;
   /** The unread bytes of earlier pieces. */
@@ -158,19 +161,19 @@ export class StateItemReader {
     const { featureLevel } = this.head!;
     const hasCollections = featureLevel >= LEVEL_WITH.collections;
     const step = this.varint();
-    const serial = step === 0 ? this.varint() : this.lastInOrder + step;
-    if (serial === 0 && hasCollections) return !this.isShort && this.readPiece();
+    const stray = step === 0 ? this.varint() : 0;
+    if (step + stray === 0 && hasCollections) return !this.isShort && this.readPiece();
     if (this.itemsLeft === 0) throw new MalformedState('there are more items than keys');
     let modRevision = this.varint();
     let deadlineMs = 0;
-    let type = 0;
+    let code = 0;
     if (modRevision === 0 && featureLevel > FIRST_FEATURE_LEVEL) {
       deadlineMs = this.varint();
       if (deadlineMs === 0 && hasCollections) {
-        type = this.varint();
+        code = this.varint();
         modRevision = this.varint();
         if (modRevision === 0) deadlineMs = this.varint();
-        if (type === 0 && !this.isShort) throw new MalformedState('an item of type 0');
+        if (code === 0 && !this.isShort) throw new MalformedState('an item of type 0');
       }
       const isZero = deadlineMs === 0 && modRevision === 0;
       if (isZero && !this.isShort) throw new MalformedState('an item with deadline 0');
@@ -179,6 +182,11 @@ export class StateItemReader {
     const keyLength = this.varint();
     const valueLength = this.varint();
     if (this.isShort) return false;
+    if (code >= itemCode(0, featureLevel >= LEVEL_WITH.databases ? DATABASES : 1))
+      throw new MalformedState(`an item has a malformed value of type ${code}`);
+    const type = code % TYPE_CODES;
+    const database = (code - type) / TYPE_CODES;
+    const serial = step === 0 ? stray : this.lastInOrder[database]! + step;
     this.checkItem(serial, modRevision, keyLength + valueLength);
     const keyTo = this.cursor + keyLength;
     const valueTo = keyTo + valueLength;
@@ -188,6 +196,7 @@ export class StateItemReader {
     this.modRevision = modRevision;
     this.deadlineMs = deadlineMs;
     this.type = type;
+    this.database = database;
     this.isPiece = false;
     this.itemsLeft--;
     if (type >= LARGE) this.pieceBytesLeft += this.summaryBytes(keyTo, valueLength);
@@ -195,10 +204,10 @@ export class StateItemReader {
     this.keyTo = keyTo;
     this.valueTo = valueTo;
     const { view, keyFrom } = this;
-    const content = murmur3View(view, keyTo, valueTo, murmur3View(view, keyFrom, keyTo, type));
+    const content = murmur3View(view, keyTo, valueTo, murmur3View(view, keyFrom, keyTo, code));
     this.share = itemShare(content, modRevision, serial, deadlineMs);
     this.sum = (this.sum + this.share) | 0;
-    if (step !== 0) this.lastInOrder = serial;
+    if (step !== 0) this.lastInOrder[database] = serial;
     this.at = valueTo;
     return true;
   }

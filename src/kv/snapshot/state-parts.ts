@@ -14,6 +14,8 @@ import { MalformedState, type StatePart, UnknownState } from './state-stream.ts'
 
 /** The tags of the parts of a state (state-stream.ts). Released tags never change their meaning. */
 const REMOVALS = 10;
+/** The removals in other databases than 0, and by FLUSHDB, from feature level 9. */
+const FURTHER_REMOVALS = 11;
 const SESSIONS = 20;
 /** The part that says which user owns each session. */
 const OWNERS = 25;
@@ -27,7 +29,7 @@ const SCRIPT_TIME = 45;
 const UNSETTLED = 46;
 const KEY_EVENTS = 50;
 const USERS = 60;
-/** The part with the Redis settings that DKVS ignores and, from feature level 8, `script-steps-max`. */
+/** The part with the Redis settings that DKVS ignores, `script-steps-max` and `databases`. */
 const SETTINGS = 70;
 const HISTORY = 100;
 
@@ -106,7 +108,9 @@ export function partsDigest(parts: StateParts): number {
 export function encodeParts(state: StateParts): readonly StatePart[] {
   const { removals, sessions, dataBytesMax, scripts, keyEvents, settings, users, history } = state;
   const parts: StatePart[] = [];
-  if (!removals.isEmpty) parts.push({ tag: REMOVALS, bytes: removals.encode() });
+  const [first, further] = removals.encode();
+  if (!removals.isEmpty) parts.push({ tag: REMOVALS, bytes: first });
+  if (further.length > 0) parts.push({ tag: FURTHER_REMOVALS, bytes: further });
   if (sessions.size > 0) parts.push({ tag: SESSIONS, bytes: sessions.encode() });
   const owners = sessions.encodeOwners();
   if (owners.length > 0) parts.push({ tag: OWNERS, bytes: owners });
@@ -153,10 +157,11 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   let { sessionsFrom, unsettledSince } = state;
   const history: Uint8Array[] = [];
   const owners = parts.find(({ tag }) => tag === OWNERS)?.bytes;
+  const further = parts.find(({ tag }) => tag === FURTHER_REMOVALS)?.bytes;
   for (const { tag, bytes } of parts) {
-    if (tag === REMOVALS) removals = Removals.decode(bytes) ?? malformed('removals');
+    if (tag === REMOVALS) removals = Removals.decode(bytes, further) ?? malformed('removals');
     else if (tag === SESSIONS) sessions = Sessions.decode(bytes, owners) ?? malformed('sessions');
-    else if (tag === OWNERS) continue;
+    else if (tag === OWNERS || tag === FURTHER_REMOVALS) continue;
     else if (tag === SESSIONS_FROM) sessionsFrom = decodeU64(bytes) ?? malformed('sessions');
     else if (tag === DATA_BYTES_MAX) dataBytesMax = decodeU64(bytes) ?? malformed('limits');
     else if (tag === SCRIPTS) scripts = ScriptCache.decode(bytes) ?? malformed('scripts');

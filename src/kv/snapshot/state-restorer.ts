@@ -1,8 +1,8 @@
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Revision } from '../../base/ids.ts';
+import type { Databases } from '../memory/databases.ts';
 import type { HashKey } from '../memory/half-sip-hash.ts';
-import type { Keyspace } from '../memory/keyspace.ts';
-import { KeyspaceBuilder } from '../memory/keyspace-builder.ts';
+import { DatabasesBuilder } from '../memory/keyspace-builder.ts';
 import { stateHash } from './state-hash.ts';
 import { StateItemReader } from './state-item-reader.ts';
 import { decodeParts, partsDigest, type StateParts } from './state-parts.ts';
@@ -10,7 +10,7 @@ import { MalformedState, type StateHeader } from './state-stream.ts';
 
 /** A complete and verified state, for a state machine to continue from. */
 export interface RestoredState {
-  readonly keyspace: Keyspace;
+  readonly databases: Databases;
   readonly revision: Revision;
   readonly featureLevel: FeatureLevel;
   readonly clockMs: number;
@@ -30,17 +30,17 @@ export interface RestoredState {
  */
 export class StateRestorer {
   private readonly reader = new StateItemReader();
-  private readonly builder: KeyspaceBuilder;
+  private readonly builder: DatabasesBuilder;
   /** The state besides keys, such as users and sessions. Null until the header has been read. */
   private parts: StateParts | null = null;
-  private building: Generator<number, Keyspace> | null = null;
+  private building: Generator<number, Databases> | null = null;
 
   /**
    * @param hashKey the secret of this node, which differs from that of the node that wrote the
    * stream.
    */
   constructor(hashKey: HashKey) {
-    this.builder = new KeyspaceBuilder(hashKey);
+    this.builder = new DatabasesBuilder(hashKey);
   }
 
   /** The header of the stream, or null until it has been read. */
@@ -67,7 +67,7 @@ export class StateRestorer {
     const { reader, builder } = this;
     if (reader.header === null || !reader.ended) throw new MalformedState('it ends early');
     const { revision, keysCreated, featureLevel, clockMs } = reader.header;
-    this.building ??= builder.build(keysCreated, reader.digest);
+    this.building ??= builder.build(keysCreated);
     for (let work = 0; work < workMax; ) {
       const step = this.building.next();
       if (step.done !== true) {
@@ -77,7 +77,7 @@ export class StateRestorer {
       const parts = this.parts!;
       const digest = (reader.digest + partsDigest(parts)) | 0;
       const hash = stateHash(digest, revision, keysCreated);
-      return { keyspace: step.value, revision, featureLevel, clockMs, parts, hash };
+      return { databases: step.value, revision, featureLevel, clockMs, parts, hash };
     }
     return null;
   }

@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { LARGE } from '../memory/cells.ts';
 import type { HashKey } from '../memory/half-sip-hash.ts';
-import { KeyspaceBuilder } from '../memory/keyspace-builder.ts';
+import { DatabasesBuilder } from '../memory/keyspace-builder.ts';
 import { CollectionVerifier } from './collection-verifier.ts';
 import { stateHash } from './state-hash.ts';
 import { StateItemReader } from './state-item-reader.ts';
@@ -29,20 +29,17 @@ export function salvageState(read: ReadStream, hashKey: HashKey): SalvagedState 
     streamBytes += piece.length;
   });
   const broken = findBroken(read, streamBytes);
-  const builder = new KeyspaceBuilder(hashKey);
-  let digest = 0;
+  const builder = new DatabasesBuilder(hashKey);
   const { header } = visitItems(read, streamBytes, (item) => {
-    if (broken.has(item.serial)) return;
-    builder.add(item);
-    if (!item.isPiece) digest = (digest + item.share) | 0;
+    if (!broken.has(item.serial)) builder.add(item);
   });
   const { clockMs, featureLevel, keysCreated, revision } = header!;
-  const building = builder.build(keysCreated, digest);
+  const building = builder.build(keysCreated);
   let step = building.next();
   while (step.done !== true) step = building.next();
   const parts = decodeParts(header!.parts);
-  const hash = stateHash((digest + partsDigest(parts)) | 0, revision, keysCreated);
-  const state = { keyspace: step.value, revision, featureLevel, clockMs, parts, hash };
+  const hash = stateHash((step.value.digest + partsDigest(parts)) | 0, revision, keysCreated);
+  const state = { databases: step.value, revision, featureLevel, clockMs, parts, hash };
   return { state, lostKeys: [...broken.values()] };
 }
 

@@ -11,9 +11,9 @@ import { mix, murmur3 } from '../murmur3.ts';
  *            version 2 adds: featureLevel u32 · clock u64 · length u32 of all parts · parts, each
  *              tag u16 · length u32 · bytes
  *   items    `count` times
- *              step varint           how far its serial is above that of the last item with a step
+ *              step varint           how far its serial is above that of its database's last item with a step
  *              serial varint         only if the step is 0: the item is out of creation order
- *              0, 0, type varint     only if the value isn't a string (`Cells.type`); level 7
+ *              0, 0, code varint     the type (level 7) and database (level 9), unless `itemCode` is 0
  *              0, deadline varint    only if the key has a deadline, in ms since 1970; version 2
  *              modRevision, keyLength, valueLength varint
  *              key, value            the value of a large collection is its summary

@@ -73,10 +73,11 @@ export class StateVerifier {
   }
 
   private checkItem(): void {
-    const { bytes, header, inOrder, keyFrom, keyTo, serial, type } = this.reader;
+    const { bytes, database, header, inOrder, keyFrom, keyTo, serial, type } = this.reader;
     this.seen ??= this.checkHeader(header!);
     const { keys, strays } = this.seen;
-    if (!keys.add(bytes, keyFrom, keyTo)) throw new MalformedState('a key is in it twice');
+    if (!keys.add(bytes, keyFrom, keyTo, database))
+      throw new MalformedState('a key is in it twice');
     // A serial can only be repeated by an item that was written out of creation order. Such an item comes
     // before the regular items with higher serials, so serials above the highest such item need no check.
     if (!inOrder) this.lastStray = Math.max(this.lastStray, serial);

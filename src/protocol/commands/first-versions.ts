@@ -20,7 +20,7 @@ const MINOR: Readonly<Record<FirstWord<ConnectionCommandName>, number> & Record<
   ...since(7, ['function', 'memory', 'object', 'xgroup', 'xinfo']),
   ...since(7, ['client|unblock', 'config|resetstat']),
   ...since(8, ['module', 'sentinel', 'slowlog']),
-  ...since(9, ['backup|entries', 'backup|log', 'backup|open']),
+  ...since(9, ['backup|entries', 'backup|log', 'backup|open', 'indb']),
 };
 
 function since<const Name extends string>(minor: number, names: readonly Name[]) {

@@ -33,7 +33,14 @@ const COMMON = (
 ).split(' ');
 
 /** Commands that only nodes, tools and client libraries send. No list shows them. */
-const INTERNAL: ReadonlySet<string> = new Set(['as', 'asking', 'backup', 'forward', 'once']);
+const INTERNAL: ReadonlySet<string> = new Set([
+  'as',
+  'asking',
+  'backup',
+  'forward',
+  'indb',
+  'once',
+]);
 
 const firstWord = ({ name }: CommandInfo): string => name.split('|')[0]!;
 

@@ -10,7 +10,7 @@ const FEATURES: readonly (readonly [names: string, reason: string])[] = [
     'dump restore restore-asking migrate',
     "DKVS doesn't serialize single keys; use `dkvs export` and `dkvs import`",
   ],
-  ['move swapdb', 'DKVS has only database 0; use key prefixes'],
+  ['swapdb', "DKVS can't swap databases; use MOVE or RENAME"],
 ];
 
 const reasons: ReadonlyMap<string, string> = new Map(

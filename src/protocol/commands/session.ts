@@ -58,8 +58,18 @@ export const sessionCommands = defineConnectionCommands([
   {
     ...session,
     name: 'select',
-    summary: 'Selects database 0, the only one.',
+    summary: 'Selects the database for the following commands, from 0 to 15.',
     syntax: 'SELECT index',
+    remark: 'An upgraded cluster has only database 0 until CONFIG SET databases 16.',
+  },
+  {
+    ...session,
+    name: 'indb',
+    isRead: false,
+    summary: 'Runs one command in another database.',
+    syntax: 'INDB index command [arg ...]',
+    remark:
+      'Not in Redis. Sent by followers that forward commands. A blocking command does not wait.',
   },
   {
     ...session,

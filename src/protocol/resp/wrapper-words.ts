@@ -5,10 +5,12 @@ import { guardsMaxOf } from '../../kv/commands/transaction.ts';
 const START_BYTES = '$11\r\nTRANSACTION\r\n'.length;
 
 /**
- * The commands that may wrap another one, outermost first: `AS user`, `ONCE session sequence ACK
- * sequence`, `TRANSACTION`. Each name maps to the most words that it and the wrappers inside it can add.
+ * The commands that may wrap another one, outermost first: `INDB database`, `AS user`, `ONCE session
+ * sequence ACK sequence`, `TRANSACTION`. Each name maps to the most words that it and the wrappers inside
+ * it can add.
  */
 const AROUND: ReadonlyMap<string, number> = new Map([
+  ['$4\r\nINDB\r\n', 10],
   ['$2\r\nAS\r\n', 8],
   ['$4\r\nONCE\r\n', 6],
   ['$11\r\nTRANSACTION\r\n', 1],

@@ -1,7 +1,6 @@
 import { hex } from '../../base/bytes.ts';
 import type { FeatureLevel, LevelHistory } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, NOBODY, type NodeId, nodeId, type Term } from '../../base/ids.ts';
-import type { Item } from '../../kv/memory/item.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
@@ -272,9 +271,5 @@ export class ReplicaView implements NodeView {
       if (progress !== null && progress.matchIndex >= index) holders++;
     }
     return holders;
-  }
-
-  keysBefore(serial: number): Iterable<Item> {
-    return this.machine.keysBefore(serial);
   }
 }

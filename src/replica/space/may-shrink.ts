@@ -3,7 +3,14 @@ import { mayGrow } from '../../kv/commands/growth.ts';
 import { commandIn } from '../../kv/commands/transaction.ts';
 
 /** Commands that aren't reads, but delete nothing. (A script that can write counts as adding data.) */
-const NO_DELETES: readonly Command['kind'][] = ['publish', 'outcome', 'ifreply', 'eval', 'evalsha'];
+const NO_DELETES: readonly Command['kind'][] = [
+  'publish',
+  'outcome',
+  'ifreply',
+  'select',
+  'eval',
+  'evalsha',
+];
 
 /**
  * Whether a command may use the log's last free space: it adds no data, but deletes some or lets it

@@ -1,4 +1,4 @@
-import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
+import { DATABASES, defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
 import { type Address, parseAddress } from '../../client/address.ts';
 import { usageError } from '../../host/exit.ts';
 import type { Environment } from '../../host/settings/environment.ts';
@@ -116,6 +116,10 @@ export const serveOptions: readonly OptionSpec[] = [
     'take the leadership from nodes without this flag, when healthy and caught up',
   ),
   flag('allow-flushall', 'allow clients of this node to delete all keys with FLUSHALL and FLUSHDB'),
+  option(
+    'allow-flushdb N,N',
+    'allow clients of this node to use FLUSHDB in these databases, as in 1,2',
+  ),
   option(`log-level ${LOG_LEVELS.join('|')}`, 'minimum log level', 'info'),
 ];
 
@@ -214,6 +218,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
         settings.has('value-bytes-max') ? settings.count('value-bytes-max', 1, 64 * MIB) : null,
       ),
       allowFlushall: settings.flag('allow-flushall'),
+      flushableDatabases: flushableDatabasesOf(settings),
       clientsMax: settings.count('max-clients', 1, 1_000_000),
     },
     prefersLeader: settings.flag('prefer-leader'),
@@ -224,6 +229,18 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     reads: readLevelOf(settings),
     isSupervised: settings.flag('supervised'),
   };
+}
+
+/** The databases of --allow-flushdb, as one bit for each. @throws CliError */
+function flushableDatabasesOf(settings: Settings): number {
+  const text = settings.has('allow-flushdb') ? settings.text('allow-flushdb') : '';
+  const words = text === '' ? [] : text.split(',');
+  if (words.every((word) => /^ *\d+ *$/.test(word) && Number(word) < DATABASES))
+    return words.reduce((bits, word) => bits | (1 << Number(word)), 0);
+  throw usageError(
+    `--allow-flushdb must list databases from 0 to ${DATABASES - 1}, not ${JSON.stringify(text)}`,
+    'for databases 1 and 2: --allow-flushdb 1,2',
+  );
 }
 
 /** The address of the HTTP server; null if it is off. @throws CliError */

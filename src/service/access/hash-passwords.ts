@@ -26,6 +26,7 @@ interface Place {
 const MAY_SET_USERS: ReadonlySet<string> = new Set([
   'acl|setuser',
   'explain',
+  'indb',
   'once',
   'transaction',
 ]);
@@ -36,7 +37,7 @@ const rulesAt = (args: readonly Uint8Array[], { from, to }: Place): readonly str
 const secretsIn = (args: readonly Uint8Array[]): readonly string[] =>
   placesIn(args, 0, args.length).flatMap((place) => rulesAt(args, place).filter(holdsPassword));
 
-/** Whether a request sets passwords: an ACL SETUSER, which may follow ONCE or EXPLAIN, or be in a
+/** Whether a request sets passwords: an ACL SETUSER, which may follow INDB, ONCE or EXPLAIN, or be in a
  *  TRANSACTION. */
 export const hasPasswords = ({ name }: CommandSpec, args: readonly Uint8Array[]): boolean =>
   MAY_SET_USERS.has(name) &&
@@ -82,6 +83,7 @@ export function hashPasswords(
 function placesIn(args: readonly Uint8Array[], from: number, to: number): readonly Place[] {
   const is = (at: number, word: string) => at < to && isWord(args[at]!, word);
   if (is(from, 'acl')) return is(from + 1, 'setuser') ? [{ from: from + 3, to }] : [];
+  if (is(from, 'indb')) return placesIn(args, from + 2, to);
   if (is(from, 'explain')) return placesIn(args, from + 1, to);
   if (is(from, 'once')) return placesIn(args, is(from + 3, 'ack') ? from + 5 : from + 3, to);
   if (!is(from, 'transaction')) return [];

@@ -146,7 +146,7 @@ function clientLine(client: ListedClient, services: Services<'address'>): string
     `id=${client.id} addr=${formatAddress(client.remote)} ` +
     `laddr=${formatAddress(services.address)} fd=0 name=${profile.name} ` +
     `age=${seconds(client.connectedMs)} idle=${seconds(client.activeMs)} ` +
-    `flags=${flagsOf(client)} db=0 ` +
+    `flags=${flagsOf(client)} db=${client.profile.database} ` +
     `sub=${subscribed.count('channel')} psub=${subscribed.count('pattern')} ` +
     `ssub=${subscribed.count('shard')} ` +
     `multi=${queued} watch=${transaction.guards.size} ` +

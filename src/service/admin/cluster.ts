@@ -55,7 +55,7 @@ const KEYS_PER_TURN = 4096;
  * which takes several turns. A key that exists from the beginning to the end is counted once; one that is
  * added or removed in the meantime may be counted or not.
  */
-export const countKeysInSlot: ConnectionHandler = (_connection, services, args) => {
+export const countKeysInSlot: ConnectionHandler = ({ profile }, services, args) => {
   const slot = parseInt64(byteString(args[2]!));
   if (slot === null) return notAnInteger;
   if (slot < 0 || slot >= SLOTS) return invalidSlot;
@@ -63,7 +63,7 @@ export const countKeysInSlot: ConnectionHandler = (_connection, services, args) 
   let count = 0;
   return inSlices(() => {
     let looked = 0;
-    for (const { key, serial } of services.view.keysBefore(before)) {
+    for (const { key, serial } of services.machine.keysBefore(before, profile.database)) {
       if (keySlot(bytesOf(key)) === slot) count++;
       if (++looked === KEYS_PER_TURN) {
         before = serial;

@@ -1,5 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
-import type { Limits } from '../../base/limits.ts';
+import { DATABASES, type Limits } from '../../base/limits.ts';
 import { bulk, map, type Reply } from '../../base/reply.ts';
 import { formatKeyEvents } from '../../kv/changes/key-events.ts';
 import { tooLong } from '../../protocol/errors.ts';
@@ -46,7 +46,11 @@ function settings({
   if (sentinel !== null && sentinel.port !== 0) {
     redis.push(['cluster-enabled', 'no'], ['sentinel-port', String(sentinel.port)]);
   }
-  const own = Object.entries(limits)
+  const { flushableDatabases, ...others } = limits;
+  const allowFlushdb = [...Array(DATABASES).keys()]
+    .filter((n) => (flushableDatabases >> n) & 1)
+    .join();
+  const own = Object.entries({ ...others, allowFlushdb })
     .filter(([, value]) => typeof value !== 'object')
     .map(([name, value]): readonly [string, string] => [kebabCase(name), String(value)]);
   return [...new Map(redis), ['reads', router.readLevel], ...own];

@@ -43,7 +43,7 @@ const NOT_BY_DEFAULT = 'Commandstats';
 
 /** Fields that tell how much data there is. A user who may not access all keys doesn't get them. */
 const ABOUT_ALL_KEYS =
-  /^(used_memory|mem_|log_bytes_|snapshot_bytes|total_net_|expired_keys|keyspace_|db0)/;
+  /^(used_memory|mem_|log_bytes_|snapshot_bytes|total_net_|expired_keys|keyspace_|db\d)/;
 
 /** INFO [section …]: as in Redis, each section appears once, in the standard order. */
 export const info: ConnectionHandler<Counted> = ({ mode, rights }, services, args) => {
@@ -294,11 +294,11 @@ function peerFields(view: NodeView): Fields {
   });
 }
 
-function keyspaceFields({ view }: Services): Fields {
-  if (view.figures.keys === 0) return [];
-  const { keys: expires, averageDeadlineMs } = view.figures.expiry;
-  const ttlMs = expires === 0 ? 0 : Math.max(0, Math.round(averageDeadlineMs - view.wallMs));
-  return [['db0', `keys=${view.figures.keys},expires=${expires},avg_ttl=${ttlMs}`]];
+function keyspaceFields({ machine, view }: Services): Fields {
+  return machine.databases.map(({ averageDeadlineMs, database, expiringSize: expires, size }) => {
+    const ttlMs = expires === 0 ? 0 : Math.max(0, Math.round(averageDeadlineMs - view.wallMs));
+    return [`db${database}`, `keys=${size},expires=${expires},avg_ttl=${ttlMs}`];
+  });
 }
 
 const UNITS = ['B', 'K', 'M', 'G', 'T'];

@@ -10,10 +10,7 @@ import {
   helloNeedsLogin,
   helloOption,
   noPassword,
-  notAnInteger,
   notAProtocol,
-  onlyDatabase,
-  otherDatabase,
   syntaxError,
   tooLong,
   unsupportedProtocol,
@@ -83,14 +80,6 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   connection.transaction.end();
   services.subscriptions.leave(connection);
   return RESET;
-};
-
-export const select: ConnectionHandler<'sentinel'> = ({ rejectedModes }, { sentinel }, args) => {
-  const index = parseInt64(byteString(args[1]!));
-  if (index === null) return notAnInteger;
-  if (index !== 0) return sentinel === null ? otherDatabase : onlyDatabase;
-  rejectedModes.databaseSelected();
-  return OK;
 };
 
 export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (

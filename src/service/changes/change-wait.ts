@@ -1,5 +1,6 @@
 import { bytesOf } from '../../base/bytes.ts';
 import { array, bulk, type ErrorReply, integer, NULL, type Reply } from '../../base/reply.ts';
+import { databaseRefusal } from '../../kv/access/refusal.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Change } from '../../kv/changes/history.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -21,6 +22,7 @@ const NAME = bytesOf('changes');
 /** The client connection that waits for the reply to CHANGES. */
 interface Reader {
   readonly identity: Identity;
+  readonly profile: { readonly database: number };
   /** Continues the client's deferred reply. @returns true if it was written, or the client is gone */
   proceed(nowMs: number): boolean;
 }
@@ -65,10 +67,15 @@ export class ChangeWait implements Deferred {
   proceed(nowMs: number): Reply | null {
     const { countMax, from, isAtEnd: isSearched, machine, prefix } = this;
     // The user may have lost the permission during the wait.
-    const { identity } = this.connection;
-    const refusal = identity.refusalTo(findCommand(NAME)!, [NAME, prefix]);
+    const {
+      identity,
+      profile: { database },
+    } = this.connection;
+    const refusal =
+      identity.refusalTo(findCommand(NAME)!, [NAME, prefix]) ??
+      databaseRefusal({ actor: identity.account, databaseCount: machine.databaseCount }, database);
     if (refusal !== null) return refusal;
-    const found = machine.changesFrom(prefix, from, countMax, PAGE_BYTES, SLICE_BYTES);
+    const found = machine.changesFrom(prefix, from, countMax, PAGE_BYTES, SLICE_BYTES, database);
     if ('begin' in found) return tooOldRevision(found.begin);
     const rights = identity.rights!;
     const isVisible = ({ key }: Change) => key === '' || rights.mayAccess(key, READ);

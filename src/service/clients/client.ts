@@ -38,6 +38,8 @@ import type { RejectedModes } from './rejected-modes.ts';
 /** The settings of a connection that CLIENT LIST shows. */
 export interface ClientProfile {
   name: string;
+  /** The database that the client has selected. */
+  database: number;
   libraryName: string;
   libraryVersion: string;
   noEvict: boolean;
@@ -51,6 +53,7 @@ export interface ClientProfile {
 
 export const newProfile = (): ClientProfile => ({
   name: '',
+  database: 0,
   libraryName: '',
   libraryVersion: '',
   noEvict: false,

@@ -210,8 +210,18 @@ export class Clients implements NodeParts {
   /** Ends the connections of users who were deleted or turned off (`Identity.review`). The client that
    *  has made the change still gets its reply. */
   reviewLogins(hasSkipped: boolean): void {
+    this.endConnections(({ identity }) => !identity.review(hasSkipped));
+  }
+
+  /** Ends the connections whose SELECT was refused, once the cluster has got its databases. Otherwise a
+   *  program would use database 0 on its old connections, and another on new ones. */
+  databasesAdded(): void {
+    this.endConnections(({ rejectedModes }) => rejectedModes.lacksDatabase);
+  }
+
+  private endConnections(mustEnd: (connection: ClientConnection) => boolean): void {
     for (const connection of this.connections) {
-      if (connection.identity.review(hasSkipped)) continue;
+      if (!mustEnd(connection)) continue;
       if (connection.deferred === null) connection.finish();
       else connection.shed();
     }

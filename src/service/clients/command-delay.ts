@@ -1,6 +1,8 @@
 import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { newestOperation } from '../../kv/commands/command.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
+import { mayLackDatabases } from '../databases/select.ts';
 import type { Clients } from './clients.ts';
 
 /*
@@ -9,11 +11,14 @@ import type { Clients } from './clients.ts';
  * its connection. It is only refused if that lasts as long as a request would wait for a leader.
  */
 
+type MustWait = (nowMs: number) => boolean;
+
 /** The commands of a connection that make a request, besides the replicated ones. */
 const REQUESTING: ReadonlySet<string> = new Set([
   'as',
   'exec',
   'explain',
+  'indb',
   'once',
   'reads',
   'watch',
@@ -38,7 +43,8 @@ export function delayOf(
   spec: CommandSpec,
   args: readonly Uint8Array[],
   arrivedMs: number,
-): ((nowMs: number) => boolean) | null {
+): MustWait | null {
+  if (spec.name === 'select') return delayOfSelect(clients, args[1]!, arrivedMs);
   if (!makesRequest(spec) && !LEVELS.has(spec.name)) return null;
   const { router, view } = clients;
   const isNew = view.clusterLevel === FIRST_FEATURE_LEVEL;
@@ -52,6 +58,18 @@ export function delayOf(
     const untilMs = Math.max(arrivedMs, router.resultAtMs, view.progressAtMs) + electionWaitMs;
     return router.isFull && makesRequest(spec) && nowMs < Math.min(untilMs, view.hopefulUntilMs);
   };
+  return mustWait(clients.now()) ? mustWait : null;
+}
+
+/** SELECT waits until this node knows how many databases the cluster has. */
+function delayOfSelect(clients: Clients, index: Uint8Array, arrivedMs: number): MustWait | null {
+  if (clients.machine.databaseCount > 1 || isWord(index, '0')) return null;
+  const { router, view } = clients;
+  const isForming = (nowMs: number) =>
+    view.clusterLevel === FIRST_FEATURE_LEVEL && isLevelNear(clients, LEVEL_WITH.databases, nowMs);
+  const mustWait = (nowMs: number) =>
+    nowMs < arrivedMs + router.timing.electionWaitMs &&
+    (mayLackDatabases(clients) || isForming(nowMs));
   return mustWait(clients.now()) ? mustWait : null;
 }
 

@@ -14,6 +14,7 @@ import * as session from '../admin/setup-commands.ts';
 import { wait } from '../admin/wait.ts';
 import * as backup from '../backups/backup-commands.ts';
 import { changes } from '../changes/changes.ts';
+import { indb, select } from '../databases/select.ts';
 import * as pubsub from '../messages/pubsub.ts';
 import * as counts from '../messages/pubsub-counts.ts';
 import { reads } from '../requests/reads-command.ts';
@@ -56,7 +57,8 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   hello: session.hello,
   auth: session.auth,
   reset: session.reset,
-  select: session.select,
+  select,
+  indb,
   readonly: session.readonly,
   readwrite: session.readwrite,
   asking: session.asking,

@@ -71,6 +71,33 @@ const KINDS: Readonly<Record<string, Kind>> = {
     advice: 'Request fewer elements at once',
     rises: false,
   },
+  databases: {
+    text: /SELECT is not allowed in cluster mode|DKVS has only database 0/,
+    advice:
+      'A client that ignores this uses database 0. Once all members run version 0.9, CONFIG SET databases 16 ' +
+      'adds the others; see docs/building/databases.md for moving keys',
+    rises: false,
+  },
+  databaseIndex: {
+    text: /DB index is out of range(?!:)/,
+    advice: 'Use a number below that of CONFIG GET databases',
+    rises: false,
+  },
+  selectPermission: {
+    text: /no permissions to run the 'select' command/,
+    advice: 'Give the user +select with ACL SETUSER, or use database 0',
+    rises: false,
+  },
+  allowFlushall: {
+    text: /FLUSHALL and FLUSHDB are not allowed/,
+    advice: 'Start all nodes with --allow-flushall, or with --allow-flushdb for single databases',
+    rises: false,
+  },
+  allowFlushdb: {
+    text: /FLUSHDB is not allowed in database \d+/,
+    advice: 'Add that number to --allow-flushdb on all nodes',
+    rises: false,
+  },
   maxmemory: {
     text: /command not allowed when used memory > 'maxmemory'/,
     advice: 'Delete keys, or raise the limit with CONFIG SET maxmemory',

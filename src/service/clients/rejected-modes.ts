@@ -3,15 +3,17 @@ import { isExecOnce } from '../../protocol/commands/once.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { type ErrorReply, errorCode, notRun, transactionAborted } from '../../protocol/errors.ts';
 
+export const flushAfterRefusedSelect = notRun('SELECT', 'select a database that exists first');
+
 /**
  * Some commands change what later ones mean: MULTI queues them, CLIENT CACHING YES asks to be told
  * when the keys change that the next one reads. Clients send those later commands without waiting for
  * the answer. So when such a command is rejected, for whatever reason, the commands that depend on it
  * are rejected too.
  *
- * SELECT is different. There is one database, as in a Redis cluster, and clients that are configured
- * with another number go on after the error and keep their data in database 0. Only FLUSHDB is
- * rejected after it: it would empty a database that the client didn't mean.
+ * SELECT is different. Some clients go on after its error, and keep their data in database 0 of a cluster
+ * that has no other. Only FLUSHDB is rejected after it: it would empty a database that the client didn't
+ * mean.
  *
  * The queue of an accepted MULTI is in transaction.ts.
  */
@@ -29,6 +31,10 @@ export class RejectedModes {
   /** MULTI was rejected, and the client has not ended the transaction yet. */
   get isInTransaction(): boolean {
     return this.transaction !== null;
+  }
+
+  get lacksDatabase(): boolean {
+    return this.database;
   }
 
   /** Takes note of a rejected command, on which later ones may depend. */
@@ -69,7 +75,7 @@ export class RejectedModes {
       return why;
     }
     if (!this.database || !isWord(name, 'flushdb')) return null;
-    return notRun('SELECT', 'use database 0, the only one');
+    return flushAfterRefusedSelect;
   }
 
   private answerInTransaction(args: readonly Uint8Array[], why: ErrorReply): Reply {

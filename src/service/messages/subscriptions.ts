@@ -213,13 +213,13 @@ export class Subscriptions {
   }
 }
 
-const KEYSPACE = '__keyspace@0__:';
-const KEYEVENT = '__keyevent@0__:';
+const EVENT_CHANNEL = /^__key(space|event)@(?:\d|1[0-5])__:/;
 
 /** The key that a key event is about; null for any other message. */
 function keyOfEvent(channel: string, text: string): string | null {
-  if (channel.startsWith(KEYSPACE)) return channel.slice(KEYSPACE.length);
-  return channel.startsWith(KEYEVENT) ? text : null;
+  const found = EVENT_CHANNEL.exec(channel);
+  if (found === null) return null;
+  return found[1] === 'space' ? channel.slice(found[0].length) : text;
 }
 
 function encode(items: readonly Reply[], protocol: ProtocolVersion): Uint8Array {

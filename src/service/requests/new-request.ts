@@ -1,9 +1,23 @@
-import { encodeCommand, newestOperation } from '../../kv/commands/command.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
+import {
+  type Command,
+  type CommandSession,
+  encodeCommand,
+  newestOperation,
+  USUAL_SCOPE,
+} from '../../kv/commands/command.ts';
 import { definitionOf, type ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { formAt } from '../../kv/earlier/forms.ts';
 import { isSkippable } from '../../kv/skipped-reads.ts';
 import { hasKey } from '../../protocol/commands/command-table.ts';
 import type { ErrorReply } from '../../protocol/errors.ts';
-import type { OuterCommand, RequestingClient, RequestParts, Services } from '../clients/client.ts';
+import type {
+  Client,
+  OuterCommand,
+  RequestingClient,
+  RequestParts,
+  Services,
+} from '../clients/client.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { needsLargerLimits, needsUpgrade } from './refusals.ts';
 import { Request, type Requester } from './request.ts';
@@ -25,28 +39,29 @@ export function newRequest(
   outer: OuterCommand | null = null,
   requester: Requester = connection,
 ): Request | ErrorReply {
-  const { capabilities, identity } = connection;
-  let command = spec.parse(args, services.limits);
+  const { capabilities, profile } = connection;
+  let command = spec.parse(args, services.limits, profile.database);
   if (command.kind === 'error') {
     const { fullLimits, limits, view } = services;
-    const fitsLater = limits !== fullLimits && spec.parse(args, fullLimits).kind !== 'error';
+    const fitsLater =
+      limits !== fullLimits && spec.parse(args, fullLimits, profile.database).kind !== 'error';
     return fitsLater ? needsLargerLimits(command, view) : command;
   }
   const level = services.view.clusterLevel;
-  const { earlierForm, needsEntry, opcode } = definitionOf(command);
+  const { needsEntry, opcode } = definitionOf(command);
+  command = formAt(level, command);
   // Commands above the cluster's feature level are refused, also inside a transaction, because an older
   // build stops at a command that it doesn't know.
   const { featureLevel, name } = newestOperation(command);
   if (featureLevel > level) {
     const what = command.kind === 'transaction' ? name : spec.name;
-    if (earlierForm === undefined) return needsUpgrade(what, featureLevel, services.view);
-    command = earlierForm(command);
+    return needsUpgrade(what, featureLevel, services.view);
   }
   const session = outer === null ? null : outer.session;
   const route = routeOf(connection, services, () => outer === null && !hasKey(spec, args));
   const request = new Request(
     requester,
-    encodeCommand(command, services.records, level, session, identity.forEntry),
+    recordOf(connection, services, command, session),
     spec.isRead,
     inline || capabilities.redirect ? 'redirect' : 'moved',
     services.now(),
@@ -60,3 +75,22 @@ export function newRequest(
   request.isPlainRead = spec.isRead && outer === null && !request.isStale && isSkippable(opcode);
   return request;
 }
+
+/** Encodes a client's command for the log, with its user and database. */
+export function recordOf(
+  { identity, profile: { database } }: Client,
+  { limits, records, view: { clusterLevel } }: Services<'records'>,
+  command: Command,
+  session: CommandSession | null,
+): Uint8Array {
+  const { flushableDatabases } = limits;
+  const isCarried =
+    flushableDatabases !== 0 &&
+    clusterLevel >= LEVEL_WITH.databases &&
+    MAY_RUN_SCRIPTS.has(command.kind);
+  const flushable = isCarried ? flushableDatabases : 0;
+  const scope = database === 0 && !isCarried ? USUAL_SCOPE : { database, flushable };
+  return encodeCommand(command, records, clusterLevel, session, identity.forEntry, scope);
+}
+
+const MAY_RUN_SCRIPTS: ReadonlySet<Command['kind']> = new Set(['eval', 'evalsha', 'transaction']);

@@ -28,9 +28,14 @@ export function routeOf(
  * Adds the encoded command to a route that forwards it.
  * @param words returns the command for the leader. It is only called if the command may be forwarded.
  */
-export function routingOf(route: Route, { identity }: Client, words: () => RequestWords): Routing {
+export function routingOf(
+  route: Route,
+  { identity, profile }: Client,
+  words: () => RequestWords,
+): Routing {
   if (route === 'redirect') return REDIRECTED;
   const user = identity.forEntry;
-  const sent = user === null ? words() : ['AS', bytesOf(user.name), ...words()];
+  let sent = user === null ? words() : ['AS', bytesOf(user.name), ...words()];
+  if (profile.database !== 0) sent = ['INDB', `${profile.database}`, ...sent];
   return { route, forwardedBytes: encodeRequestIn(forwarded, sent) };
 }

@@ -6,6 +6,7 @@ import {
   type CommandSession,
   decodeCommand,
   encodeCommand,
+  scopeOf,
   sessionOf,
   userOf,
 } from '../../kv/commands/command.ts';
@@ -75,15 +76,13 @@ export class SessionSlot {
 
   /**
    * Wraps a command in ONCE, for the leader.
-   * @param command a RESP array: `name …`, or `AS user name …`
+   * @param command a RESP array: `[INDB database] [AS user] name …`
    */
   addTo(command: Uint8Array): Uint8Array {
     const { sequence, session } = this;
     this.acknowledged = session.acknowledged;
     const start = endOfLine(command, 0);
-    const at = isWordAt(command, start, 'AS')
-      ? endOfWord(command, endOfWord(command, start))
-      : start;
+    const at = afterWrapper(command, afterWrapper(command, start, INDB), AS);
     const words = ['ONCE', session.id, `${sequence}`, 'ACK', `${this.acknowledged}`];
     const count = numberAt(command, 0) + words.length;
     const slot = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
@@ -103,7 +102,8 @@ export class SessionSlot {
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
     if (typeof command === 'string') return record;
     const user = userOf(record, ENTRY_HEADER_BYTES);
-    return encodeCommand(command, undefined, level, this.inRecord, user);
+    const scope = scopeOf(record, ENTRY_HEADER_BYTES);
+    return encodeCommand(command, undefined, level, this.inRecord, user, scope);
   }
 
   private get inRecord(): CommandSession {
@@ -125,8 +125,12 @@ const numberAt = (bytes: Uint8Array, from: number): number =>
 const endOfWord = (bytes: Uint8Array, from: number): number =>
   endOfLine(bytes, from) + numberAt(bytes, from) + CRLF_BYTES;
 
-const isWordAt = (bytes: Uint8Array, from: number, word: string): boolean =>
-  bytesOf(`$${word.length}\r\n${word}\r\n`).every((byte, i) => bytes[from + i] === byte);
+const INDB = bytesOf('$4\r\nINDB\r\n');
+const AS = bytesOf('$2\r\nAS\r\n');
+
+/** Skips a wrapper's name and its argument, if they begin at `from`. */
+const afterWrapper = (bytes: Uint8Array, from: number, name: Uint8Array): number =>
+  name.every((byte, i) => bytes[from + i] === byte) ? endOfWord(bytes, from + name.length) : from;
 
 /** The sessions of this node. Each user has one, because a session belongs to its user. */
 export class ForwardingSessions {

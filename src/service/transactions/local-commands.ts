@@ -63,19 +63,21 @@ export class LocalCommands implements Deferred {
       const queued = this.queue[this.replies.length]!;
       let reply: Reply | null;
       if ('kind' in queued) reply = queued;
-      else if ('operation' in queued) reply = applied.items[this.applied++]!;
+      else if (!('spec' in queued)) reply = applied.items[this.applied]!;
       else if (++runs > LOCAL_PER_TURN) return null;
       else reply = this.run(queued, nowMs);
       if (reply === null) return null;
+      if ('operation' in queued) this.applied++;
       this.replies.push(reply);
     }
     return array(this.replies);
   }
 
-  private run({ spec, args }: LocalCommand, nowMs: number): Reply | null {
+  private run({ spec, args, refusal }: LocalCommand, nowMs: number): Reply | null {
     if (this.current === null) {
       const answer =
-        spec.name === 'ssubscribe' ? notHere : this.connection.dispatcher.run(spec, args);
+        refusal ??
+        (spec.name === 'ssubscribe' ? notHere : this.connection.dispatcher.run(spec, args));
       if (!isDeferred(answer)) {
         if (answer?.kind === 'error') this.connection.rejectedModes.add(args, answer);
         return answer;

@@ -1,6 +1,6 @@
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../base/reply.ts';
-import { type CommandSession, encodeCommand } from '../../kv/commands/command.ts';
+import type { CommandSession } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
 import { limitReached, outOfMemory, tooManyKeys } from '../../kv/commands/errors.ts';
 import { outcome } from '../../kv/commands/once.ts';
@@ -11,6 +11,7 @@ import {
   transactionArguments,
   transactionError,
 } from '../../kv/commands/transaction.ts';
+import { formAt } from '../../kv/earlier/forms.ts';
 import { type CommandSpec, commandSlot, hasKey } from '../../protocol/commands/command-table.ts';
 import {
   type ErrorReply,
@@ -29,6 +30,7 @@ import type {
 } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { HEAP } from '../clients/heap-use.ts';
+import { recordOf } from '../requests/new-request.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
 import { type RedirectForm, Request, type Routing } from '../requests/request.ts';
 import { routeOf, routingOf } from '../requests/route.ts';
@@ -56,9 +58,12 @@ function convertedRequest(
   convert: (reply: Reply) => Reply,
   form: RedirectForm = connection.capabilities.redirect ? 'redirect' : 'moved',
 ): Request {
-  const { records, view } = services;
-  const user = connection.identity.forEntry;
-  const record = encodeCommand(command, records, view.clusterLevel, session, user);
+  const record = recordOf(
+    connection,
+    services,
+    formAt(services.view.clusterLevel, command),
+    session,
+  );
   const isRead = command.kind === 'keyrev';
   const request = new Request(connection, record, isRead, form, services.now(), routing);
   request.convert = convert;
@@ -77,6 +82,7 @@ export const multi: ConnectionHandler<'router'> = (connection, services) => {
     if (elsewhere !== null) return elsewhere;
   }
   transaction.isQueueing = true;
+  transaction.database = connection.profile.database;
   transaction.checkedAt = services.machine.users.changes;
   return OK;
 };
@@ -128,6 +134,7 @@ export const watch: RequestHandler = (connection, services, args) => {
   if (looking.kind === 'error') return looking;
   const keys = args.slice(1).map((key) => key.slice());
   const { guards } = transaction;
+  const { database } = connection.profile;
   const request = convertedRequest(
     connection,
     services,
@@ -143,7 +150,11 @@ export const watch: RequestHandler = (connection, services, args) => {
       if (!isCurrent) return OK;
       transaction.openWatches--;
       for (const [i, revision] of reply.items.entries()) {
-        transaction.watch(keys[i]!, revision.kind === 'integer' ? Number(revision.value) : 0);
+        transaction.watch(
+          keys[i]!,
+          revision.kind === 'integer' ? Number(revision.value) : 0,
+          database,
+        );
       }
       return OK;
     },
@@ -187,7 +198,7 @@ export function execute(
   }
   const { heapBytes, queue } = transaction;
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
-  const guards = [...transaction.guards.values()];
+  const guards = transaction.guardsFrom(connection.profile.database);
   transaction.end();
   if (isAborted && session !== null) {
     askForOutcome(connection, services, args, session);

@@ -1,13 +1,11 @@
 import { byteString } from '../../base/bytes.ts';
 import { error, type Reply, simple } from '../../base/reply.ts';
+import { fullName } from '../../kv/changes/awaited-keys.ts';
 import { definitionOf } from '../../kv/commands/definitions.ts';
+import type { Guard } from '../../kv/commands/guards.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
-import {
-  commandsMaxOf,
-  encodeOperation,
-  type Guard,
-  tooManyCommands,
-} from '../../kv/commands/transaction.ts';
+import { commandsMaxOf, encodeOperation, tooManyCommands } from '../../kv/commands/transaction.ts';
+import { formAt } from '../../kv/earlier/forms.ts';
 import {
   type CommandSpec,
   commandSlot,
@@ -20,7 +18,9 @@ import { type ErrorReply, tooManyArguments, transactionRefused } from '../../pro
 import type { Identity } from '../access/identity.ts';
 import type { Services } from '../clients/client.ts';
 import { HEAP } from '../clients/heap-use.ts';
-import { needsUpgrade } from '../requests/refusals.ts';
+import { flushAfterRefusedSelect } from '../clients/rejected-modes.ts';
+import { chosenDatabase, mayLackDatabases } from '../databases/select.ts';
+import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 
 const QUEUED = simple('QUEUED');
 const notAllowed = error('ERR Command not allowed inside a transaction');
@@ -34,6 +34,7 @@ const ENDING: ReadonlySet<string> = new Set(['exec', 'discard', 'quit', 'reset']
 const NOT_ALLOWED: ReadonlySet<string> = new Set([
   'client|reply',
   'changes',
+  'indb',
   'once',
   'transaction',
   'explain',
@@ -48,7 +49,8 @@ const NOT_ALLOWED: ReadonlySet<string> = new Set([
 ]);
 
 /** An item in a transaction's queue: a replicated command, a command that this node answers itself, or
- *  the error reply of a command that can't succeed. */
+ *  the error reply of a command that can't succeed. A SELECT is both of the first two: it applies to the
+ *  rest of the entry, and then to the connection. */
 export type Queued = Operation | LocalCommand | Reply;
 
 interface Operation {
@@ -58,6 +60,8 @@ interface Operation {
 
 export interface LocalCommand {
   readonly spec: ConnectionCommand;
+  /** The command's error, if it was decided while queueing. */
+  readonly refusal?: ErrorReply;
   readonly args: readonly Uint8Array[];
 }
 
@@ -65,8 +69,8 @@ export interface LocalCommand {
 export class Transaction {
   /** True from MULTI to EXEC or DISCARD. */
   isQueueing = false;
-  /** Watched keys with their revisions, by the keys' byte strings. */
-  guards: Map<string, Guard> = new Map();
+  /** Watched keys with their revisions, by `fullName`. */
+  guards: Map<string, Required<Guard>> = new Map();
   /** The lengths of the watched keys together. */
   private watchedBytes = 0;
   /** The number of WATCH commands that are unanswered or were refused. While there are any, the
@@ -77,8 +81,12 @@ export class Transaction {
   redirectedWatches = 0;
   queue: Queued[] = [];
   queuedBytes = 0;
+  /** The database of the next queued command. MULTI sets it. */
+  database = 0;
   /** The number of arguments that the TRANSACTION command for this queue would have. */
   private queuedArguments = 0;
+  /** The last queued SELECT will fail. */
+  private lacksDatabase = false;
   /** A command was rejected while queueing. */
   isAborted = false;
   /** The value of `Users.changes` when MULTI arrived, to detect later changes of permissions. */
@@ -103,6 +111,7 @@ export class Transaction {
     this.isQueueing = false;
     this.isAborted = false;
     this.elsewhere = null;
+    this.lacksDatabase = false;
     this.queue = [];
     this.queuedBytes = 0;
     this.queuedArguments = 0;
@@ -117,11 +126,18 @@ export class Transaction {
   }
 
   /** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
-  watch(key: Uint8Array, revision: number): void {
-    const name = byteString(key);
+  watch(key: Uint8Array, revision: number, database: number): void {
+    const name = fullName(database, byteString(key));
     if (this.guards.has(name)) return;
-    this.guards.set(name, { key, revision });
+    this.guards.set(name, { key, revision, database });
     this.watchedBytes += key.length;
+  }
+
+  /** The guards for a transaction that begins in this database. */
+  guardsFrom(database: number): readonly Guard[] {
+    return Array.from(this.guards.values(), (guard) =>
+      guard.database === database ? { key: guard.key, revision: guard.revision } : guard,
+    );
   }
 
   /**
@@ -152,7 +168,11 @@ export class Transaction {
    * Queues a command that has arrived after MULTI.
    * @returns its reply; null if it isn't queued but runs now
    */
-  add(spec: CommandSpec, args: readonly Uint8Array[], services: Services): Reply | null {
+  add(
+    spec: CommandSpec,
+    args: readonly Uint8Array[],
+    services: Services<'sentinel'>,
+  ): Reply | null {
     if (ENDING.has(spec.name) || isExecOnce(args)) return null;
     if (spec.name === 'multi' || spec.name === 'watch') return null; // they answer with an error
     const { limits } = services;
@@ -170,20 +190,36 @@ export class Transaction {
       return this.refuse(error(`ERR the transaction has more than ${limits.entryBytesMax} bytes`));
     }
     if (spec.where === 'connection') {
+      if (spec.name === 'select') return this.addSelect({ spec, args: kept }, services);
       this.queue.push({ spec, args: kept });
       return QUEUED;
     }
-    const command = spec.parse(kept, limits);
+    if (spec.name === 'flushdb' && this.lacksDatabase) return this.refuse(flushAfterRefusedSelect);
+    const command = spec.parse(kept, limits, this.database);
     if (command.kind === 'error') {
       if (command.isRefusal) return this.refuse(command);
       this.queue.push(command);
       return QUEUED;
     }
-    const { featureLevel } = definitionOf(command);
+    const { featureLevel } = definitionOf(formAt(services.view.clusterLevel, command));
     if (featureLevel > services.view.clusterLevel) {
       return this.refuse(needsUpgrade(spec.name, featureLevel, services.view));
     }
     this.queue.push({ operation: encodeOperation(command), args: kept });
+    return QUEUED;
+  }
+
+  private addSelect(local: LocalCommand, services: Services<'sentinel'>): Reply {
+    const database = chosenDatabase(services, local.args[1]!);
+    this.lacksDatabase = typeof database !== 'number';
+    if (typeof database !== 'number') {
+      if (mayLackDatabases(services)) return this.refuse(catchingUp(services.view));
+      this.queue.push({ ...local, refusal: database });
+    } else if (database === this.database) this.queue.push(local);
+    else {
+      this.queue.push({ ...local, operation: encodeOperation({ kind: 'select', database }) });
+      this.database = database;
+    }
     return QUEUED;
   }
 

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { fullName } from '../../kv/changes/awaited-keys.ts';
 import { ID_MAX, parseId } from '../../kv/collections/streams/stream-id.ts';
 import type { Want } from '../../kv/commands/blocking/supply.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
@@ -6,7 +7,7 @@ import type { Command, ReplicatedCommand } from '../../kv/commands/definitions.t
 
 /** What a blocking command waits for. */
 export interface Demand {
-  /** Each awaited key, as a byte string, with what the command is waiting for at that key. */
+  /** Each awaited key, by its `fullName`, with what the command is waiting for at that key. */
   readonly wants: readonly (readonly [key: string, want: Want])[];
   /** How many elements one attempt is expected to take from a key. */
   readonly portion: number;
@@ -16,13 +17,15 @@ export function demandOf(
   spec: ReplicatedCommand,
   args: readonly Uint8Array[],
   parsed: Command,
+  database: number,
 ): Demand {
+  const nameOf = (key: Uint8Array) => fullName(database, byteString(key));
   if (parsed.kind === 'xread') {
     const wants = parsed.streams.map(({ key, value }) => {
       // Until the ID behind `$` is known, no entry counts as coming after it. With `+`, any entry will
       // do.
       const after = parseId(value) ?? (byteString(value) === '$' ? ID_MAX : 0n);
-      return [byteString(key), { kind: 'entries', after }] as const;
+      return [nameOf(key), { kind: 'entries', after }] as const;
     });
     return { wants, portion: 0 };
   }
@@ -31,12 +34,12 @@ export function demandOf(
     const ofEach: Want[] = [{ kind: 'deliveries', group }];
     if ('minIdleMs' in parsed) ofEach.push({ kind: 'claims', group, minIdleMs: parsed.minIdleMs });
     const wants = parsed.streams.flatMap(({ key }) =>
-      ofEach.map((want) => [byteString(key), want] as const),
+      ofEach.map((want) => [nameOf(key), want] as const),
     );
     return { wants, portion: parsed.countMax || Number.MAX_SAFE_INTEGER };
   }
   const { keysMax, type } = spec.waiting!;
   const want: Want = { kind: 'elements', type };
   const places = keyPlaces(spec.keys, args).slice(0, keysMax);
-  return { wants: places.map((at) => [byteString(args[at]!), want] as const), portion: 1 };
+  return { wants: places.map((at) => [nameOf(args[at]!), want] as const), portion: 1 };
 }

@@ -218,7 +218,8 @@ export class WaitingCommand implements Deferred, Requester {
     });
     const parsed = command.spec.parse(args, services.limits);
     if (parsed.kind === 'error') return;
-    this.command = { ...command, args, demand: demandOf(command.spec, args, parsed) };
+    const demand = demandOf(command.spec, args, parsed, this.client.profile.database);
+    this.command = { ...command, args, demand };
     this.others.enqueue(this);
   }
 

@@ -1,6 +1,5 @@
-import { bytesOf } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
-import type { KeyNews } from '../../kv/changes/awaited-keys.ts';
+import { type KeyNews, splitFullName } from '../../kv/changes/awaited-keys.ts';
 import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -67,7 +66,7 @@ export class WaitingCommands {
     const kept = args.map((arg) => arg.slice());
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
-    const demand = demandOf(spec, kept, parsed);
+    const demand = demandOf(spec, kept, parsed, client.profile.database);
     const command = { spec, args: kept, inline, demand };
     const waits = new WaitingCommand(client, services, this, command);
     const { machine, view } = this.context;
@@ -80,7 +79,7 @@ export class WaitingCommands {
         ([key, want]) =>
           want.kind === 'elements' &&
           this.queues.find(key, want) !== undefined &&
-          !machine.hasOtherType(bytesOf(key), want.type),
+          !machine.hasOtherType(...splitFullName(key), want.type),
       );
     this.enqueue(waits);
     const timeoutMs = spec.waiting!.timeoutMs(kept);
@@ -176,7 +175,7 @@ export class WaitingCommands {
       const queues = this.toCheck;
       this.toCheck = new Set();
       for (const queue of queues)
-        this.serve(queue, machine.supplyOf(bytesOf(queue.key)).for(queue.want), nowMs);
+        this.serve(queue, machine.supplyOf(...splitFullName(queue.key)).for(queue.want), nowMs);
     }
     if (this.due.length > 0) {
       const { due } = this;
@@ -194,7 +193,7 @@ export class WaitingCommands {
       return;
     }
     for (const [key, groups] of news) {
-      const supply = this.context.machine.supplyOf(bytesOf(key));
+      const supply = this.context.machine.supplyOf(...splitFullName(key));
       for (const queue of this.queues.concernedBy(key, groups))
         this.serve(queue, supply.for(queue.want), nowMs);
     }

@@ -2,6 +2,7 @@ import { pick } from '../pick.ts';
 import { NIL } from '../reference/store.ts';
 import { followChanges } from './change-scenario.ts';
 import type { ClientScenario } from './client-scenarios.ts';
+import { useDatabases } from './database-scenario.ts';
 import { outcomeText } from './judged-outcome.ts';
 import { ACCOUNTS, accountsOf, LOCKS, reportLock } from './locks-and-accounts.ts';
 import { changeChannels, publish } from './message-scenarios.ts';
@@ -32,6 +33,7 @@ export const FEATURE_SCENARIOS: readonly ((operator: Operator) => ClientScenario
   publish,
   changeChannels,
   shareJobs,
+  useDatabases,
 ];
 
 /** Acts like `dkvs lock`: takes a lock, reads its fencing token, renews it, and may forget to release

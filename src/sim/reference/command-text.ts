@@ -127,6 +127,14 @@ export function wordsOf(command: Command): string[] {
       const { source, destination, replace } = command;
       return ['COPY', textOf(source), textOf(destination), ...(replace ? ['REPLACE'] : [])];
     }
+    case 'copyto':
+      return wordsOf({ ...command, kind: 'copy' }).toSpliced(3, 0, 'DB', `${command.database}`);
+    case 'move':
+      return ['MOVE', textOf(command.key), `${command.database}`];
+    case 'select':
+      return ['SELECT', `${command.database}`];
+    case 'settingsv4':
+      return ['CONFIG', 'SET', ...textOf(command.others).split(' ')];
     case 'xadd': {
       const { key, lengthMax, id, fields } = command;
       return ['XADD', textOf(key), 'MAXLEN', `${lengthMax}`, textOf(id), ...fields.map(textOf)];

@@ -40,6 +40,8 @@ export function execute(store: Store, words: readonly string[]): ReplyText {
   const operand = words[2] ?? '';
   if (hasOtherType(store, words)) return WRONG_TYPE;
   switch (inCapitals(name)) {
+    case 'CONFIG':
+    case 'SELECT':
     case 'TICK':
       return OK;
     case 'PUBLISH':
@@ -111,6 +113,10 @@ export function execute(store: Store, words: readonly string[]): ReplyText {
     case 'COPY':
     case 'RENAME':
       return copy(store, inCapitals(name) === 'RENAME', key, operand, words.length > 3);
+    case 'MOVE':
+      if (store.get(key) === undefined || store.get(operand) !== undefined) return ':0';
+      store.copy(key, operand, true);
+      return ':1';
     case 'RENAMENX':
       if (store.get(key) !== undefined && store.get(operand) !== undefined) return ':0';
       return copy(store, true, key, operand, false).replace(OK, ':1');
@@ -173,6 +179,7 @@ export function hasChanged(words: readonly string[], reply: ReplyText): boolean 
     case 'SMOVE':
     case 'ZREM':
     case 'LREM':
+    case 'MOVE':
     case 'COPY':
     case 'DEL':
     case 'DELEX':
@@ -208,6 +215,7 @@ export function keysOf(words: readonly string[]): readonly string[] {
     case 'BRPOP':
       return words.slice(1);
     case 'COPY':
+    case 'MOVE':
     case 'RENAME':
     case 'SMOVE':
     case 'LMOVE':
@@ -218,6 +226,8 @@ export function keysOf(words: readonly string[]): readonly string[] {
     case 'EVALSHA':
       return keysOfScript(words);
     case 'ACL':
+    case 'CONFIG':
+    case 'SELECT':
     case 'SCRIPT':
     case 'PUBLISH':
     case 'SPUBLISH':
@@ -244,6 +254,7 @@ export function keysWithNewDeadline(words: readonly string[]): readonly string[]
     case 'GETEX':
       return [words[1]!];
     case 'COPY':
+    case 'MOVE':
     case 'RENAME':
       // The destination may inherit the TTL of the source.
       return [words[2]!];

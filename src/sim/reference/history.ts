@@ -1,5 +1,6 @@
 import { revision } from '../../base/ids.ts';
 import type { Change, ChangeKind } from '../../kv/changes/history.ts';
+import { bareKey } from './store.ts';
 
 /** A change counts as this many bytes, plus the lengths of its key and its value. */
 const CHANGE_BYTES = 17;
@@ -60,4 +61,4 @@ export class ReferenceHistory {
 }
 
 const sizeOf = ({ key, value, type }: Change): number =>
-  CHANGE_BYTES + key.length + (value ?? type ?? '').length;
+  CHANGE_BYTES + bareKey(key).length + (value ?? type ?? '').length;

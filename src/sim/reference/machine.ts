@@ -1,5 +1,6 @@
 import { bytesOf } from '../../base/bytes.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { DATABASES } from '../../base/limits.ts';
 import type { ChangeKind } from '../../kv/changes/history.ts';
 import type { CommandUser } from '../../kv/commands/command.ts';
 import { keySlot } from '../../kv/hash-slot.ts';
@@ -17,7 +18,16 @@ import { execute } from './commands.ts';
 import { ReferenceHistory } from './history.ts';
 import { LoadedScripts } from './scripts.ts';
 import { Sessions } from './sessions.ts';
-import { OK, type ReplyText, type Store } from './store.ts';
+import {
+  bareKey,
+  databaseOf,
+  isFlush,
+  isFlushedBy,
+  OK,
+  qualified,
+  type ReplyText,
+  type Store,
+} from './store.ts';
 import type { StreamModel } from './streams.ts';
 import { ReferenceUsers } from './users.ts';
 
@@ -67,10 +77,10 @@ export class ReferenceMachine implements Store {
   private readonly updated = new Set<string>();
   private lastExpired: string[] = [];
   readonly sessions = new Sessions();
-  /** By hash slot: the revision in which a key was last removed. */
-  private readonly removals = new Map<number, number>();
-  /** The revision in which all keys were last removed at once. */
-  private flushed = 0;
+  /** By `slotOf`: the revision in which a key was last removed. */
+  private readonly removals = new Map<string, number>();
+  /** By database: the revision in which all its keys were last removed at once. */
+  private readonly flushed: number[] = new Array(DATABASES).fill(0);
   private readonly scripts = new LoadedScripts();
   private readonly users = new ReferenceUsers();
   readonly history = new ReferenceHistory();
@@ -178,7 +188,7 @@ export class ReferenceMachine implements Store {
     if (this.refusal !== null) return this.refusal;
     if (words[0] === 'TICK') return this.tick(words);
     if (words[0] === 'SCAN') return this.scan(words);
-    if (words[0] === 'FLUSHALL') return this.flush();
+    if (isFlush(words)) return this.flush(words);
     if (words[0] === 'KEYS') return this.keys(patternOf(words[1]!));
     if (words[0] === 'DBSIZE') return `:${this.livingKeys.length}`;
     const own = this.users.replyTo(words) ?? this.scripts.replyTo(words, this.featureLevel);
@@ -202,7 +212,7 @@ export class ReferenceMachine implements Store {
     if (event === 'UNSETTLED') this.unsettledSince = Math.min(this.unsettledSince, this.revision);
     if (event !== 'STEP') return OK;
     for (const [key, { revision }] of [...this.values].sort(
-      ([, a], [, b]) => b.serial - a.serial,
+      ([one, a], [other, b]) => databaseOf(one) - databaseOf(other) || b.serial - a.serial,
     )) {
       const deadlineMs = this.deadline(key);
       if (deadlineMs === null || revision <= this.unsettledSince) continue;
@@ -211,27 +221,26 @@ export class ReferenceMachine implements Store {
     return OK;
   }
 
-  /** Deletes all keys. */
-  private flush(): ReplyText {
-    if (this.values.size === 0) return OK;
+  /** Executes `FLUSHALL` or `FLUSHDB database`. */
+  private flush(words: readonly string[]): ReplyText {
+    const keys = [...this.values.keys()].filter((key) => isFlushedBy(words, key));
+    if (keys.length === 0) return OK;
     this.changed = true;
-    for (const key of this.values.keys()) {
-      if (!this.gone.has(key)) this.lastChanges.push({ key, value: undefined });
-    }
-    this.values.clear();
-    this.mortal.clear();
-    this.gone.clear();
-    this.updated.clear();
-    if (this.featureLevel >= FIRST_LEVEL_WITH.removalRevisions) {
-      this.removals.clear();
-      this.flushed = this.currentRevision + 1;
-    }
-    this.history.record(this.currentRevision + 1, 'flushall', '', null);
+    for (const key of keys) this.forget(key);
+    const [at, database] = [this.currentRevision + 1, Number(words[1] ?? 0)];
+    if (words[0] === 'FLUSHDB') this.flushed[database] = at;
+    else if (this.featureLevel >= FIRST_LEVEL_WITH.removalRevisions) this.flushed.fill(at);
+    this.history.record(at, 'flushall', qualified(database, ''), null);
     return OK;
   }
 
+  /** The keys of database 0, the only one that clients search. */
+  private get searched(): readonly StoredKey[] {
+    return [...this.values].filter(([key]) => databaseOf(key) === 0);
+  }
+
   private get livingKeys(): readonly string[] {
-    return [...this.values.keys()].filter((key) => this.find(key) !== undefined);
+    return this.searched.filter(([, value]) => !this.isDue(value)).map(([key]) => key);
   }
 
   private keys(pattern: RegExp): ReplyText {
@@ -249,14 +258,14 @@ export class ReferenceMachine implements Store {
       words.includes(name) ? words[words.indexOf(name) + 1] : undefined;
     const pattern = patternOf(option('MATCH') ?? '*');
     const type = option('TYPE')?.toLowerCase();
-    const hasCollections = [...this.values.values()].some(({ collection }) => collection !== null);
+    const hasCollections = this.searched.some(([, { collection }]) => collection !== null);
     if (type !== undefined && type !== 'string' && !hasCollections) return '[$0 []]';
     const isWanted = ([key, value]: StoredKey) =>
       !this.isDue(value) &&
       pattern.test(key) &&
       (type === undefined || type === nameOf(value.collection?.type ?? 'string'));
     const below = Number(words[1]) || Number.POSITIVE_INFINITY;
-    const older = [...this.values]
+    const older = this.searched
       .filter(([, { serial }]) => serial < below)
       .sort(([, a], [, b]) => b.serial - a.serial);
     const count = Number(words[3]);
@@ -278,7 +287,8 @@ export class ReferenceMachine implements Store {
 
   revisionOf(key: string): number {
     this.removeIfDue(key);
-    return this.find(key)?.revision ?? this.removals.get(keySlot(bytesOf(key))) ?? this.flushed;
+    const removed = this.removals.get(slotOf(key)) ?? 0;
+    return this.find(key)?.revision ?? Math.max(removed, this.flushed[databaseOf(key)]!);
   }
 
   set(key: string, text: string, deadlineMs: number | null): void {
@@ -356,9 +366,14 @@ export class ReferenceMachine implements Store {
   private remove(key: string, how: 'del' | 'expired'): void {
     this.changed = true;
     if (this.featureLevel >= FIRST_LEVEL_WITH.removalRevisions) {
-      this.removals.set(keySlot(bytesOf(key)), this.currentRevision + 1);
+      this.removals.set(slotOf(key), this.currentRevision + 1);
     }
     this.record(how, key, null);
+    this.forget(key);
+  }
+
+  private forget(key: string): void {
+    this.updated.delete(key);
     this.values.delete(key);
     this.mortal.delete(key);
     if (!this.gone.delete(key)) this.lastChanges.push({ key, value: undefined });
@@ -377,13 +392,15 @@ export class ReferenceMachine implements Store {
     return !this.gone.has(key) && this.isDue(this.values.get(key)!);
   }
 
-  /** Removes expired keys, the earliest first. Keys with the same expiry time go in creation order. */
+  /** Removes expired keys, the earliest first. Ties go by database, and then in creation order. */
   private removeDue(keysMax: number): void {
     const item = (key: string) => this.values.get(key)!;
     const due = [...this.mortal].filter((key) => this.isDue(item(key)));
     due.sort((one, other) => {
       const [a, b] = [item(one), item(other)];
-      return a.deadlineMs! - b.deadlineMs! || a.serial - b.serial;
+      return (
+        a.deadlineMs! - b.deadlineMs! || databaseOf(one) - databaseOf(other) || a.serial - b.serial
+      );
     });
     for (const key of due.slice(0, keysMax)) this.remove(key, 'expired');
   }
@@ -394,10 +411,12 @@ export class ReferenceMachine implements Store {
   }
 }
 
+const slotOf = (key: string): string => `${databaseOf(key)} ${keySlot(bytesOf(bareKey(key)))}`;
+
 function hashOf(key: string, { text, collection, revision, serial, deadlineMs }: Value): number {
-  const [keyBytes, valueBytes] = [bytesOf(key), bytesOf(text)];
+  const [keyBytes, valueBytes] = [bytesOf(bareKey(key)), bytesOf(text)];
   const code = collection === null ? 0 : codeOf(collection);
-  const keyHash = murmur3(keyBytes, 0, keyBytes.length, code);
+  const keyHash = murmur3(keyBytes, 0, keyBytes.length, code + 16 * databaseOf(key));
   const content = mix(murmur3(valueBytes, 0, valueBytes.length, keyHash), revision);
   const hash = mix(content, serial);
   return deadlineMs === null ? hash : mix(hash, deadlineMs);

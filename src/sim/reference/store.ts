@@ -34,6 +34,20 @@ export interface Store extends CollectionStore {
   copy(from: string, to: string, moves?: boolean): void;
 }
 
+/** The name of a key among those of all databases, such as `3→key`. No byte string has the arrow. */
+export const qualified = (database: number, key: string): string =>
+  database === 0 ? key : `${database}→${key}`;
+export const databaseOf = (name: string): number =>
+  name.includes('→') ? Number.parseInt(name, 10) : 0;
+export const bareKey = (name: string): string => name.slice(name.indexOf('→') + 1);
+
+export const isFlush = ([name]: readonly string[]): boolean =>
+  name === 'FLUSHALL' || name === 'FLUSHDB';
+
+/** Whether `FLUSHALL` or `FLUSHDB database` deletes this key. */
+export const isFlushedBy = ([, database]: readonly string[], name: string): boolean =>
+  database === undefined || Number(database) === databaseOf(name);
+
 /** A reply as text: `+OK`, `$bytes`, `:7`, `(nil)`, `-ERR …`. */
 export type ReplyText = string;
 

@@ -1,6 +1,6 @@
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
+import { encodeFeatureLevel, LEVEL_WITH } from '../../../src/base/feature-level.ts';
 import { index, term } from '../../../src/base/ids.ts';
 import type { Limits } from '../../../src/base/limits.ts';
 import { arityFits } from '../../../src/kv/commands/command-info.ts';
@@ -31,13 +31,19 @@ export class LogWriter {
   }
 
   /** @returns the reason if a node would refuse the request before it looks at the length */
-  recordOf({ request, afterMs = 0, inSession = false }: Step): Uint8Array | string {
+  recordOf({
+    request,
+    afterMs = 0,
+    inSession = false,
+    database: wanted = 0,
+  }: Step): Uint8Array | string {
+    const database = this.level < LEVEL_WITH.databases ? 0 : wanted;
     const { build, level } = this;
     this.clockMs += afterMs;
     const args = request.map(bytesOf);
     const spec = build.replicatedCommand(args);
     if (spec === undefined || !arityFits(spec, args.length)) return 'no such command';
-    const command = spec.parse(args, this.limits);
+    const command = spec.parse(args, this.limits, database);
     if (command.kind === 'error') return command.text;
     if (build.newestOperation(command).featureLevel > level) return 'a newer command';
     const session = inSession
@@ -47,7 +53,10 @@ export class LogWriter {
           sequence: ++this.sequence,
         }
       : null;
-    const record = build.encodeCommand(command, undefined, level, session);
+    const record = build.encodeCommand(command, undefined, level, session, null, {
+      database,
+      flushable: 0,
+    });
     build.stampTime(record, this.clockMs);
     return record;
   }

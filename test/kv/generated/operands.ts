@@ -81,6 +81,7 @@ const BY_NAME: readonly (readonly [names: string, Values])[] = [
   ['ms milliseconds unix-ms', values(`1 50 9000 ${START_MS + 500} ${START_MS + 9000}`, INTEGERS)],
   ['min-idle-ms', values('0 0 0 100', INTEGERS)],
   ['cursor revision', values('0 0 0 1 17', INTEGERS)],
+  ['database', values('0 1 1 15', ['16', ...INTEGERS])],
   ['bit', values('0 1', INTEGERS)],
   ['encoding', values('u8 i5 u1 i64 u63', split('u64 i0 i65 x'))],
   ['group', values(`${GROUP} ${GROUP} ${GROUP} ${GROUP} others`, TEXTS)],

@@ -19,6 +19,7 @@ import { pick } from './syntax.ts';
 
 export interface Step {
   readonly request: readonly string[];
+  readonly database?: number;
   /** The time since the step before. */
   readonly afterMs?: number;
   /** It is sent in a session, and twice. */
@@ -94,7 +95,33 @@ export function drawScenario(seed: number): Scenario {
     replyBytesMax: isTight ? 2.5 * FAT_BYTES : 50 * FAT_BYTES,
     entryWorkMax: isTight ? pick(random, [600, 20_000]) : pick(random, [2000, 50_000, 50_000]),
   };
-  return { limits, steps: [...setup.map((request) => ({ request })), ...drawn] };
+  const home = pick(random, DATABASES);
+  const steps = [
+    ...setup.map((request) => ({ request, database: home })),
+    ...drawn.flatMap((step) => amongDatabases(step, home, random)),
+  ];
+  return { limits, steps };
+}
+
+const DATABASES = [0, 1, 15];
+
+/** Places a step in the database with the scenario's keys, or lets it use a copy of its key in another. */
+function amongDatabases(step: Step, home: number, random: Prng): Step[] {
+  const { request } = step;
+  const key = request.find((word) => TYPES.some((type) => word.startsWith(`${type}:`)));
+  if (key === undefined || random.chance(0.8)) return [{ ...step, database: home }];
+  const other = pick(
+    random,
+    DATABASES.filter((database) => database !== home),
+  );
+  const copy = ['COPY', key, key, 'DB', `${other}`, 'REPLACE'];
+  if (request[0] === 'TRANSACTION' || random.chance(0.5))
+    return [
+      { request: copy, database: home },
+      { ...step, database: other },
+    ];
+  const both = inTransaction([copy, request, ['SELECT', `${other}`], request]);
+  return [{ ...step, request: random.chance(0.5) ? both : inScript(both, random), database: home }];
 }
 
 /** Tries each extreme value of each operand of one command. @param seed its place among all commands */
@@ -152,8 +179,9 @@ export function shrink(scenario: Scenario, fails: (scenario: Scenario) => boolea
 const LINE_LENGTH_MAX = 100;
 
 export function scenarioText({ limits, steps }: Scenario): string {
-  const lines = steps.map(({ request, afterMs, inSession, snapshot }, i) => {
+  const lines = steps.map(({ request, afterMs, database, inSession, snapshot }, i) => {
     const notes = [
+      database && `in database ${database}`,
       afterMs && `after ${afterMs} ms`,
       snapshot && `snapshot: ${snapshot}`,
       inSession && 'in a session',

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { connectionCommands } from '../../../src/protocol/commands/connection.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { fc } from '../../properties.ts';
@@ -184,9 +185,15 @@ describe('redis-server and DKVS send the same bytes', { skip }, () => {
   let dkvs: SimClient;
   before(async () => {
     server = await ReferenceServer.start();
+    // An upgraded cluster has one database, as Redis in cluster mode.
     world = new World(1, 1);
-    world.startAll();
-    world.elect();
+    for (const level of [8, FEATURE_LEVEL]) {
+      world.kill(world.nodes[0]!);
+      world.nodes[0]!.featureLevel = level;
+      world.startAll();
+      world.upgraded();
+      world.elect();
+    }
   });
   after(() => server.close());
 

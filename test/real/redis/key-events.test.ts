@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { amount } from '../../amount.ts';
-import { type SimClient, show, World } from '../../replica/world.ts';
+import { type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import type { Words } from './generated-commands.ts';
@@ -67,6 +67,37 @@ function anyCommand(random: Prng): Words {
   ]);
 }
 
+/** One command or transaction that concerns several databases. */
+function amongDatabases(random: Prng): readonly Words[] {
+  const pick = <T>(from: readonly T[]): T => from[random.below(from.length)]!;
+  const database = () => pick(['0', '0', '1', '1', '15']);
+  const one = (): Words => {
+    const [key, other] = [pick(KEYS), pick(KEYS)];
+    const target = random.chance(0.9) ? database() : pick(['16', '-1', 'x']);
+    if (random.chance(0.03)) return [pick(['FLUSHDB', 'FLUSHDB', 'FLUSHALL'])];
+    return pick<Words>([
+      ['SELECT', database()],
+      ['MOVE', key, target],
+      ['COPY', key, other, 'DB', target, ...pick([[], ['REPLACE']])],
+      ['SET', key, `${random.below(100)}`, ...pick([[], ['PXAT', '99999999999999']])],
+      pick([
+        ['RPUSH', key, 'x'],
+        ['HSET', key, other, 'x'],
+        ['LPOP', key],
+        ['DEL', key],
+      ]),
+      pick([['DBSIZE'], ['KEYS', key], ['TYPE', key], ['PEXPIRETIME', key], ['MGET', ...KEYS]]),
+    ]);
+  };
+  const script = "redis.call('SELECT', ARGV[1]) return {redis.pcall(unpack(ARGV, 2))}";
+  const any = (): Words =>
+    random.chance(0.2) ? ['EVAL', script, '0', database(), ...one()] : one();
+  if (random.chance(0.7)) return [any()];
+  // The watched key exists, because DKVS may also report a missing key as changed by a flush.
+  const watching = [['SET', 'a', '1'], ['WATCH', 'a'], ['SELECT', database()], any()];
+  return [...pick([[], watching]), ['MULTI'], any(), any(), any(), ['EXEC']];
+}
+
 /** The events since the last call, as `channel: text`. */
 class Ours {
   private readonly subscriber: SimClient;
@@ -120,6 +151,39 @@ class Theirs {
 
 describe('key events', () => {
   const skip = missingTool('redis-server');
+
+  it('and replies are those of Redis in several databases, through a follower', {
+    skip,
+  }, async () => {
+    const redis = await RedisServer.start({ databases: '16' });
+    after(() => redis.stop());
+    const theirSubscriber = await redis.connect();
+    await theirSubscriber.ask([['PSUBSCRIBE', '__key*__:*']]);
+    const theirs = new Theirs(theirSubscriber, await redis.connect());
+    const world = new World(SEED, 3, { ...smallLimits, allowFlushall: true });
+    world.follower = 'proxy';
+    world.startAll();
+    world.elect();
+    world.upgraded();
+    const ours = new Ours(world);
+    const client = world.client(world.followers[0]!);
+    const random = new Prng(SEED);
+    const story: string[] = [];
+    const seen = new Set<string>();
+    for (let i = 0; i < COMMANDS; i++) {
+      const commands =
+        i === 0 ? [['CONFIG', 'SET', 'notify-keyspace-events', 'KEAn']] : amongDatabases(random);
+      story.push(commands.map((words) => words.join(' ')).join('; '));
+      client.heard = '';
+      client.replies.length = 0;
+      for (const words of commands) client.send(...words);
+      world.until(() => client.replies.length === commands.length);
+      const expected = [(await redis.ask(commands)).join(''), ...(await theirs.take())];
+      assert.deepEqual([client.heard, ...ours.take()], expected, story.slice(-10).join('\n'));
+      for (const event of expected) seen.add(event);
+    }
+    assert.ok(seen.has('__keyevent@15__:move_to: a'));
+  });
 
   it(`are those of Redis, for ${COMMANDS} generated commands`, { skip }, async () => {
     const redis = await RedisServer.start();

@@ -36,6 +36,8 @@ const NOT_GENERATED = [
   // script-commands.test.ts
   ...['eval', 'evalsha', 'eval_ro', 'evalsha_ro', 'script|load', 'script|exists', 'script|flush'],
   ...['publish', 'spublish'],
+  // key-events.test.ts
+  'move',
   // collections.test.ts
   ...['sort', 'sort_ro'],
 ];

@@ -159,13 +159,25 @@ describe('scripts get the same replies from DKVS and Redis', () => {
   it(
     `to the commands of ${COUNT} generated scripts, at level 3 and at the limit on memory`,
     { skip },
-    () => compareGenerated(new InProcess(3), new ScriptRequests(SEED, /bit|^lcs$/i), 0.05),
+    () => compareGenerated(redis, new InProcess(3), new ScriptRequests(SEED, /bit|^lcs$/i), 0.05),
   );
-  it(`to the commands of ${COUNT} generated scripts, at the current level`, { skip }, () =>
-    compareGenerated(new InProcess(FEATURE_LEVEL), new ScriptRequests(SEED, /^scan$/i), 0),
-  );
+  it(`to the commands of ${COUNT} generated scripts, at the current level`, { skip }, async (t) => {
+    const own = await RedisServer.start({ databases: '16' });
+    t.after(() => own.stop());
+    await compareGenerated(
+      own,
+      new InProcess(FEATURE_LEVEL),
+      new ScriptRequests(SEED, /^scan$/i),
+      0,
+    );
+  });
 
-  async function compareGenerated(node: InProcess, requests: ScriptRequests, fullChance: number) {
+  async function compareGenerated(
+    redis: RedisServer,
+    node: InProcess,
+    requests: ScriptRequests,
+    fullChance: number,
+  ) {
     const both = async (words: Words) => {
       node.ask(words);
       await redis.ask([words]);

@@ -24,9 +24,9 @@ const brief = (all: readonly Record<string, string>[]): readonly string[] =>
   all.map(({ flags, ip, port }) => `${ip}:${port} ${flags}`);
 
 describe('a node as a Sentinel', () => {
-  test('says that there is only one database', () => {
+  test('has several databases', () => {
     const { world, leader } = started(1);
-    assert.match(clientAfter(world, leader).ask('SELECT', '1'), /^-ERR .* only database 0$/);
+    assert.match(clientAfter(world, leader).ask('SELECT', '1'), /^\+OK$/);
   });
 
   test('names the leader for any master name, without a log entry', () => {

@@ -32,6 +32,7 @@ const FOR_ALL: Supply = { count: Number.POSITIVE_INFINITY, claimableAtMs: NEVER 
 /** Tells a node which waiting commands would find something in a key. Valid until the state changes. */
 export class KeySupply {
   private readonly state: CommandContext;
+  private readonly database: number;
   private readonly key: Uint8Array;
   /** The key's stream and the ID of its last entry; null until they are needed. */
   private opened: { readonly stream: Stream | null; readonly topId: StreamId } | null = null;
@@ -39,12 +40,17 @@ export class KeySupply {
    *  `minIdleMs`. */
   private idle: { readonly group: Uint8Array; readonly sinceMs: number } | null = null;
 
-  constructor(state: CommandContext, key: Uint8Array) {
+  constructor(state: CommandContext, database: number, key: Uint8Array) {
+    this.database = database;
     this.state = state;
     this.key = key;
   }
 
   for(want: Want): Supply {
+    return this.state.inDatabase(this.database, () => this.find(want));
+  }
+
+  private find(want: Want): Supply {
     switch (want.kind) {
       case 'elements': {
         const { type, count } = this.state.elementsOf(this.key);

@@ -1,7 +1,12 @@
 import { byteString } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
+import { DATABASES } from '../../../base/limits.ts';
 import { type ErrorReply, error, OK } from '../../../base/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
+import { DATABASES_SETTING, databaseCountOf } from '../../database-count.ts';
+import { rulesAt } from '../../earlier/levels.ts';
 import { decodeSettings, encodeSettings, settingWithoutEffect } from '../../redis-settings.ts';
+import type { Rules } from '../../rules.ts';
 import { parseScriptSteps, SCRIPT_STEPS_SETTING } from '../../script-steps.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand, defineOperation } from '../definition.ts';
@@ -48,7 +53,7 @@ export const configSet = defineCommand({
   group: 'server',
   keys: NO_KEYS,
   remark:
-    'Sets `maxmemory`, `notify-keyspace-events` and `script-steps-max`, for the whole cluster. Settings of how Redis stores ' +
+    'Sets `maxmemory`, `notify-keyspace-events`, `script-steps-max` and `databases`, for the whole cluster. Settings of how Redis stores ' +
     'data and does its work, such as `hash-max-listpack-entries` and `hz`, are accepted without effect. ' +
     '`appendonly`, `save` and `maxmemory-policy` can only have the value that DKVS always has. The size of the data counts ' +
     'the lengths of keys and values and 64 bytes per key. Above `maxmemory`, as in 2gb, commands that ' +
@@ -56,7 +61,7 @@ export const configSet = defineCommand({
   featureLevel: 2,
   opcode: 90,
   encoding: fields({ dataBytesMax: 'u64' }),
-  parse(args) {
+  parse(args, { level }) {
     if (args.length % 2 === 1) return wrongArity('config|set');
     let dataBytesMax: number | null = null;
     let keyEvents: number | null = null;
@@ -73,7 +78,7 @@ export const configSet = defineCommand({
         if (keyEvents === null) return failed('notify-keyspace-events', BAD_EVENTS);
       } else {
         const name = byteString(args[i]!.subarray(0, SHOWN_MAX)).toLowerCase();
-        const setting = otherSetting(name, text);
+        const setting = otherSetting(name, text, rulesAt(level));
         if (typeof setting === 'string') return failed(name, setting);
         if (others.has(setting.name)) return failed(name, 'duplicate parameter');
         others.set(setting.name, setting.value);
@@ -89,6 +94,7 @@ export const configSet = defineCommand({
       return { kind: 'settings', ...changes };
     }
     const all = { ...changes, changesEvents, others: encodeSettings(others) };
+    if (databaseCountOf(others) > 1) return { kind: 'settingsv4', ...all };
     return others.has(SCRIPT_STEPS_SETTING)
       ? { kind: 'settingsv3', ...all }
       : { kind: 'newersettings', ...all };
@@ -100,10 +106,18 @@ export const configSet = defineCommand({
 });
 
 /**
- * Validates `script-steps-max`, or a Redis setting that DKVS ignores.
+ * Validates `databases`, `script-steps-max`, or a Redis setting that DKVS ignores.
  * @returns the name and value to store, or an explanation if the value isn't allowed
  */
-function otherSetting(name: string, text: string): ReturnType<typeof settingWithoutEffect> {
+function otherSetting(
+  name: string,
+  text: string,
+  rules: Rules,
+): ReturnType<typeof settingWithoutEffect> {
+  if (name === DATABASES_SETTING && rules.databases)
+    return ['1', `${DATABASES}`].includes(text)
+      ? { name, value: text }
+      : `DKVS has either 1 or ${DATABASES}`;
   if (name !== SCRIPT_STEPS_SETTING) return settingWithoutEffect(name, text);
   const steps = parseScriptSteps(text);
   return typeof steps === 'string' ? steps : { name, value: String(steps) };
@@ -140,9 +154,12 @@ export const settingsV2 = defineOperation({
   featureLevel: 7,
   changesSettings: true,
   apply(state, { changesLimit, dataBytesMax, changesEvents, keyEvents, others }) {
+    const changed = new Map([...state.settings, ...decodeSettings(others)]);
+    if (databaseCountOf(changed) < state.databaseCount)
+      return failed(DATABASES_SETTING, "the number of databases can't be lowered");
     if (changesLimit) state.dataBytesMax = dataBytesMax;
     if (changesEvents) state.keyEvents = keyEvents & EVENTS_MAX;
-    if (others.length > 0) state.settings = new Map([...state.settings, ...decodeSettings(others)]);
+    if (others.length > 0) state.settings = changed;
     return OK;
   },
 });
@@ -155,6 +172,17 @@ export const settingsV3 = defineOperation({
   opcode: 93,
   encoding: settingsV2.encoding,
   featureLevel: 8,
+  changesSettings: true,
+  apply: settingsV2.apply,
+});
+
+/** The log entry for a CONFIG SET that gives the cluster all databases. */
+export const settingsV4 = defineOperation({
+  name: 'settingsv4',
+  examples: ['config set databases 16'],
+  opcode: 94,
+  encoding: settingsV2.encoding,
+  featureLevel: LEVEL_WITH.databases,
   changesSettings: true,
   apply: settingsV2.apply,
 });

@@ -1,26 +1,21 @@
-import { byteString, bytesEqual } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
-import { error, integer, OK, simple } from '../../../base/reply.ts';
+import { bytesEqual } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
+import { error, integer, OK, type Reply, simple } from '../../../base/reply.ts';
+import { databaseRefusal } from '../../access/refusal.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import type { KeptItem } from '../../memory/keyspace.ts';
 import { keyError } from '../checks.ts';
-import { NO_KEYS, TWO_KEYS } from '../command-info.ts';
-import { defineAlias, defineCommand } from '../definition.ts';
+import { TWO_KEYS } from '../command-info.ts';
+import { type CopyFields, defineCommand, defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
-import {
-  databaseOutOfRange,
-  flushNotAllowed,
-  intOutOfRange,
-  noSuchKey,
-  notAnInteger,
-  syntaxError,
-} from '../errors.ts';
+import { noSuchKey, syntaxError } from '../errors.ts';
 import { UNLESS_DONE, unlessFound } from '../exit-rules.ts';
 import { keyAndNewKey, oneKey } from '../key-arguments.ts';
 import { isWord } from '../keywords.ts';
+import { parseDatabase } from './databases.ts';
 
 /** Commands about keys, whatever their values. */
 
@@ -69,7 +64,7 @@ export const rename = defineCommand({
   opcode: 34,
   apply(state, { key, newKey }) {
     if (!state.keyspace.has(key)) return noSuchKey;
-    if (!bytesEqual(key, newKey)) move(state, key, newKey);
+    if (!bytesEqual(key, newKey)) renameKey(state, key, newKey);
     return OK;
   },
 });
@@ -86,13 +81,13 @@ export const renamenx = defineCommand({
   apply(state, { key, newKey }) {
     if (!state.keyspace.has(key)) return noSuchKey;
     if (state.keyspace.has(newKey)) return integer(0);
-    move(state, key, newKey);
+    renameKey(state, key, newKey);
     return integer(1);
   },
 });
 
 /** Renames a key. The new key gets the value and the deadline of the old one. */
-function move(state: CommandContext, key: Uint8Array, newKey: Uint8Array): void {
+function renameKey(state: CommandContext, key: Uint8Array, newKey: Uint8Array): void {
   state.spendOnCell(key);
   const item = state.copyOf(key);
   state.delete(key);
@@ -113,97 +108,100 @@ function putCopy(state: CommandContext, key: Uint8Array, item: KeptItem, notify:
   state.notifyOverwritten(key, before, item.type);
 }
 
-const INT_MAX = 2 ** 31 - 1;
-
 export const copy = defineCommand({
   ...twoKeys,
   name: 'copy',
-  syntax: 'COPY source destination [DB 0] [REPLACE]',
+  syntax: 'COPY source destination [DB database] [REPLACE]',
   summary: 'Copies a key. Replaces an existing one only with REPLACE. Returns 1 or 0.',
   examples: ['copy config backup REPLACE'],
   exits: [UNLESS_DONE],
   access: [READ, WRITE],
   flags: ['write'],
-  remark: 'The only database is 0.',
   opcode: 36,
   encoding: fields({ replace: 'flag', source: 'bytes', destination: 'rest' }),
-  parse(args, limits) {
+  parse(args, limits, selected = 0) {
     const [, source, destination] = args as [Uint8Array, Uint8Array, Uint8Array];
     let replace = false;
+    let database = selected;
     for (let i = 3; i < args.length; i++) {
       const operand = args[i + 1];
       if (isWord(args[i]!, 'replace')) replace = true;
       else if (isWord(args[i]!, 'db') && operand !== undefined) {
-        const database = parseInt64(byteString(operand));
-        if (database === null) return notAnInteger;
-        if (database > INT_MAX || database < -INT_MAX - 1) return intOutOfRange;
-        if (database !== 0) return databaseOutOfRange;
+        const parsed = parseDatabase(operand, limits);
+        if (typeof parsed !== 'number') return parsed;
+        database = parsed;
         i++;
       } else return syntaxError;
     }
     const wrong = keyError(source, limits) ?? keyError(destination, limits);
-    return wrong ?? { kind: 'copy', replace, source, destination };
+    if (database === selected) return wrong ?? { kind: 'copy', replace, source, destination };
+    return wrong ?? { kind: 'copyto', database, replace, source, destination };
   },
-  apply(state, { source, destination, replace }) {
-    if (bytesEqual(source, destination)) return SAME_OBJECT;
-    if (!state.keyspace.has(source)) return integer(0);
-    if (state.keyspace.has(destination) && !replace) return integer(0);
-    state.spendOnCell(source);
-    const notify = () => state.notifyKeyEvent('g', 'copy_to', destination);
-    putCopy(state, destination, state.copyOf(source), notify);
+  apply: (state, command) => copyKey(state, command, state.database),
+});
+
+/** COPY into another database. */
+export const copyTo = defineOperation({
+  name: 'copyto',
+  examples: ['copy config config DB 1'],
+  featureLevel: LEVEL_WITH.databases,
+  needsMemory: true,
+  events: OWN_EVENTS,
+  opcode: 47,
+  encoding: fields({ database: 'u32', replace: 'flag', source: 'bytes', destination: 'rest' }),
+  apply: (state, command) =>
+    databaseRefusal(state, command.database) ?? copyKey(state, command, command.database),
+});
+
+function copyKey(
+  state: CommandContext,
+  { source, destination, replace }: CopyFields,
+  database: number,
+): Reply {
+  if (database === state.database && bytesEqual(source, destination)) return SAME_OBJECT;
+  if (!state.keyspace.has(source)) return integer(0);
+  if (existsIn(state, database, destination) && !replace) return integer(0);
+  state.spendOnCell(source);
+  const item = state.copyOf(source);
+  const notify = () => state.notifyKeyEvent('g', 'copy_to', destination);
+  state.inDatabase(database, () => putCopy(state, destination, item, notify));
+  return integer(1);
+}
+
+const existsIn = (state: CommandContext, database: number, key: Uint8Array): boolean =>
+  state.inDatabase(database, () => state.keyspace.has(key));
+
+export const move = defineCommand({
+  name: 'move',
+  syntax: 'MOVE key database',
+  summary: 'Moves a key to another database, unless it exists there. Returns 1 or 0.',
+  examples: ['move greeting 1'],
+  exits: [UNLESS_DONE],
+  access: READ_WRITE,
+  flags: ['write', 'fast'],
+  group: 'generic',
+  complexity: twoKeys.complexity,
+  needsMemory: false,
+  events: OWN_EVENTS,
+  featureLevel: LEVEL_WITH.databases,
+  opcode: 48,
+  encoding: fields({ database: 'u32', key: 'rest' }),
+  parse([, key, word], limits) {
+    const database = parseDatabase(word!, limits);
+    if (typeof database !== 'number') return database;
+    return keyError(key!, limits) ?? { kind: 'move', database, key: key! };
+  },
+  apply(state, { database, key }) {
+    const refusal = databaseRefusal(state, database);
+    if (refusal !== null) return refusal;
+    if (database === state.database) return SAME_OBJECT;
+    if (!state.keyspace.has(key) || existsIn(state, database, key)) return integer(0);
+    state.spendOnCell(key);
+    const item = state.copyOf(key);
+    state.delete(key);
+    state.inDatabase(database, () => state.put(key, item, item.deadlineMs));
+    state.notifyKeyEvent('g', 'move_from', key);
+    state.inDatabase(database, () => state.notifyKeyEvent('g', 'move_to', key));
     return integer(1);
   },
-});
-
-export const dbsize = defineCommand({
-  name: 'dbsize',
-  syntax: 'DBSIZE',
-  summary: 'Returns how many keys there are.',
-  examples: ['dbsize'],
-  exits: [],
-  access: { allKeys: METADATA },
-  flags: ['readonly', 'fast'],
-  keys: NO_KEYS,
-  group: 'server',
-  featureLevel: 1,
-  opcode: 40,
-  encoding: fields({}),
-  parse: () => ({ kind: 'dbsize' }),
-  apply: (state) => integer(state.keyspace.size),
-});
-
-export const flushall = defineCommand({
-  name: 'flushall',
-  syntax: 'FLUSHALL [ASYNC | SYNC]',
-  summary: 'Deletes all keys.',
-  examples: ['flushall'],
-  flags: ['write'],
-  keys: NO_KEYS,
-  group: 'server',
-  remark: 'Needs --allow-flushall. SYNC and ASYNC do the same.',
-  notes: ['Exits with 7 if the node was started without --allow-flushall.'],
-  exits: [],
-  access: { allKeys: WRITE },
-  needsMemory: false,
-  featureLevel: 1,
-  opcode: 41,
-  encoding: fields({}),
-  parse(args, limits) {
-    if (!limits.allowFlushall) return flushNotAllowed;
-    const word = args[1];
-    const isKnown = word === undefined || isWord(word, 'async') || isWord(word, 'sync');
-    return isKnown && args.length <= 2 ? { kind: 'flushall' } : syntaxError;
-  },
-  apply(state) {
-    state.clear();
-    return OK;
-  },
-});
-
-export const flushdb = defineAlias(flushall, {
-  name: 'flushdb',
-  syntax: 'FLUSHDB [ASYNC | SYNC]',
-  summary: 'Deletes all keys, as FLUSHALL does.',
-  examples: ['flushdb'],
-  notes: ['Exits with 7 if the node was started without --allow-flushall.'],
 });

@@ -5,6 +5,7 @@ import { aboveCeiling } from '../../../kv/ceiling.ts';
 import {
   type Command,
   decodeCommand,
+  scopeOf,
   sessionOf,
   timeOf,
   userOf,
@@ -31,6 +32,7 @@ import {
   wordsOf,
   wordsWithSession,
 } from '../../reference/command-text.ts';
+import { withDatabase } from '../../reference/databases.ts';
 import type { HistoryRange } from '../../reference/history.ts';
 import { type Change, ReferenceMachine, RIGHTS_CHANGED } from '../../reference/machine.ts';
 import { agrees, type ReplyText } from '../../reference/store.ts';
@@ -45,6 +47,8 @@ import type { TypedCommands } from './typed-commands.ts';
  * reply from the first node that applies the entry.
  */
 const ABOVE_CEILING = replyText(aboveCeiling);
+
+const databaseIn = (record: Uint8Array): number => scopeOf(record, ENTRY_HEADER_BYTES).database;
 
 /** What the chronicle knows about one node. */
 export interface NodeRecord {
@@ -258,7 +262,8 @@ export class Chronicle extends Observer {
    * @returns the command as its client sent it; null if it wasn't applied
    */
   private follow({ index, record }: Entry, command: Command): readonly string[] | null {
-    const words = wordsWithSession(command, sessionOf(record, ENTRY_HEADER_BYTES));
+    const session = sessionOf(record, ENTRY_HEADER_BYTES);
+    const words = withDatabase(databaseIn(record), wordsWithSession(command, session));
     const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
     this.expected = this.reference.apply(words, timeMs, index, userOf(record, ENTRY_HEADER_BYTES));
     this.commandRunsAgain = words[0] === 'ONCE' && !this.reference.hasRunOnce;
@@ -273,7 +278,8 @@ export class Chronicle extends Observer {
     command: Command,
     reply: Reply,
   ): readonly string[] | null {
-    const words = sessionOf(record, ENTRY_HEADER_BYTES) === null ? typed.wordsOf(command) : null;
+    const isPlain = sessionOf(record, ENTRY_HEADER_BYTES) === null && databaseIn(record) === 0;
+    const words = isPlain ? typed.wordsOf(command) : null;
     if (definitionOf(command).changesSettings) this.partial.settingsChanged();
     this.expected = this.partial.apply(node, words, timeOf(record, ENTRY_HEADER_BYTES), reply);
     const isRefused = reply === aboveCeiling || agrees(replyText(reply), RIGHTS_CHANGED);
@@ -304,8 +310,9 @@ export class Chronicle extends Observer {
     if (typeof command === 'string') {
       throw new Violation('S22', `a read that ${node.name} answers can't be decoded: ${command}`);
     }
+    const words = this.typed?.wordsOf(command) ?? wordsOf(command);
     this.reads.push({
-      command: this.interner.intern(this.typed?.wordsOf(command) ?? wordsOf(command)),
+      command: this.interner.intern(withDatabase(databaseIn(record), words)),
       reply: replyText(reply),
       index: node.machine!.lastApplied,
     });

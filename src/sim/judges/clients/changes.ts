@@ -8,6 +8,7 @@ import {
   type SimNode,
   Violation,
 } from '../../observer.ts';
+import { databaseOf } from '../../reference/store.ts';
 import { Judge } from '../judge.ts';
 
 /** A node's history of changes is compared once per this many entries. That is enough, because a wrong
@@ -47,7 +48,7 @@ export class ChangesJudge extends Judge {
   override changesRead({ prefix, from, next, changes }: SimChanges): void {
     if (this.hasWrongNode) return;
     const { history } = this.chronicle.reference;
-    const all = history.changes.slice(firstSince(history.changes, from));
+    const all = history.changes.slice(firstSince(history.changes, from)).filter(isOfDatabase0);
     const isWanted = ({ key, kind }: Change) => kind === 'flushall' || key.startsWith(prefix);
     const expected = all.filter((each) => each.revision < next && isWanted(each));
     const what = `CHANGES ${prefix} FROM ${from}, which continues at revision ${next},`;
@@ -80,12 +81,14 @@ export class ChangesJudge extends Judge {
     }
     const read = machine.changesFrom(EMPTY_BYTES, begin, ALL, ALL);
     const changes = 'begin' in read ? [] : read.changes;
-    judgeEqual(where, changes, reference.history.changes.slice(from, to));
+    judgeEqual(where, changes, reference.history.changes.slice(from, to).filter(isOfDatabase0));
     const end = 'begin' in read ? read.begin : read.next;
     if (end === next) return;
     throw new Violation('R6', `${where} continues at revision ${end}, not ${next}`);
   }
 }
+
+const isOfDatabase0 = ({ key }: Change): boolean => databaseOf(key) === 0;
 
 /** The position in `changes` of the first change since this revision. */
 function firstSince(changes: readonly Change[], from: number): number {

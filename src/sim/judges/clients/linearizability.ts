@@ -14,6 +14,7 @@ import { inOrderOfLog, isLinearization, type LogEntry } from '../../checker/witn
 import { Observer, type SimOperation, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
 import { isRead, keysWithNewDeadline } from '../../reference/commands.ts';
+import { isFlush, isFlushedBy } from '../../reference/store.ts';
 import type { Chronicle } from '../chronicle/chronicle.ts';
 import type { InternedCommand } from '../chronicle/command-interner.ts';
 
@@ -167,12 +168,12 @@ export class LinearizabilityJudge extends Observer {
       this.history.push({ client: 'clock', input, output: null, invokedAt, returnedAt });
     }
     const returnedAt = output === null ? Number.POSITIVE_INFINITY : this.now++;
-    const list = args[0] === 'FLUSHALL' ? this.flushes : this.history;
+    const list = isFlush(args) ? this.flushes : this.history;
     list.push({ client: `c${client}`, input: args, output, invokedAt, returnedAt });
   }
 }
 
-/** Splits each FLUSHALL into one operation for each key that was in use at that time. */
+/** Splits each flush into one operation for each key that was in use at that time. */
 function flushesByKey(
   history: readonly KeyOperation[],
   flushes: readonly KeyOperation[],
@@ -187,6 +188,7 @@ function flushesByKey(
   }
   return [...uses].flatMap(([key, { from, to }], number) =>
     flushes
+      .filter(({ input }) => isFlushedBy(input, key))
       .filter(({ invokedAt, returnedAt }) => returnedAt > from && invokedAt < to)
       .map((flush) => ({
         ...flush,
@@ -202,15 +204,16 @@ const flushedKeys = (history: readonly KeyOperation[]): ReadonlySet<string> =>
   new Set(history.flatMap(({ input }) => (input[0] === FLUSHED ? [input[1]!] : [])));
 
 /** All commands of the ledger in their order, with the expiries between them.
- *  @param flushed the keys for which FLUSHALL is an operation of its own */
+ *  @param flushed the keys for which a flush is an operation of its own */
 function* ledgerOf(
   { commands, expired, replies }: Chronicle,
   flushed: ReadonlySet<string>,
 ): Generator<LedgerEntry> {
   for (const [index, command] of commands.entries()) {
     for (const key of expired[index]!) yield { input: [EXPIRED, key], index };
-    if (command?.words[0] === 'FLUSHALL') {
-      for (const key of flushed) yield { input: [FLUSHED, key], index };
+    if (command !== null && isFlush(command.words)) {
+      for (const key of flushed)
+        if (isFlushedBy(command.words, key)) yield { input: [FLUSHED, key], index };
     } else if (command !== null && !findsNothing(command.words, replies[index]!)) {
       yield { input: command.words, index };
     }

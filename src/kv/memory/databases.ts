@@ -1,0 +1,137 @@
+import type { Savepoint } from '../savepoint.ts';
+import type { CellUndo, UndoStart } from './cell-undo.ts';
+import { Commons } from './commons.ts';
+import type { HashKey } from './half-sip-hash.ts';
+import { Keyspace } from './keyspace.ts';
+
+interface OpenSavepoint extends UndoStart {
+  readonly outer: OpenSavepoint | null;
+  readonly undos: CellUndo[];
+  /** The databases of `undos`: one bit for each. */
+  covered: number;
+}
+
+/**
+ * The keyspaces of all databases. A keyspace is created when it is first used, and joins a savepoint when
+ * it is first used within it. So unused databases cost nothing.
+ *
+ * Even a read creates a keyspace, so nodes differ in which empty ones they have. No result may depend on
+ * that.
+ */
+export class Databases {
+  readonly commons = new Commons();
+  /** The existing keyspaces, in the order of their databases. A new one replaces the array. */
+  all: readonly Keyspace[] = [];
+  private readonly hashKey: HashKey;
+  private readonly byNumber: (Keyspace | undefined)[] = [];
+  private innermost: OpenSavepoint | null = null;
+  private isOrderPostponed = false;
+
+  constructor(hashKey: HashKey) {
+    this.hashKey = hashKey;
+  }
+
+  /** The keyspace of a database. All open savepoints cover it from now on. */
+  open(database: number): Keyspace {
+    const keyspace = this.byNumber[database] ?? this.create(database);
+    cover(this.innermost, keyspace);
+    return keyspace;
+  }
+
+  private create(database: number): Keyspace {
+    const keyspace = new Keyspace(this.hashKey, this.commons, database);
+    if (this.isOrderPostponed) keyspace.postponeOrder();
+    this.byNumber[database] = keyspace;
+    this.all = this.byNumber.filter((one) => one !== undefined);
+    return keyspace;
+  }
+
+  // These are the figures of `Keyspace`, for all databases together.
+
+  get size(): number {
+    return this.all.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  get storedSize(): number {
+    return this.all.reduce((sum, { storedSize }) => sum + storedSize, 0);
+  }
+
+  get digest(): number {
+    return this.all.reduce((sum, { digest }) => (sum + digest) | 0, 0);
+  }
+
+  get dataBytes(): number {
+    const { all } = this;
+    let bytes = 0;
+    for (let i = 0; i < all.length; i++) bytes += all[i]!.dataBytes;
+    return bytes;
+  }
+
+  /** The keyspace with the earliest deadline of a key or field; among equal ones, the first. */
+  get nextToExpire(): Keyspace {
+    const { all } = this;
+    let next = all[0]!;
+    for (let i = 1; i < all.length; i++)
+      if (all[i]!.earliestDeadlineMs < next.earliestDeadlineMs) next = all[i]!;
+    return next;
+  }
+
+  /** Opens a savepoint. It covers `current`, and every keyspace that is opened before it ends. */
+  savepoint(current: Keyspace, entryRevision: number, hasChanged: boolean): Required<Savepoint> {
+    const { innermost: outer } = this;
+    const { keysCreated } = this.commons;
+    const undos: CellUndo[] = [];
+    this.innermost = { keysCreated, entryRevision, hasChanged, outer, undos, covered: 0 };
+    cover(this.innermost, current);
+    return {
+      commit: () => {
+        this.innermost = outer;
+        for (const undo of undos) undo.commit();
+      },
+      rollBack: () => {
+        this.innermost = outer;
+        for (const undo of undos) undo.rollBack();
+      },
+    };
+  }
+
+  /** `CellUndo.bytes` of the innermost savepoint. */
+  get undoBytes(): number {
+    return this.innermost?.undos.reduce((sum, { bytes }) => sum + bytes, 0) ?? 0;
+  }
+
+  /** `CellUndo.heapBytes` of all savepoints. */
+  get undoHeapBytes(): number {
+    return this.all.reduce((sum, { undo }) => sum + (undo?.heapBytes ?? 0), 0);
+  }
+
+  /** Deletes the keys of all other databases. */
+  clearExcept(kept: Keyspace): void {
+    for (const { database, storedSize } of this.all)
+      if (database !== kept.database && storedSize > 0) this.open(database).clear();
+  }
+
+  postponeOrder(): void {
+    this.isOrderPostponed = true;
+    for (const keyspace of this.all) keyspace.postponeOrder();
+  }
+
+  arrange(workMax: number): boolean {
+    this.isOrderPostponed = false;
+    return this.all.some((keyspace) => keyspace.arrange(workMax));
+  }
+
+  keepCompact(): void {
+    const { all } = this;
+    for (let i = 0; i < all.length; i++) all[i]!.keepCompact();
+  }
+}
+
+/** Adds a keyspace to a savepoint and to those around it. It hasn't changed since they were opened. */
+function cover(savepoint: OpenSavepoint | null, keyspace: Keyspace): void {
+  const bit = 1 << keyspace.database;
+  if (savepoint === null || (savepoint.covered & bit) !== 0) return;
+  cover(savepoint.outer, keyspace);
+  savepoint.covered |= bit;
+  savepoint.undos.push(keyspace.savepoint(savepoint));
+}

@@ -1,0 +1,79 @@
+import { byteString } from '../../base/bytes.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { parseInt64 } from '../../base/int64.ts';
+import { error, OK } from '../../base/reply.ts';
+import { parseDatabase } from '../../kv/commands/keys/databases.ts';
+import { resolveCommand } from '../../protocol/commands/command-table.ts';
+import {
+  databaseOutOfRange,
+  type ErrorReply,
+  notAnInteger,
+  onlyDatabase,
+  otherDatabase,
+} from '../../protocol/errors.ts';
+import type {
+  ConnectedClient,
+  ConnectionHandler,
+  RequestHandler,
+  Services,
+} from '../clients/client.ts';
+import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
+
+/**
+ * Whether the cluster may have databases that this node hasn't heard of, because it has just started or
+ * is applying the feature level. Some clients ignore an error of SELECT, and would then write to the
+ * wrong database. So SELECT waits for a while (clients/command-delay.ts), and then ends the connection.
+ */
+export const mayLackDatabases = ({ machine, view }: Services): boolean =>
+  machine.databaseCount === 1 &&
+  (view.stateAgeMs === null || machine.featureLevel < view.clusterLevel);
+
+/** The database that SELECT chooses with this argument, or why it can't. */
+export function chosenDatabase(
+  { machine, sentinel }: Services<'sentinel'>,
+  word: Uint8Array,
+): number | ErrorReply {
+  const index = parseInt64(byteString(word));
+  if (index === null) return notAnInteger;
+  if (index >= 0 && index < machine.databaseCount) return Number(index);
+  if (machine.databaseCount > 1) return databaseOutOfRange;
+  return sentinel === null ? otherDatabase : onlyDatabase;
+}
+
+export const select: ConnectionHandler<'sentinel', ConnectedClient> = (client, services, args) => {
+  const database = chosenDatabase(services, args[1]!);
+  if (typeof database === 'number') {
+    client.profile.database = database;
+    client.rejectedModes.databaseSelected();
+    return OK;
+  }
+  if (database === notAnInteger || !mayLackDatabases(services)) return database;
+  client.finish();
+  return catchingUp(services.view);
+};
+
+const WRAPPERS: ReadonlySet<string> = new Set(['as', 'explain', 'once', 'reads']);
+const onlyData = error('ERR INDB can only run a command about data');
+
+/** INDB index command …: the state machine checks that the user may use the database. */
+export const indb: RequestHandler = ({ dispatcher, identity, profile }, { limits, view }, args) => {
+  const database = parseDatabase(args[1]!, limits);
+  if (typeof database !== 'number') return database;
+  if (view.clusterLevel < LEVEL_WITH.databases)
+    return needsUpgrade('indb', LEVEL_WITH.databases, view);
+  const command = args.slice(2);
+  const spec = resolveCommand(command);
+  if ('kind' in spec) return spec;
+  const forbidden = identity.refusalTo(spec, command);
+  if (forbidden !== null) return forbidden;
+  const selected = profile.database;
+  profile.database = database;
+  try {
+    if (spec.where === 'connection')
+      return WRAPPERS.has(spec.name) ? dispatcher.run(spec, command) : onlyData;
+    dispatcher.replicate(spec, command, false, { session: null, level: 'log', args: command });
+    return null;
+  } finally {
+    profile.database = selected;
+  }
+};
