@@ -64,9 +64,12 @@ export {
   UnknownOutcomeError,
   UsageError,
 } from '../client/errors.ts';
+export type { NextTime } from '../client/jobs/due-times.ts';
+export { PermanentError, PostponeError } from '../client/jobs/handler-errors.ts';
 export type {
   AddOptions,
   FailedJob,
+  Job,
   JobCounts,
   Queue,
   QueueInTransaction,
@@ -86,7 +89,12 @@ export type {
   SubscribeOptions,
   Subscription,
 } from '../client/messages/subscription.ts';
-export type { CommandReport, ConnectionReport, LeaderReport } from '../client/reports.ts';
+export type {
+  CommandReport,
+  ConnectionReport,
+  JobReport,
+  LeaderReport,
+} from '../client/reports.ts';
 export type { TransactionScope } from '../client/transactions/transaction-scope.ts';
 export type { DeleteOptions, Entry, SetOptions, Values } from '../client/values/values.ts';
 export type { ClientTls } from '../host/tls/settings.ts';

@@ -30,3 +30,7 @@ export function msOf(duration: Duration, name: string): number {
 /** Converts a duration to milliseconds, and also accepts zero. */
 export const msOrZeroOf = (duration: Duration, name: string): number =>
   /^0+(ms|[smhd])?$/.test(String(duration)) ? 0 : msOf(duration, name);
+
+/** Converts a delay to ms. Programs compute delays, so a number may be negative or a fraction. */
+export const delayMsOf = (delay: Duration, name: string): number =>
+  msOrZeroOf(typeof delay === 'number' ? Math.max(0, Math.ceil(delay)) : delay, name);

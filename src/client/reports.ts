@@ -29,8 +29,29 @@ export interface LeaderReport {
   readonly node: string;
 }
 
+/** The report that an attempt of a job, or of a schedule's run, has ended. It has no payload. */
+export interface JobReport {
+  readonly kind: 'queue' | 'schedule';
+  /** The name of the queue or schedule. */
+  readonly name: string;
+  /** The id of the job, or the due time of the run. */
+  readonly id: string;
+  readonly attempt: number;
+  /** How often the handler was called: more than once after conflicts. */
+  readonly calls: number;
+  readonly durationMs: number;
+  /** `lost`: the job was removed, or went to another worker. `interrupted`: the client is ending. */
+  readonly outcome: 'finished' | 'failed' | 'postponed' | 'setback' | 'interrupted' | 'lost';
+  /** The reason of a failure or setback; otherwise null. */
+  readonly error: Error | null;
+}
+
 export interface Reports {
   readonly command: Channel<CommandReport>;
   readonly connection: Channel<ConnectionReport>;
   readonly leader: Channel<LeaderReport>;
+  readonly job?: Channel<JobReport>;
+  /** Runs a function in a copy of the present asynchronous context, so that what it stores there, such as
+   *  a trace, stays its own. */
+  inOwnContext?<T>(run: () => T): T;
 }

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { channel } from 'node:diagnostics_channel';
 import type { Reports } from '../client/reports.ts';
 
@@ -6,4 +7,6 @@ export const reports: Reports = {
   command: channel('dkvs:command'),
   connection: channel('dkvs:connection'),
   leader: channel('dkvs:leader'),
+  job: channel('dkvs:job'),
+  inOwnContext: (run) => new AsyncResource('dkvs:job').runInAsyncScope(run),
 };

@@ -70,6 +70,7 @@ export async function importFromRelease<T>(release: Release, paths: readonly str
     stdin,
     outfile,
     bundle: true,
+    platform: 'node',
     format: 'esm',
     target: 'node20.19',
     logLevel: 'error',

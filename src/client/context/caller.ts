@@ -29,6 +29,8 @@ export interface DatabaseHost {
   /** A real-time timer. It exists only if the client's clock is simulated, and so may stop while the
    *  program runs. */
   readonly realTimer?: ((ms: number, callback: () => void) => Timer) | undefined;
+  /** The client's cluster, if it is simulated. Simulated clusters with one seed have the same id. */
+  readonly cluster?: object;
   /** A signal that the platform's functions accept, such as `fetch`. */
   newAbort(): AbortHandle;
   /** Keeps the process running until the returned function is called. */

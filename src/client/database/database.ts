@@ -15,6 +15,7 @@ import type { OptionRules } from '../context/option-check.ts';
 import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import type { Duration } from '../duration.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
+import type { NextTime } from '../jobs/due-times.ts';
 import { Queue } from '../jobs/queue.ts';
 import type { QueueOptions } from '../jobs/queue-settings.ts';
 import { type EveryOptions, type PeriodHandler, Schedule } from '../jobs/schedule.ts';
@@ -160,12 +161,23 @@ export class Database extends Values<string> {
   /**
    * Runs a function once in each period, on one of the processes that make this call. Runs are due at the
    * multiples of the period since 1970, by the cluster's clock, so `'1h'` means at each full hour.
+   * @param period a duration, or a function that returns the next due time, as cron packages have it
    */
-  every(name: string, period: Duration, run: PeriodHandler, options?: EveryOptions): Schedule;
-  every(name: string, period: Duration, options: EveryOptions, run: PeriodHandler): Schedule;
   every(
     name: string,
-    period: Duration,
+    period: Duration | NextTime,
+    run: PeriodHandler,
+    options?: EveryOptions,
+  ): Schedule;
+  every(
+    name: string,
+    period: Duration | NextTime,
+    options: EveryOptions,
+    run: PeriodHandler,
+  ): Schedule;
+  every(
+    name: string,
+    period: Duration | NextTime,
     third: EveryOptions | PeriodHandler,
     fourth?: EveryOptions | PeriodHandler,
   ): Schedule {

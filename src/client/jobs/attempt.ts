@@ -1,12 +1,16 @@
-import type { Caller, HostSignal } from '../context/caller.ts';
+import { type Caller, errorFrom, type HostSignal } from '../context/caller.ts';
 import { isOutage } from '../context/outage.ts';
+import { clusterFaultIn, setbackPauseMs } from '../context/setback.ts';
 import { ConflictError, LockLostError, UnknownOutcomeError } from '../errors.ts';
 import { Holding } from '../lock/holding.ts';
 import { RENEW, type Renewable } from '../lock/lease.ts';
+import type { JobReport } from '../reports.ts';
 import type { Argument } from '../requests/argument.ts';
 import { transact } from '../transactions/transact.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { TransactionScope } from '../transactions/transaction-scope.ts';
+import { isPermanent, isPostponement } from './handler-errors.ts';
+import { Handlers } from './handlers.ts';
 import type { Trouble } from './trouble.ts';
 
 /** What the function of a worker or a schedule gets for each run. */
@@ -27,7 +31,10 @@ export interface RunContext {
 export interface Claim {
   /** The name of the job or schedule, for error messages. */
   readonly name: string;
+  readonly subject: Pick<JobReport, 'kind' | 'name' | 'id'>;
   readonly attempt: number;
+  /** How many setbacks the job or run has had. */
+  readonly setbacks: number;
   readonly leaseMs: number;
   /** When the command that made the claim was sent, by the lease clock. */
   readonly atMs: number;
@@ -35,18 +42,35 @@ export interface Claim {
   readonly timeoutMs: number | null;
   /** Builds the command that extends the lease. It returns 1 unless the claim is lost. */
   readonly renew: () => readonly Argument[];
+  /** For a job that is only reserved: a command like `renew` that also records the start. */
+  readonly start?: readonly Argument[] | undefined;
   /** The command that records success. It fails with FENCED if the claim is lost. */
   readonly finish: readonly Argument[];
   /** Called when a commit was sent that can't conflict, so that the function won't be called again. */
   readonly onLastCommit?: () => void;
 }
 
-/**
- * - `over`: there is nothing left to do, because the run has committed or the claim is lost.
- * - `interrupted`: the function isn't to blame, so the attempt doesn't count.
- * - Otherwise the attempt has failed. `isLost`: because its lease couldn't be renewed.
- */
-export type Ending = 'over' | 'interrupted' | { readonly error: unknown; readonly isLost: boolean };
+/** How an attempt has ended. Only `failed` counts against the attempts of a job. */
+export type Ending =
+  /** There is nothing left to do. */
+  | { readonly outcome: 'finished' | 'lost' }
+  /** This process is leaving or busy, so another one should take over at once. */
+  | { readonly outcome: 'interrupted' }
+  | { readonly outcome: 'postponed'; readonly delayMs: number }
+  /** The cluster or other clients are to blame. */
+  | { readonly outcome: 'setback'; readonly error: Error; readonly delayMs: number }
+  /** `isLeaseLost`: it has failed because its lease couldn't be renewed. */
+  | { readonly outcome: 'failed'; readonly error: Error; readonly isLeaseLost: boolean };
+
+export const INTERRUPTED: Ending = { outcome: 'interrupted' };
+
+/** A conflict is a setback once the function has been called this often, or has run this long in all.
+ *  Until then it is called again at once. */
+const CALLS_MAX = 10;
+const CALLS_MS_MAX = 1000;
+/** After this many setbacks, an outage fails the attempt. The worker has reached its cluster after
+ *  each, so the function probably asks another one, or asks too much. */
+const SETBACKS_MAX = 10;
 
 const ENDED = new LockLostError('the run has ended');
 
@@ -55,6 +79,7 @@ export class Attempt {
   private readonly caller: Caller;
   private readonly claim: Claim;
   private readonly trouble: Trouble;
+  private readonly handlers: Handlers;
   private readonly report: (problem: unknown) => void;
   /** Whether the function has asked for its signal. If not, it can't have stopped early because of it. */
   private hasSignal = false;
@@ -62,32 +87,62 @@ export class Attempt {
   private isInDoubt = false;
   private hasReportedLoss = false;
   private timeout: Error | null = null;
+  /** How often the function was called, and how long those calls took. */
+  private calls = 0;
+  private callsMs = 0;
+  /** The error for too many conflicts. The function's own transactions may throw others. */
+  private conflict: ConflictError | null = null;
 
   /** @param report gets the reason if the attempt fails or its claim is lost */
   constructor(caller: Caller, claim: Claim, trouble: Trouble, report: (problem: unknown) => void) {
     this.caller = caller;
     this.claim = claim;
     this.trouble = trouble;
+    this.handlers = Handlers.of(caller);
     this.report = report;
   }
 
-  /** Runs the function once under the claim's lease, and says how the attempt ended. Never rejects. */
+  /** Runs the function under the claim's lease, and says how the attempt ended. Never rejects. */
   async run(run: (context: RunContext) => unknown): Promise<Ending> {
-    const { caller, claim } = this;
+    const { caller, claim, handlers } = this;
     let { atMs } = claim;
+    const isStale = () => this.nowMs - atMs > claim.leaseMs * RENEW;
     try {
       // If getting the claim took long, as in a failover, another process may have it by now.
-      if (this.nowMs - atMs > claim.leaseMs * RENEW) {
+      if (claim.start !== undefined || isStale()) {
         const isHeld = await this.trouble.persist(() => {
           atMs = this.nowMs;
-          return this.renew();
+          return this.renew(claim.start);
         });
-        if (!isHeld) return 'over';
+        if (!isHeld) return { outcome: 'lost' };
       }
-    } catch {
-      return 'interrupted';
+    } catch (error) {
+      return isOutage(error) ? INTERRUPTED : this.endingByError(errorFrom(error));
     }
-    if (caller.activity.ending.aborted) return 'interrupted';
+    while (handlers.needPause) {
+      const paused = handlers.nextTurn();
+      // Other handlers are using up the lease.
+      if (isStale()) return INTERRUPTED;
+      await paused;
+    }
+    if (caller.activity.ending.aborted) return INTERRUPTED;
+    const channel = caller.client.transport.reports?.job;
+    if (!channel?.hasSubscribers) return await this.underLease(atMs, run);
+    const startMs = this.nowMs;
+    const ending = await this.underLease(atMs, run);
+    channel.publish({
+      ...claim.subject,
+      attempt: claim.attempt,
+      calls: this.calls,
+      durationMs: this.nowMs - startMs,
+      outcome: ending.outcome,
+      error: 'error' in ending ? ending.error : null,
+    });
+    return ending;
+  }
+
+  private async underLease(atMs: number, run: (context: RunContext) => unknown): Promise<Ending> {
+    const { caller, claim } = this;
     const key = { renew: () => this.renew() };
     const holding = new Holding(caller, { name: claim.name, ttlMs: claim.leaseMs }, key, {
       atMs,
@@ -97,13 +152,19 @@ export class Attempt {
     const { ending } = caller.activity;
     const onClose = () => caller.client.isClosed && holding.abandon(ending.reason);
     ending.addEventListener('abort', onClose);
+    const conflict = `${claim.name}: other clients keep changing what its transaction reads`;
     try {
       await transact(caller, {
-        conflict: `${claim.name}: other clients kept changing the keys of its transaction`,
+        conflict,
         body: (current) => this.body(holding, current, run),
         commit: (current) => this.commit(current),
+        onConflict: () => {
+          if (this.calls < CALLS_MAX && this.callsMs < CALLS_MS_MAX) return;
+          this.conflict = new ConflictError(conflict);
+          throw this.conflict;
+        },
       });
-      return 'over';
+      return { outcome: 'finished' };
     } catch (error) {
       return this.endingOf(holding, error);
     } finally {
@@ -147,19 +208,26 @@ export class Attempt {
     };
     // The loss is reported at once, because the function may never return.
     stopped.addEventListener('abort', reportLoss);
+    const { reports } = caller.client.transport;
+    const handler = () => run(context);
+    const call = () =>
+      this.handlers.call(() => (reports?.inOwnContext ? reports.inOwnContext(handler) : handler()));
+    const startMs = this.nowMs;
+    this.calls++;
     try {
-      await caller.activity.during('holder', () => this.inTime(holding, async () => run(context)));
+      await caller.activity.during('holder', () => this.inTime(holding, call));
     } finally {
+      this.callsMs += this.nowMs - startMs;
       stopped.removeEventListener('abort', reportLoss);
     }
     if (this.hasSignal && stopped.aborted) throw stopped.reason;
   }
 
-  private async inTime(holding: Holding<Renewable>, run: () => Promise<unknown>): Promise<void> {
+  /** @param run returns the time that the function itself has taken */
+  private async inTime(holding: Holding<Renewable>, run: () => Promise<number>): Promise<void> {
     const { name, timeoutMs } = this.claim;
     if (timeoutMs === null) return void (await run());
     const { ending } = this.caller.activity;
-    const lateMs = this.nowMs + timeoutMs;
     await new Promise<void>((resolve, reject) => {
       const timeOut = () => {
         this.timeout ??= new Error(`${name} has timed out after ${timeoutMs} ms`);
@@ -176,7 +244,8 @@ export class Attempt {
       };
       ending.addEventListener('abort', cancel);
       // A function that blocks the process returns before the timer can fire.
-      const returned = () => (this.nowMs > lateMs && !ending.aborted ? timeOut() : resolve());
+      const returned = (ownMs: number) =>
+        ownMs > timeoutMs && !ending.aborted ? timeOut() : resolve();
       void run().then(returned, reject).finally(cancel);
     });
   }
@@ -201,24 +270,40 @@ export class Attempt {
   private endingOf({ loss, stopped }: Holding<Renewable>, thrown: unknown): Ending {
     if (thrown instanceof Refused) {
       if (!this.isInDoubt && loss === null) this.report(thrown);
-      return 'over';
+      // An earlier copy of the commit may have ended the claim.
+      return { outcome: this.isInDoubt && loss === null ? 'finished' : 'lost' };
     }
     const { activity, client } = this.caller;
     const obeys = stopped.aborted && (this.hasSignal || thrown === stopped.reason);
-    if (obeys && loss !== null) return { error: loss, isLost: true };
-    if (this.timeout === null) {
-      if (obeys || client.isClosed || (activity.ending.aborted && isOutage(thrown)))
-        return 'interrupted';
+    if (obeys && loss !== null) {
+      const isExcused = this.calls === 0 && this.claim.setbacks < SETBACKS_MAX;
+      return isExcused ? this.setback(loss) : { outcome: 'failed', error: loss, isLeaseLost: true };
     }
-    const error = this.timeout ?? thrown;
-    this.report(error);
-    return error instanceof ConflictError && error.message.startsWith(this.claim.name)
-      ? 'interrupted'
-      : { error, isLost: false };
+    if (this.timeout !== null) return this.endingByError(this.timeout);
+    if (obeys || client.isClosed || (activity.ending.aborted && isOutage(thrown)))
+      return INTERRUPTED;
+    return this.endingByError(errorFrom(thrown));
   }
 
-  private async renew(): Promise<boolean> {
-    return (await this.caller.call(this.claim.renew())) === 1;
+  /** Decides whether the function is to blame for an error, and reports it. */
+  private endingByError(error: Error): Ending {
+    if (isPostponement(error)) return { outcome: 'postponed', delayMs: error.delayMs };
+    this.report(error);
+    const fault = isPermanent(error) ? null : clusterFaultIn(error);
+    const isExcused =
+      error === this.conflict ||
+      fault === 'no room' ||
+      (fault === 'outage' && this.claim.setbacks < SETBACKS_MAX);
+    return isExcused ? this.setback(error) : { outcome: 'failed', error, isLeaseLost: false };
+  }
+
+  private setback(error: Error): Ending {
+    const delayMs = setbackPauseMs(this.claim.setbacks, this.caller.client.transport.random());
+    return { outcome: 'setback', error, delayMs };
+  }
+
+  private async renew(command = this.claim.renew()): Promise<boolean> {
+    return (await this.caller.call(command)) === 1;
   }
 
   private get nowMs(): number {

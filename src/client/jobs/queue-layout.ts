@@ -6,7 +6,7 @@
  * it. Times are microseconds since 1970, by the clock of the log.
  *
  * - `jobs`, a hash: the payload of every job as JSON, by its id.
- * - `state`, a hash: the `JobState` of every job that was started, as JSON.
+ * - `state`, a hash: the `JobState` of every job that a worker has taken, as JSON.
  * - `waiting`, a sorted set of ids: when the job is due. The score 0 puts an interrupted job first.
  * - `running`, a sorted set of ids: when the lease ends.
  * - `failed`, a sorted set of ids: when the last attempt failed.
@@ -28,15 +28,27 @@ export const QUEUE_PARTS = [
 
 export type QueuePart = (typeof QUEUE_PARTS)[number];
 
-/** The state of a job that was started. Its JSON has the fields in this order and no spaces, because
- *  scripts compare it as text. */
+/**
+ * The state of a job that a worker has taken. Scripts search its JSON as text, so `attempts` comes first
+ * and there are no spaces. Workers of 0.8 know only `attempts`, `holder` and `error`, and drop the rest.
+ */
 export interface JobState {
-  /** How often the job was started. */
+  /** How many attempts the job has used, including a running one. */
   readonly attempts: number;
   /** While the job runs, a name for the process that runs it, which differs for each attempt. */
   readonly holder?: string;
-  /** The reason why the job's last attempt failed. It is set only once the job has no attempts left. */
+  /** The holder hasn't started the job yet, and `attempts` doesn't include this attempt. */
+  readonly reserved?: true;
+  /** How often the lease of an attempt has expired. */
+  readonly deaths?: number | undefined;
+  /** How often the job was put off because of the cluster or of conflicts. */
+  readonly setbacks?: number | undefined;
+  /** The reason why the job's last attempt failed. It is set only once the job has failed for good. */
   readonly error?: string;
+  /** While the job waits after a failed attempt or a setback: the reason. */
+  readonly lastError?: string;
+  /** The stack of the error that has failed the last attempt. */
+  readonly stack?: string | undefined;
 }
 
 const INFIX = ':queue:';

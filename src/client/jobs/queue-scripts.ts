@@ -3,8 +3,12 @@ import { NOW_US, REFUSE, Script } from '../context/script.ts';
 /*
  * Every change of a queue is one of these scripts. queue-layout.ts describes the keys.
  *
- * A job belongs to the worker that last wrote its `state`. The scripts of a worker compare that value
- * first, so a worker whose job went to another one can change nothing.
+ * A job belongs to the `holder` in its state. The scripts of a worker check that first, so a worker whose
+ * job went to another one can change nothing.
+ *
+ * Taking a job usually counts its attempt, which saves a round trip. But the reply may be lost, or the
+ * worker may die first. So for a last attempt, and after a worker has died, the job is only *reserved*,
+ * and the attempt counts when the worker says that it starts.
  *
  * Idle workers block on the list `wake`, and each element wakes one of them. A worker that leaves due
  * jobs behind wakes the next one. Nothing happens in the cluster when a delay or a lease ends, so two
@@ -17,7 +21,7 @@ const AT_MAXMEMORY = 'allow-oom';
 
 const WAKE_ONE = `if call('EXISTS', wake) == 0 then call('RPUSH', wake, 1) end`;
 const CLEAN_UP = `if call('EXISTS', waiting, running) == 0 then call('DEL', wake, watchers) end`;
-const IS_NOT_HOLDER = `call('HGET', state, ARGV[1]) ~= ARGV[2]`;
+const IS_NOT_HOLDER = `not (call('HGET', state, ARGV[1]) or ''):find('"holder":' .. ARGV[2], 1, true)`;
 
 /** Adds a job. Arguments: id, payload, delay in ms. Returns 0 if a job with this id exists. */
 export const ADD = new Script(
@@ -42,13 +46,13 @@ const RECOVER = `
   local dead = {}
   local expired = call('ZRANGEBYSCORE', running, '-inf', now, 'LIMIT', 0, ${BATCH_MAX})
   for i, id in ipairs(expired) do
-    local used = attemptsIn(call('HGET', state, id))
+    local text = call('HGET', state, id) or ''
+    local used, isReserved = numberIn(text, 'attempts'), text:find('"reserved":')
     call('ZREM', running, id)
-    if used < attempts then
-      call('HSET', state, id, '{"attempts":' .. used .. '}')
-      -- One of several jobs may kill its worker each time. Random delays separate the others from it.
-      local isSuspect = used > 1 and #expired > 1
-      call('ZADD', waiting, isSuspect and now + math.floor(math.random() * lease) or 0, id)
+    if isReserved or used < attempts then
+      local deaths = numberIn(text, 'deaths') + (isReserved and 0 or 1)
+      call('HSET', state, id, stateOf(used, '', deaths, text))
+      call('ZADD', waiting, 0, id)
     else
       call('HSET', state, id, '{"attempts":' .. used .. ',"error":"${LEASE_EXPIRED}"}')
       call('ZADD', failed, now + i, id)
@@ -63,13 +67,21 @@ const CLAIM = `
   if #ids > 0 then
     local texts, states, leases, bytes, count = call('HMGET', state, unpack(ids)), {}, {}, 0, 0
     for i, id in ipairs(ids) do
-      local payload, attempt = call('HGET', jobs, id), attemptsIn(texts[i]) + 1
+      local payload, text = call('HGET', jobs, id), texts[i]
+      -- The counts come first. Searching a long stack for them would use up the script's steps.
+      text = text and text:sub(1, 80)
       count = i
       if payload then
-        local at = #states
-        states[at + 1], states[at + 2] = id, '{"attempts":' .. attempt .. ',"holder":' .. holder .. '}'
+        local at, used, deaths = #states, numberIn(text, 'attempts'), numberIn(text, 'deaths')
+        local held = ',"holder":' .. holder
+        if deaths > 0 or used + 1 >= attempts then
+          held = held .. ',"reserved":true'
+        else
+          used = used + 1
+        end
+        states[at + 1], states[at + 2] = id, stateOf(used, held, deaths, text)
         leases[at + 1], leases[at + 2] = now + lease, id
-        taken[#taken + 1] = {id, attempt, payload}
+        taken[#taken + 1] = {id, states[at + 2], payload}
         bytes = bytes + #payload
         if bytes > ${BATCH_BYTES} then break end
       end
@@ -92,7 +104,11 @@ export const TAKE = new Script(
   `${NOW_US}
   local worker, holder, wanted, attempts = ARGV[1], ARGV[2], tonumber(ARGV[3]), tonumber(ARGV[4])
   local lease, wait = ARGV[5] * 1000, ARGV[6] * 1000
-  local function attemptsIn(text) return text and tonumber(text:match('%d+')) or 0 end
+  local function numberIn(text, name) return tonumber(text and text:match(name .. '":(%d+)') or 0) end
+  local function stateOf(used, held, deaths, old)
+    return '{"attempts":' .. used .. held .. (deaths > 0 and ',"deaths":' .. deaths or '')
+      .. (old and old:match(',"setbacks":%d+') or '') .. '}'
+  end
   local function firstIn(key) return tonumber(call('ZRANGE', key, 0, 0, 'WITHSCORES')[2] or math.huge) end
   ${RECOVER}
   ${CLAIM}
@@ -125,17 +141,21 @@ export const TAKE = new Script(
   AT_MAXMEMORY,
 );
 
-/** Extends a job's lease. Arguments: id, state, lease in ms. Returns 0 if the worker has lost the job. */
+/**
+ * Extends a job's lease. Arguments: id, holder as JSON, lease in ms, and the new state if a reserved job
+ * starts. Returns 0 if the worker has lost the job.
+ */
 export const RENEW = new Script(
   ['state', 'running'],
   `if ${IS_NOT_HOLDER} then return 0 end
   ${NOW_US}
+  if ARGV[4] then call('HSET', state, ARGV[1], ARGV[4]) end
   call('ZADD', running, now + ARGV[3] * 1000, ARGV[1])
   return 1`,
   AT_MAXMEMORY,
 );
 
-/** Removes a finished job. Arguments: id, state. If the worker has lost the job, the error undoes the
+/** Removes a finished job. Arguments: id, holder. If the worker has lost the job, the error undoes the
  *  whole transaction. */
 export const FINISH = new Script(
   ['jobs', 'state', 'waiting', 'running', 'wake', 'watchers'],
@@ -148,7 +168,7 @@ export const FINISH = new Script(
 );
 
 /**
- * Ends an attempt that hasn't finished its job. Arguments: id, state, next state, and where the job goes:
+ * Ends an attempt that hasn't finished its job. Arguments: id, holder, next state, and where the job goes:
  * `failed`, `first`, or a delay in ms. Returns 0 if the worker has lost the job.
  */
 export const PUT_BACK = new Script(
@@ -204,8 +224,34 @@ export const DESCRIBE = new Script(
   `local found, bytes = {}, 0
   for i, id in ipairs(ARGV) do
     found[i] = {call('HGET', jobs, id), call('HGET', state, id)}
-    bytes = bytes + #(found[i][1] or '')
+    bytes = bytes + #(found[i][1] or '') + #(found[i][2] or '')
     if bytes > ${BATCH_BYTES} then break end
+  end
+  return found`,
+);
+
+/** Returns a job's stage, score, payload and state, or nothing if there is no such job. Argument: id. */
+export const GET = new Script(
+  ['jobs', 'state', 'waiting', 'running', 'failed'],
+  `${NOW_US}
+  local id, stages = ARGV[1], {'waiting', 'running', 'failed'}
+  local payload = call('HGET', jobs, id)
+  for i, key in ipairs({waiting, running, failed}) do
+    local score = payload and call('ZSCORE', key, id)
+    if score then
+      local stage = key == waiting and tonumber(score) > now and 'delayed' or stages[i]
+      return {stage, score, payload, call('HGET', state, id)}
+    end
+  end`,
+);
+
+/** Returns the ids and states of those jobs that have this holder. Arguments: holder as JSON, ids. */
+export const HELD_BY = new Script(
+  ['state'],
+  `local found = {}
+  for i = 2, #ARGV do
+    local text = call('HGET', state, ARGV[i]) or ''
+    if text:find('"holder":' .. ARGV[1], 1, true) then found[#found + 1] = {ARGV[i], text} end
   end
   return found`,
 );

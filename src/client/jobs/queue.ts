@@ -2,22 +2,25 @@ import { byScore } from '../collections/score-pages.ts';
 import { checkFunction, checkRecord, textKeyOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
-import { durationOrZero, type OptionRules } from '../context/option-check.ts';
-import { type Duration, msOrZeroOf } from '../duration.ts';
+import { type OptionRules, orNull } from '../context/option-check.ts';
+import { type Duration, delayMsOf } from '../duration.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import type { JobState } from './queue-layout.ts';
-import { ADD, COUNT, DESCRIBE, REMOVE, RETRY } from './queue-scripts.ts';
+import { ADD, COUNT, DESCRIBE, GET, REMOVE, RETRY } from './queue-scripts.ts';
 import { type QueueOptions, QueueSettings } from './queue-settings.ts';
 import { type JobHandler, Worker, type WorkOptions } from './worker.ts';
 
 export interface AddOptions {
-  /** The job is due after this time, by the cluster's clock. Default: at once. */
+  /** The job is due after this time, by the cluster's clock. Default, or if it is negative: at once. */
   readonly delay?: Duration | undefined;
   /** While a job with this id waits, runs or is kept as failed, no second one is added. */
   readonly id?: string | undefined;
 }
 
-const ADD_OPTIONS: OptionRules<AddOptions> = { delay: durationOrZero, id: textKeyOf };
+const ADD_OPTIONS: OptionRules<AddOptions> = {
+  delay: orNull((value, name) => delayMsOf(value as Duration, name)),
+  id: textKeyOf,
+};
 
 export interface JobCounts {
   /** The number of jobs that are due, but haven't been taken by a worker yet. */
@@ -28,7 +31,25 @@ export interface JobCounts {
   readonly failed: number;
 }
 
-/** A job that has used all its attempts. */
+/** A job as `get` has found it. */
+export interface Job<T> {
+  readonly id: string;
+  /** The payload as it was added, without the schema. */
+  readonly payload: T;
+  readonly state: keyof JobCounts;
+  /** How many attempts it has used, including a running one. */
+  readonly attempts: number;
+  /** When a delayed job is due, in ms since 1970; otherwise null. */
+  readonly dueAt: number | null;
+  /** When it has failed for good, in ms since 1970; otherwise null. */
+  readonly failedAt: number | null;
+  /** Why the job has failed, or waits to run again; otherwise null. */
+  readonly error: string | null;
+  /** The stack of that error and its causes, if it has failed an attempt; otherwise null. */
+  readonly stack: string | null;
+}
+
+/** A job that has failed for good. */
 export interface FailedJob<T> {
   readonly id: string;
   /** The payload as it was added. The schema isn't applied, because it may be what has rejected the
@@ -85,6 +106,28 @@ export class Queue<T> {
       [number, number, number, number]
     >(command, { reads: 'log' });
     return { waiting, delayed, running, failed };
+  }
+
+  /** Looks up a job. @returns null if there is none with this id, as after it has finished */
+  async get(id: string): Promise<Job<T> | null> {
+    const command = GET.command(this.settings.key, [idOf(id)], 'EVAL_RO');
+    type Reply = [keyof JobCounts, score: string, payload: string, state: string | null] | null;
+    // It needs the current time, as `counts` does.
+    const found = await this.caller.call<Reply>(command, { reads: 'log' });
+    if (found === null) return null;
+    const [state, score, payload, stored] = found;
+    const { attempts = 0, error, lastError, stack }: Partial<JobState> = JSON.parse(stored ?? '{}');
+    const atMs = Math.floor(Number(score) / 1000);
+    return {
+      id,
+      payload: JSON.parse(payload),
+      state,
+      attempts,
+      dueAt: state === 'delayed' ? atMs : null,
+      failedAt: state === 'failed' ? atMs : null,
+      error: error ?? lastError ?? null,
+      stack: stack ?? null,
+    };
   }
 
   /** Iterates over the jobs that had failed for good when it began, the oldest first. */
@@ -144,7 +187,7 @@ export class Queue<T> {
     const { caller, settings } = this;
     checkRecord(options, 'the options');
     const { delay, id = caller.newId() } = caller.options.check('add', options, ADD_OPTIONS);
-    const delayMs = msOrZeroOf(delay ?? 0, 'delay');
+    const delayMs = delayMsOf(delay ?? 0, 'delay');
     const write = settings.payloads.write([payload], ([text]) =>
       ADD.command(settings.key, [id, text!, delayMs]),
     );

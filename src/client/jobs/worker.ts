@@ -1,17 +1,21 @@
+import { byScore } from '../collections/score-pages.ts';
 import { countOf } from '../context/arguments.ts';
-import { type Caller, errorFrom } from '../context/caller.ts';
+import type { Caller } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
 import { listener, type OptionRules, orNull } from '../context/option-check.ts';
 import { isOutage } from '../context/outage.ts';
 import { isPromise } from '../context/schema.ts';
+import { UnknownOutcomeError } from '../errors.ts';
 import { briefly } from '../lock/holding.ts';
+import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
 import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
-import { Attempt, type Ending, type RunContext } from './attempt.ts';
-import type { JobState } from './queue-layout.ts';
-import { BATCH_MAX, FINISH, LEASE_EXPIRED, PUT_BACK, RENEW, TAKE } from './queue-scripts.ts';
+import { Attempt, INTERRUPTED, type RunContext } from './attempt.ts';
+import { Handlers } from './handlers.ts';
+import { BATCH_MAX, HELD_BY, LEASE_EXPIRED, TAKE } from './queue-scripts.ts';
 import type { QueueSettings } from './queue-settings.ts';
+import { TakenJob } from './taken-job.ts';
 import { Trouble } from './trouble.ts';
 
 export interface JobContext extends RunContext {
@@ -43,9 +47,8 @@ const OPTIONS: OptionRules<WorkOptions> = {
  * worker that was woken instead may have died, or a connection may have broken silently.
  */
 const IDLE_MS_MAX = 60_000;
-const ERROR_CHARS_MAX = 1000;
 
-type Taken = readonly [id: string, attempt: number, payload: string];
+type Taken = readonly [id: string, state: string, payload: string];
 type TakeReply = readonly [Taken[], (readonly [id: string, attempts: number])[], waitMs: number];
 
 /** Runs the jobs of a queue until it is closed. queue-scripts.ts explains how workers cooperate. */
@@ -64,6 +67,8 @@ export class Worker<T = unknown> {
   private readonly waitTrouble: Trouble;
   private hasWaitFailed = false;
   private takes = 0;
+  /** The holder, as JSON, of a take whose reply was lost; null if there is none. */
+  private doubtful: string | null = null;
   /** The jobs that have been taken, until the cluster knows how they have ended. */
   private readonly running = new Set<Promise<void>>();
   /** How many more handlers may run. */
@@ -123,19 +128,42 @@ export class Worker<T = unknown> {
   /** Starts up to `wanted` jobs. @returns how long to wait before asking for more, in ms */
   private async take(wanted: number): Promise<number> {
     const { caller, owner, queue } = this;
-    const holder = `${owner}/${++this.takes}`;
+    if (this.doubtful !== null) await this.undoTake(this.doubtful);
+    const holder = JSON.stringify(`${owner}/${++this.takes}`);
     const atMs = caller.host.leaseClock.now();
     const idleMs = Math.ceil((IDLE_MS_MAX * (1 + caller.client.transport.random())) / 2);
-    const args = [owner, JSON.stringify(holder), wanted, queue.attempts, queue.leaseMs, idleMs];
+    const args = [owner, holder, wanted, queue.attempts, queue.leaseMs, idleMs];
     const command = TAKE.command(queue.key, args);
-    const [taken, dead, waitMs] = await callAtLevel8<TakeReply>(caller, 'a worker', command);
+    const reply = callAtLevel8<TakeReply>(caller, 'a worker', command);
+    const [taken, dead, waitMs] = await reply.catch((error: unknown) => {
+      if (error instanceof UnknownOutcomeError) this.doubtful = holder;
+      throw error;
+    });
     for (const [id, attempt] of dead) {
       this.report(new Error(`job ${id} has failed for good: ${LEASE_EXPIRED}`), { id, attempt });
     }
-    for (const job of taken) this.start(job, holder, atMs);
+    for (const job of taken) this.start(job, atMs);
     // A worker that got all the jobs it wanted isn't registered to watch for delayed ones, so it has to
     // ask again before it waits.
     return taken.length < wanted ? waitMs : 0;
+  }
+
+  /** Gives back the jobs of a take whose reply was lost, so that they needn't wait for their leases. */
+  private async undoTake(holder: string): Promise<void> {
+    const { caller, queue } = this;
+    const read = <R>(args: readonly Argument[]) => caller.call<R>(args, { reads: 'log' });
+    try {
+      for await (const page of byScore(read, queue.key('running'), '-inf', '+inf')) {
+        const command = HELD_BY.command(queue.key, [holder, ...page.map(({ member }) => member)]);
+        const held = await caller.call<[id: string, state: string][]>(command);
+        const jobs = held.map(([id, state]) => new TakenJob(queue, id, state));
+        await Promise.all(jobs.map((job) => caller.command(job.giveBack('first'))));
+      }
+    } catch (error) {
+      if (isOutage(error)) throw error;
+      this.report(error, null);
+    }
+    this.doubtful = null;
   }
 
   private async wait(ms: number): Promise<void> {
@@ -153,7 +181,7 @@ export class Worker<T = unknown> {
     }
   }
 
-  private start(job: Taken, holder: string, atMs: number): void {
+  private start(job: Taken, atMs: number): void {
     let hasRoom = false;
     const makeRoom = () => {
       if (!hasRoom) this.room++;
@@ -161,7 +189,7 @@ export class Worker<T = unknown> {
       this.onRoom();
     };
     this.room--;
-    const ended = this.runJob(job, holder, atMs, makeRoom).then(() => {
+    const ended = this.runJob(job, atMs, makeRoom).then(() => {
       this.running.delete(ended);
       makeRoom();
     });
@@ -173,51 +201,27 @@ export class Worker<T = unknown> {
    * @param onLastCommit lets the request for the next job follow the commit, in the same round trip
    */
   private async runJob(
-    [id, attempt, text]: Taken,
-    holder: string,
+    [id, state, text]: Taken,
     atMs: number,
     onLastCommit: () => void,
   ): Promise<void> {
     const { caller, handler, queue, trouble } = this;
-    const { key, leaseMs, payloads, timeoutMs } = queue;
-    const state = JSON.stringify({ attempts: attempt, holder } satisfies JobState);
-    const report = (problem: unknown) => this.report(problem, { id, attempt });
-    const claim = {
-      name: `job ${id}`,
-      attempt,
-      leaseMs,
-      atMs,
-      timeoutMs,
-      renew: () => RENEW.command(key, [id, state, leaseMs]),
-      finish: FINISH.command(key, [id, state]),
-      onLastCommit,
-    };
+    const { leaseMs, payloads } = queue;
+    const job = new TakenJob(queue, id, state);
+    const report = (problem: unknown) => this.report(problem, { id, attempt: job.attempt });
     const handle = (context: RunContext) => {
       // Each run gets its own copy of the payload, because an earlier run may have changed it.
       const payload = payloads.decode(text);
       const run = (value: T) => handler(value, Object.assign(context, { id }));
       return isPromise(payload) ? payload.then(run) : run(payload);
     };
-    const ending = this.leaving.aborted
-      ? 'interrupted'
-      : await new Attempt(caller, claim, trouble, report).run(handle);
-    if (ending === 'over') return;
-    const [next, place] = this.nextStep(attempt, ending);
-    const command = PUT_BACK.command(key, [id, state, JSON.stringify(next), place]);
+    const attempt = new Attempt(caller, job.claim(atMs, onLastCommit), trouble, report);
+    const run = async () => (this.leaving.aborted ? INTERRUPTED : await attempt.run(handle));
+    const ending = await (job.isSuspect ? Handlers.of(caller).runSuspect(leaseMs, run) : run());
+    const command = typeof ending === 'number' ? job.giveBack(ending) : job.after(ending);
+    if (command === null) return;
     // If the job can't be put back, it runs again when its lease expires.
     await trouble.persist(() => caller.command(command)).catch((error) => trouble.endure(error));
-  }
-
-  /** The state of a job after an attempt that hasn't finished it, and where the job goes. */
-  private nextStep(
-    attempt: number,
-    ending: Exclude<Ending, 'over'>,
-  ): readonly [JobState, 'first' | 'failed' | number] {
-    const { queue } = this;
-    if (ending === 'interrupted') return [{ attempts: attempt - 1 }, 'first'];
-    if (attempt < queue.attempts) return [{ attempts: attempt }, queue.backoffAfter(attempt)];
-    const error = errorFrom(ending.error).message.slice(0, ERROR_CHARS_MAX);
-    return [{ attempts: attempt, error }, 'failed'];
   }
 
   private report(problem: unknown, job: Pick<JobContext, 'id' | 'attempt'> | null): void {

@@ -1,9 +1,10 @@
 import { keyOf } from '../context/arguments.ts';
-import type { Caller } from '../context/caller.ts';
+import { type Caller, errorFrom } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
 import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
+import { clusterFaultIn, setbackPauseMs } from '../context/setback.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { LockLostError, ReplyError } from '../errors.ts';
+import { LockLostError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
@@ -28,14 +29,12 @@ const OPTIONS: OptionRules<ElectOptions> = {
   onProblem: listener,
 };
 
-/** The error codes of a cluster that is short of memory or disk space. They are temporary, so the
- *  candidate retries. */
-const PASSING_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
 const REFUSED_PAUSE_MS = 1000;
 
 /** This process's candidacy in a leader election. One of the candidates leads at a time. */
 export class Election {
-  /** Resolves once the candidate has left. Rejects if `lead` throws before its signal is aborted. */
+  /** Resolves once the candidate has left. Rejects if `lead` throws before its signal is aborted,
+   *  unless the cluster has caused the error. */
   readonly ended: Promise<void>;
   private readonly caller: Caller;
   private readonly name: string;
@@ -91,11 +90,18 @@ export class Election {
       const onAttempt = (outage: Error | null) => this.noteTrouble(outage);
       const waitMs = Number.POSITIVE_INFINITY;
       const wanted = { name, key, ttlMs, waitMs, signal: leaving, onAttempt };
+      let setbacks = 0;
       while (!leaving.aborted) {
         const holding = await acquire(caller, wanted).catch((error: unknown) =>
           this.refused(error),
         );
-        if (holding !== null) await caller.activity.during('lock', () => this.hold(holding, lead));
+        if (holding === null) continue;
+        const sinceMs = caller.nowMs;
+        const isSetback = await caller.activity.during('lock', () => this.hold(holding, lead));
+        if (caller.nowMs - sinceMs > ttlMs) setbacks = 0;
+        if (!isSetback) continue;
+        const pauseMs = setbackPauseMs(setbacks++, caller.client.transport.random());
+        await caller.timers.pause(Math.min(pauseMs, ttlMs), leaving);
       }
     } finally {
       leaving.detach();
@@ -105,28 +111,39 @@ export class Election {
   /** Handles a failed attempt to take the lock. @returns null if the candidate has left, or can retry */
   private async refused(error: unknown): Promise<null> {
     if (this.leaving.aborted) return null;
-    if (!(error instanceof ReplyError && PASSING_CODES.has(error.replyCode))) throw error;
-    this.noteTrouble(error);
+    if (clusterFaultIn(error) !== 'no room') throw error;
+    this.noteTrouble(errorFrom(error));
     await this.caller.timers.pause(REFUSED_PAUSE_MS, this.leaving);
     return null;
   }
 
-  /** Leads for one term: runs the program's function while the lock is held. */
-  private async hold(holding: Holding, lead: (held: Held) => void | Promise<void>): Promise<void> {
+  /**
+   * Leads for one term: runs the program's function while the lock is held.
+   * @returns whether the function has failed because of the cluster
+   */
+  private async hold(
+    holding: Holding,
+    lead: (held: Held) => void | Promise<void>,
+  ): Promise<boolean> {
     const { caller } = this;
     this.holding = holding;
     this.isInTrouble = false;
     try {
       // The candidate may have left in the moment in which it got the lock.
-      if (this.leaving.aborted) return;
+      if (this.leaving.aborted) return false;
       await caller.activity.during('holder', async () => await lead(new Lock(holding)));
       await aborted(holding.stopped);
+      return false;
     } catch (error) {
       // Throwing is the usual way for a function to obey its signal.
-      if (!holding.signal.aborted) throw error;
+      if (holding.signal.aborted) return false;
+      // `tx.require` can find the lead lost before a renewal does.
+      if (clusterFaultIn(error) === null && !(error instanceof LockLostError)) throw error;
+      this.noteTrouble(errorFrom(error));
+      return true;
     } finally {
       this.holding = null;
-      this.noteTrouble(holding.loss);
+      if (holding.loss !== null) this.noteTrouble(holding.loss);
       await briefly(caller, holding.release());
     }
   }

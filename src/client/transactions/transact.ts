@@ -28,6 +28,8 @@ export interface Transaction<T> {
   body(run: TransactionRun): Promise<T>;
   /** A custom commit step. It must call `run.commit()` before it returns. */
   commit?(run: TransactionRun): Promise<boolean>;
+  /** Called after each conflict. It throws to end the retries early. */
+  onConflict?(): void;
 }
 
 /** The result of one run; null if another client has changed what it read. */
@@ -43,7 +45,9 @@ export function transact<T>(caller: Caller, transaction: Transaction<T>): Promis
     if (transaction.keys !== undefined) return await inTurn(transaction.keys, null);
     const run = new TransactionRun(caller);
     const result = await finish(transaction, run, transaction.body(run), () => {});
-    return result === null ? await inTurn(run.keys, run) : result.value;
+    if (result !== null) return result.value;
+    transaction.onConflict?.();
+    return await inTurn(run.keys, run);
   });
 }
 
@@ -76,6 +80,7 @@ async function retry<T>(
       readAhead.catch(() => {});
     });
     if (result !== null) return result.value;
+    transaction.onConflict?.();
     last = run;
   }
   const error = new ConflictError(conflict);

@@ -5,6 +5,7 @@ import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, UsageError } from '../errors.ts';
 import { type Held, requirementOf } from '../lock/lock.ts';
 import { type SetOptions, wordsOf } from '../values/values.ts';
+import { checkSameCluster } from './same-cluster.ts';
 import type { TransactionRun } from './transaction-run.ts';
 
 /** A map, collection or queue. @typeParam View what `tx.in` returns for it */
@@ -84,8 +85,13 @@ export class TransactionScope {
    *     tx.in(mails).add({ to: order.email });
    */
   in<View>(target: Transactional<View>): View {
-    if (typeof target?.viewIn === 'function') return target.viewIn(this.run, this);
-    throw new UsageError('tx.in needs a map, a collection or a queue');
+    if (typeof target?.viewIn !== 'function') {
+      throw new UsageError('tx.in needs a map, a collection or a queue');
+    }
+    // Every target has its client in this field, which is no part of its public type.
+    const { caller = this.caller } = target as { readonly caller?: Caller };
+    if (caller !== this.caller) this.run.checkBeforeCommit(checkSameCluster(this.caller, caller));
+    return target.viewIn(this.run, this);
   }
 
   /**

@@ -150,6 +150,7 @@ export class SimulatedCluster {
     const host: DatabaseHost = {
       newOwner,
       leaseClock: clock,
+      cluster: this,
       newAbort,
       realTimer,
       warn,

@@ -157,6 +157,36 @@ describe('a queue', () => {
     assert.deepEqual([(await queue.counts()).delayed, warnings], [1, []]);
   });
 
+  it('takes a computed delay that is negative or a fraction', async () => {
+    const { cluster } = await start();
+    const queue = cluster.connect().queue('q');
+    for (const delay of [-5, 0.3, 1e-9]) await queue.add(1, { delay });
+    await cluster.advance('10ms');
+    assert.equal((await queue.counts()).waiting, 3);
+  });
+
+  it("joins a transaction of another client, but not another cluster's", {
+    skip: slow,
+  }, async () => {
+    const [here, there] = [(await start()).cluster, (await start()).cluster];
+    const [db, other] = [here.connect(), there.connect()];
+    const targets = [
+      other.queue('q'),
+      other.map('m:'),
+      other.hash('h'),
+      other.list('l'),
+      other.setOf('s'),
+      other.sortedSet('z'),
+    ];
+    for (const target of targets) {
+      const done = db.transaction((tx) => [tx.set('written', 1), tx.in<unknown>(target)]);
+      await assert.rejects(done, { code: 'USAGE', message: /another cluster/ });
+    }
+    assert.deepEqual(await allKeys(db), []);
+    await db.transaction((tx) => tx.in(here.connect().queue('q')).add(1));
+    assert.equal((await db.queue('q').counts()).waiting, 1);
+  });
+
   it('refuses arguments that make no sense', async () => {
     const db = (await start()).cluster.connect();
     const queue = db.queue('q');
@@ -164,7 +194,7 @@ describe('a queue', () => {
     assert.throws(() => db.queue('q', { attempts: 0 }), /attempts must be a whole number/);
     assert.throws(() => queue.work(() => {}, { concurrency: 1.5 }), UsageError);
     assert.throws(() => queue.work(undefined as never), UsageError);
-    for (const options of [{ delay: -1 }, { delay: 'soon' }, { id: '' }]) {
+    for (const options of [{ delay: Number.NaN }, { delay: 'soon' }, { id: '' }]) {
       await assert.rejects(queue.add(1, options), UsageError);
     }
     await assert.rejects(queue.add(undefined), UsageError);
@@ -210,11 +240,15 @@ describe('the keys of a queue', () => {
     assert.deepEqual(await tensOfSeconds('running'), ['busy', 3]);
     assert.deepEqual(await tensOfSeconds('failed'), ['bad', 0]);
     assert.equal(await db.call('HGET', 'mails:queue:jobs', 'next'), '{"n":2}');
-    assert.deepEqual(await db.call('HMGET', 'mails:queue:state', 'bad', 'busy', 'next'), [
-      '{"attempts":1,"error":"no luck"}',
-      '{"attempts":1,"holder":"client2:1/2"}',
-      null,
-    ]);
+    const [bad, ...others] = await db.call<string[]>(
+      'HMGET',
+      'mails:queue:state',
+      'bad',
+      'busy',
+      'next',
+    );
+    assert.match(bad!, /^\{"attempts":1,"error":"no luck","stack":"Error: no luck\\n.*"\}$/);
+    assert.deepEqual(others, ['{"attempts":1,"holder":"client2:1/2"}', null]);
   });
 
   it('can be told from other keys', () => {

@@ -1,10 +1,23 @@
 import assert from 'node:assert/strict';
-import { it } from 'node:test';
+import { describe, it } from 'node:test';
 import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { OneNode } from '../database/one-node.ts';
 
 const node = new OneNode();
+
+describe('tx.in', { skip: slow }, () => {
+  const second = new OneNode();
+
+  it('tells the queue of another cluster from that of another client', async () => {
+    const [db, closed] = [node.connect(), node.connect()];
+    closed.close();
+    const add = (owner: typeof db) => db.transaction((tx) => tx.in(owner.queue('in')).add(1));
+    await assert.rejects(add(second.connect()), /another cluster/);
+    await Promise.all([add(node.connect()), add(closed)]);
+    assert.equal((await db.queue('in').counts()).waiting, 2);
+  });
+});
 
 it('a user with permissions for one prefix can use queues, schedules and limits', {
   skip: slow,

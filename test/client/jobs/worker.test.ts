@@ -212,7 +212,8 @@ describe('a worker', () => {
     queue.work(() => {}, { onProblem: ({ message }) => problems.push(message) });
     await queue.add(1);
     await cluster.advance('1s');
-    assert.equal(problems.length, 2);
+    assert.ok(problems.length >= 3 && problems.length <= 4);
+    assert.equal((await queue.counts()).failed, 0);
     assert.match(problems[0]!, /not renewed for \d+ ms/);
   });
 

@@ -1,0 +1,37 @@
+import type { Caller } from '../context/caller.ts';
+import { withoutDoubt } from '../context/outage.ts';
+import { ReplyError, UsageError } from '../errors.ts';
+
+/** The id of a node begins with that of its cluster, which is all zeros until the first election. */
+const CLUSTER_ID = /^(?!0{32})[\da-f]{32}/;
+
+const clusterIds = new WeakMap<Caller, string | null>();
+
+/**
+ * Checks that a transaction may use a map, collection or queue that another client has made.
+ * @throws UsageError if the two clients are known to have different clusters
+ */
+export async function checkSameCluster(own: Caller, other: Caller): Promise<void> {
+  const ids = await Promise.all(
+    [own, other].map(async (one) => one.host.cluster ?? (await clusterIdOf(one))),
+  );
+  if (ids[0] === ids[1] || ids.includes(null)) return;
+  throw new UsageError(
+    'tx.in got a map, collection or queue of another cluster, so nothing was written',
+  );
+}
+
+/** @returns null if the client is closed or has no permission to ask, or the cluster has no id yet */
+async function clusterIdOf(caller: Caller): Promise<string | null> {
+  if (!clusterIds.has(caller)) {
+    try {
+      const id = CLUSTER_ID.exec(await caller.call<string>(['CLUSTER', 'MYID']))?.[0] ?? null;
+      if (id !== null) clusterIds.set(caller, id);
+    } catch (error) {
+      if (!(error instanceof ReplyError || caller.activity.ending.aborted))
+        throw withoutDoubt(error);
+      clusterIds.set(caller, null);
+    }
+  }
+  return clusterIds.get(caller) ?? null;
+}
