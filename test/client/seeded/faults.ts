@@ -52,7 +52,10 @@ export async function injectFaults(stage: Stage, count: number): Promise<void> {
   for (let i = 0; i < count; i++) {
     await stage.sleep(3000, 500);
     const end = stage.pick(FAULTS)(stage);
+    const fault = { fromMs: stage.nowMs, untilMs: Number.POSITIVE_INFINITY };
+    stage.faults.push(fault);
     await stage.sleep(6000, 500);
+    fault.untilMs = stage.nowMs;
     end();
   }
 }

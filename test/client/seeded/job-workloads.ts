@@ -75,3 +75,53 @@ export const jobs: Workload = async (stage) => {
     stage.check(periods > 10, `only ${periods} periods have run`);
   };
 };
+
+/** How long a due job may wait, not counting faults: for a lease, two slow jobs and an idle worker. */
+const WAIT_MS_MAX = 5000;
+/** What each fault adds to that, for an election and new connections. */
+const RECOVERY_MS = 2000;
+
+/**
+ * A due job starts soon, and again only because of a fault, although there are as many jobs that always
+ * conflict as there are workers. Those start less and less often.
+ */
+export const jobBudgets: Workload = async (stage) => {
+  const { clients, observer } = stage;
+  const queueOf = (db: Database) => db.queue<'hot' | 'plain'>('budgets', OPTIONS);
+  /** The due times of the jobs that haven't started. */
+  const waiting = new Map<string, number>();
+  const starts = new Map<string, number[]>();
+  const checkWait = (id: string) => {
+    const { calmMs, faults } = stage.since(waiting.get(id) ?? stage.nowMs);
+    if (waiting.delete(id) && faults > 0) stage.count('a job has waited through a fault');
+    stage.check(
+      calmMs < WAIT_MS_MAX + faults * RECOVERY_MS,
+      `job ${id} has waited for ${calmMs} ms`,
+    );
+  };
+  for (const db of clients) {
+    await queueOf(observer).add('hot');
+    queueOf(db).work(
+      async (kind, { id, tx }) => {
+        checkWait(id);
+        const times = [...(starts.get(id) ?? []), stage.nowMs];
+        starts.set(id, times);
+        // The pauses after n setbacks add up to at least 125 ms * (2^n - 1).
+        const setbacks = kind === 'hot' ? Math.log2(1 + (stage.nowMs - times[0]!) / 125) : 0;
+        const most = 1 + setbacks + stage.since(times[0]! - RECOVERY_MS).faults;
+        stage.check(times.length <= most, `job ${id} has started ${times.length} times`);
+        await tx.get(`budgets:${id}`);
+        if (kind === 'plain') return;
+        if (times.length > 4) stage.count('a job has kept conflicting');
+        await Promise.all([db.increment(`budgets:${id}`), stage.sleep(1100, 1100)]);
+      },
+      { onProblem: () => {} },
+    );
+  }
+  stage.loop(2000, async () => {
+    const delay = stage.pick([0, 700]);
+    const id = (await queueOf(observer).add('plain', { delay }))!;
+    if (!starts.has(id)) waiting.set(id, stage.nowMs + delay);
+  });
+  return async () => stage.check(waiting.size === 0, `${waiting.size} jobs have never started`);
+};

@@ -4,7 +4,7 @@ import { amount, slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 import { bank, order, updates } from './data-workloads.ts';
 import { injectFaults } from './faults.ts';
-import { jobs } from './job-workloads.ts';
+import { jobBudgets, jobs } from './job-workloads.ts';
 import { elections, locks, subscriptions } from './lasting-workloads.ts';
 import { Stage } from './stage.ts';
 
@@ -17,7 +17,7 @@ import { Stage } from './stage.ts';
 const SEEDS = amount('DKVS_LIBRARY_SEEDS', 2, 15);
 const FIRST_SEED = amount('DKVS_LIBRARY_FIRST_SEED', 1);
 const FAULTS = 5;
-const WORKLOADS = [bank, updates, order, locks, elections, subscriptions, jobs];
+const WORKLOADS = [bank, updates, order, locks, elections, subscriptions, jobs, jobBudgets];
 
 /** Without these, the checks would prove little. */
 const SITUATIONS = [
@@ -32,6 +32,8 @@ const SITUATIONS = [
   'a message was lost in a gap',
   'a lease was lost',
   'a handler ran to its end twice',
+  'a job has kept conflicting',
+  'a job has waited through a fault',
 ];
 
 const start = worlds();

@@ -31,6 +31,8 @@ export class Stage {
   readonly violations: string[] = [];
   /** How often something has happened that a check needs. */
   readonly counts = new Map<string, number>();
+  /** The faults so far. One that still lasts ends at infinity. */
+  readonly faults: { readonly fromMs: number; untilMs: number }[] = [];
   private readonly clock: Clock;
   private readonly loops: Promise<void>[] = [];
   private isOver = false;
@@ -45,6 +47,15 @@ export class Stage {
 
   get nowMs(): number {
     return this.clock.now();
+  }
+
+  /** How many faults there were since this time, and how much of it was free of them. */
+  since(sinceMs: number): { readonly faults: number; readonly calmMs: number } {
+    const faults = this.faults.filter(({ untilMs }) => untilMs > sinceMs);
+    let calmMs = this.nowMs - sinceMs;
+    for (const { fromMs, untilMs } of faults)
+      calmMs -= Math.min(untilMs, this.nowMs) - Math.max(fromMs, sinceMs);
+    return { faults: faults.length, calmMs };
   }
 
   /** Waits for a random simulated time. */
