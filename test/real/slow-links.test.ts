@@ -31,6 +31,12 @@ async function dkvs(cluster: Cluster, ...args: string[]): Promise<string> {
   return (await promisify(execFile)(file, all)).stdout;
 }
 
+const untilHealth = (cluster: Cluster, name: string, health: string) =>
+  until(
+    async () => new RegExp(`^${name} .* ${health}$`, 'm').test(await dkvs(cluster, 'status')),
+    () => `${name} to be ${health}`,
+  );
+
 for (const [title, options] of [
   ['without TLS', {}],
   ['with TLS', WITH_TLS],
@@ -85,13 +91,25 @@ it('dkvs status names a follower that is behind', async () => {
     await cluster.client.command(['SET', 'large', 'x'.repeat(4 * MIB)]);
     relay.shape = { roundTripMs: 10, megabitsPerSecond: 0.5 };
     await cluster.start(late);
-    const shows = (health: string) =>
-      until(
-        async () => new RegExp(`^${late} .* ${health}$`, 'm').test(await dkvs(cluster, 'status')),
-        () => `${late} to be ${health}`,
-      );
-    await shows('behind');
+    await untilHealth(cluster, late, 'behind');
     relay.shape = null;
-    await shows('(ok|disk slow)');
+    await untilHealth(cluster, late, '(ok|disk slow)');
+  });
+});
+
+it('dkvs status shows how much of a snapshot a follower has got', async () => {
+  const relay = new SlowRelay();
+  await withCluster({ relay }, async (cluster) => {
+    const [late] = cluster.others(await cluster.leader()) as [string];
+    await cluster.kill(late);
+    // Enough for the others to cut their logs (small-log.ts).
+    for (let i = 0; i < 640; i++) {
+      await cluster.client.command(['SET', `key:${i % 100}`, 'x'.repeat(128 * KIB)]);
+    }
+    relay.shape = { roundTripMs: 10, megabitsPerSecond: 4 };
+    await cluster.start(late);
+    await untilHealth(cluster, late, 'snapshot [1-9]\\d?%');
+    relay.shape = null;
+    await untilHealth(cluster, late, '(ok|disk slow)');
   });
 });
