@@ -7,7 +7,7 @@ export interface Costs {
   readonly bulkElementsMin: number;
   /** Whether commands also pay for work that they don't do (`Work.surcharge`). */
   readonly hasSurcharges: boolean;
-  /** Whether BITOP and BITFIELD count their arithmetic as they go (`Work.measureArithmetic`). */
+  /** Whether BITOP, BITFIELD and ACL count their arithmetic as they go (`Work.measureArithmetic`). */
   readonly measuresArithmetic: boolean;
 }
 

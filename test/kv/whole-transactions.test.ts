@@ -192,6 +192,24 @@ it('the undo of changes to a long element sends heartbeats', { skip: slow }, () 
   assert.ok(heartbeatsOf(TOO_LONG) >= heartbeatsOf('GET a') + 5);
 });
 
+describe('commands that go through all users', () => {
+  for (const line of ['ACL SETUSER u0 on', 'ACL DELUSER u1', 'ACL LIST', 'ACL USERS']) {
+    it(`${line} counts its work, and only sends heartbeats at level 8`, () => {
+      const [earlier, now] = [8, FEATURE_LEVEL].map((level) => {
+        const kv = newKv({ entryWorkMax: 5000 }, level);
+        for (let i = 0; i < 10; i++) kv.run(`ACL SETUSER u${i} ~${'k'.repeat(3000)}`);
+        let heartbeats = 0;
+        kv.machine.whileBusy = () => heartbeats++;
+        const reply = exec(kv, ...times(20, () => line));
+        assert.ok(heartbeats >= 4, `${heartbeats} heartbeats`);
+        return reply;
+      });
+      assert.equal((earlier as unknown[]).length, 20);
+      assert.match(String(now), /^EXECABORT .* limit entryWorkMax, /);
+    });
+  }
+});
+
 describe('KEYS has only the limits of all commands', { skip: slow }, () => {
   function withKeys(limits: Partial<StateLimits>, level = FEATURE_LEVEL): TestMachine {
     const kv = newKv(limits, level);

@@ -13,6 +13,8 @@ import { DEFAULT_NAME, FIRST_DEFAULT, NEW_USER, type User } from './user.ts';
 /** The limits on users must be the same on all nodes, because they decide the results of commands. */
 const USERS_MAX = 10_000;
 const USER_BYTES_MAX = 16 * 1024;
+/** Users are encoded rule by rule, which is much slower than copying. */
+const ENCODED_BYTES_PER_UNIT = 64;
 
 const tooManyUsers = limitError('USERS_MAX', `ERR too many users; the limit is ${USERS_MAX}`);
 const tooLongUser = limitError(
@@ -61,6 +63,8 @@ export class Users {
   changes = 0;
   /** A hash of all users; 0 if no user was ever changed. */
   digest = 0;
+  /** The work of going through all users, which each change does for the hash. */
+  passUnits = 0;
   /** The users by name, in the order of their creation. A change replaces the map. */
   private byName: Map<string, Account>;
   /** The cluster's feature level. `encode` doesn't store it. */
@@ -136,6 +140,7 @@ export class Users {
   private updateDigest(): void {
     const bytes = this.encode();
     this.digest = murmur3(bytes, 0, bytes.length, 0);
+    if (this.changes > 0) this.passUnits = bytes.length / ENCODED_BYTES_PER_UNIT;
   }
 
   /** Hashes all users again, to find changes in memory. It costs as much as a change of one user. */

@@ -19,7 +19,8 @@ import {
   rulesOf,
 } from '../../access/rules.ts';
 import { USER_NAME_MAX } from '../../access/user.ts';
-import { ruleError, SETTING_USERS } from '../../access/users.ts';
+import { ruleError, SETTING_USERS, type Users } from '../../access/users.ts';
+import type { CommandContext } from '../../command-context.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
@@ -43,6 +44,12 @@ const plainPassword = error('ERR the password was not hashed: nothing was applie
 function nameError(name: string): ErrorReply | null {
   if (name.length > USER_NAME_MAX) return longName;
   return /[\0-\x20\x7f]/.test(name) ? badName : null;
+}
+
+/** Returns the users to a command that goes through all of them, and counts that work. */
+function allUsers({ users, work }: CommandContext): Users {
+  work.measureArithmetic(users.passUnits);
+  return users;
 }
 
 export const setUser = defineCommand({
@@ -72,7 +79,7 @@ export const setUser = defineCommand({
   },
   apply(state, { name, rules }) {
     const texts = rules.map((rule) => byteString(rule));
-    return state.users.set(byteString(name), texts) ?? OK;
+    return allUsers(state).set(byteString(name), texts) ?? OK;
   },
 });
 
@@ -89,7 +96,7 @@ export const deleteUsers = defineCommand({
   encoding: fields({ names: 'keys' }),
   parse: (args) => ({ kind: 'acl|deluser', names: args.slice(2) }),
   apply(state, { names }) {
-    const deleted = state.users.delete(names.map((name) => byteString(name)));
+    const deleted = allUsers(state).delete(names.map((name) => byteString(name)));
     return typeof deleted === 'number' ? integer(deleted) : deleted;
   },
 });
@@ -137,9 +144,11 @@ export const list = defineCommand({
   opcode: 133,
   encoding: fields({}),
   parse: () => ({ kind: 'acl|list' }),
-  apply: ({ users }) =>
+  apply: (state) =>
     array(
-      users.all().map(({ name, rights }) => bulk(`user ${name} ${rulesOf(rights.user).join(' ')}`)),
+      allUsers(state)
+        .all()
+        .map(({ name, rights }) => bulk(`user ${name} ${rulesOf(rights.user).join(' ')}`)),
     ),
 });
 
@@ -156,5 +165,10 @@ export const users = defineCommand({
   opcode: 134,
   encoding: fields({}),
   parse: () => ({ kind: 'acl|users' }),
-  apply: ({ users }) => array(users.all().map(({ name }) => bulk(name))),
+  apply: (state) =>
+    array(
+      allUsers(state)
+        .all()
+        .map(({ name }) => bulk(name)),
+    ),
 });
