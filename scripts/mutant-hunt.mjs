@@ -65,14 +65,17 @@ export function huntSeeds(what, { onSeed, signal, memoryMaxMb = MEMORY_MAX_MB })
   });
 }
 
+/** Whether this TAP, which may be incomplete, reports a failed or cancelled test. */
+export const hasFailure = (said) => /^ *not ok \d+ /m.test(said);
+
 /**
  * @param {string} suite a file of the compiled tests.
  * @param {string} said what `node --test` has printed, as TAP.
  * @returns {Catch} throws if no test has run, as when the file can't be loaded.
  */
 export function verdictOfSuite(suite, said) {
-  const count = (what) => Number(new RegExp(`^# ${what} (\\d+)$`, 'm').exec(said)?.[1] ?? 0);
-  if (count('tests') === 0) throw new Error(`test/${suite} runs no test:\n${said.slice(-2000)}`);
-  const failed = count('fail') + count('cancelled') > 0;
+  const failed = hasFailure(said);
+  if (!failed && !/^# tests [1-9]/m.test(said))
+    throw new Error(`test/${suite} runs no test:\n${said.slice(-2000)}`);
   return { seeds: 0, judge: failed ? `test/${suite.replace(/\.js$/, '.ts')}` : null };
 }

@@ -20,7 +20,7 @@ import { pathToFileURL } from 'node:url';
 import { buildParts, MODULES, PRODUCT } from './build.mjs';
 import { checkout } from './freshness.mjs';
 import { modules } from './modules.mjs';
-import { verdictOfSuite } from './mutant-hunt.mjs';
+import { hasFailure, verdictOfSuite } from './mutant-hunt.mjs';
 import { patched, readPatch } from './patch.mjs';
 
 const TREE = ['src', 'bench', 'test', 'bin', 'docs', 'scripts'];
@@ -130,7 +130,7 @@ export class Lab {
     }
   }
 
-  /** Runs tests at CI's size in their own process group, so that their children end with them. */
+  /** Runs tests at CI's size until one fails. They get a process group, so that their children end too. */
   #spawn(args, cwd, mostMs) {
     return new Promise((resolve, reject) => {
       const child = spawn(process.execPath, args, {
@@ -143,6 +143,7 @@ export class Lab {
       let output = '';
       const add = (chunk) => {
         output += chunk;
+        if (hasFailure(output)) killGroup(child);
       };
       child.stdout.on('data', add);
       child.stderr.on('data', add);

@@ -127,7 +127,8 @@ describe('a hunt', () => {
 
   it('counts a failed test as caught, and fails if no test has run', () => {
     const said = (tests: number, fail: number) =>
-      `# tests ${tests}\n# fail ${fail}\n# cancelled 0\n`;
+      `${'not ok 1 - a\n'.repeat(fail)}# tests ${tests}\n# fail ${fail}\n`;
+    assert.equal(verdictOfSuite('a/b.test.js', '    not ok 2 - a').judge, 'test/a/b.test.ts');
     assert.equal(verdictOfSuite('a/b.test.js', said(4, 1)).judge, 'test/a/b.test.ts');
     assert.equal(verdictOfSuite('a/b.test.js', said(4, 0)).judge, null);
     assert.throws(() => verdictOfSuite('a/b.test.js', said(0, 0)), /runs no test/);
