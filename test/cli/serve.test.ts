@@ -627,6 +627,17 @@ describe('the limits', () => {
     }
   });
 
+  it('allow FLUSHDB in the databases of --allow-flushdb', async () => {
+    const { io, replica, code } = serve(...LINE, '--allow-flushdb=1,2', '--allow-flushdb=15');
+    await isReady(io);
+    assert.equal(replica.settings?.limits.flushableDatabases, 0x8006);
+    io.signal('SIGTERM');
+    io.signal('SIGTERM');
+    await code;
+    for (const wrong of ['16', '1,', 'all'])
+      assert.equal(await serve(...LINE, `--allow-flushdb=${wrong}`).code, 2);
+  });
+
   it('stay consistent for every maximum size of keys and values', () => {
     for (const key of [1, 8192, 1 << 20]) {
       for (const value of [1, 1000, 1 << 20, (1 << 20) + 1, 64 << 20]) {

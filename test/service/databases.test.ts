@@ -43,6 +43,7 @@ describe('a database', { skip: slow }, () => {
       /range.* db=12 /,
     );
     assert.equal(talk('READS stale; GET a; INDB 0 GET a; GET a', client), '+OK $12 $0 $12');
+    assert.equal(talk('INDB 1 BLPOP l 0; INDB 1 ONCE WAIT BLPOP l 0', client), '(nil) :1');
     assert.equal(talk('RESET; GET a', client), '+RESET $0');
     assert.match(talk('MULTI; SELECT 12; PING; EXEC; GET a'), /\[\+OK \+PONG\] \$12$/);
   });
@@ -104,6 +105,12 @@ describe('a database', { skip: slow }, () => {
     ].forEach(refused);
     ['TRANSACTION 2 SELECT 1 2 DEL a', 'TRANSACTION IFREV a 1:0'].forEach(refused);
     assert.deepEqual(notices(follower), ['selectPermission']);
+  });
+
+  it('can be named around a command with a password, which is hashed', () => {
+    const { talk, world } = started();
+    assert.equal(talk('INDB 1 ACL SETUSER u on >pw'), '+OK');
+    assert.equal(talk('AUTH u pw', world.client(world.leader!)), '+OK');
   });
 
   it('can be flushed only if --allow-flushdb names it', () => {

@@ -10,6 +10,7 @@ import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificates.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
+import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import {
@@ -68,6 +69,7 @@ export const clusterOptions: readonly OptionSpec[] = [
     'with --follower sentinel: Sentinel port of the first node; the others use the next ports',
   ),
   readsOption,
+  ...flushOptions,
   { ...flag('tls', 'use TLS, with certificates in the data directory'), flagOnly: true },
   {
     ...option(
@@ -106,6 +108,7 @@ const clusterCommand: CliCommand = {
         `--${followerOption.name}=${followerModeOf(settings)}`,
         `--${sentinelMastersOption.name}=${sentinelMastersOf(settings).join()}`,
         `--${readsOption.name}=${readLevelOf(settings)}`,
+        ...flushFlagsOf(settings),
       ],
       isTls: settings.flag('tls'),
       http: httpPortOf(settings),

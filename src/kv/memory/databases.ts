@@ -4,13 +4,6 @@ import { Commons } from './commons.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { Keyspace } from './keyspace.ts';
 
-interface OpenSavepoint extends UndoStart {
-  readonly outer: OpenSavepoint | null;
-  readonly undos: CellUndo[];
-  /** The databases of `undos`: one bit for each. */
-  covered: number;
-}
-
 /**
  * The keyspaces of all databases. A keyspace is created when it is first used, and joins a savepoint when
  * it is first used within it. So unused databases cost nothing.
@@ -22,9 +15,10 @@ export class Databases {
   readonly commons = new Commons();
   /** The existing keyspaces, in the order of their databases. A new one replaces the array. */
   all: readonly Keyspace[] = [];
+  /** The innermost open savepoint. */
+  innermost: DatabasesUndo | null = null;
   private readonly hashKey: HashKey;
   private readonly byNumber: (Keyspace | undefined)[] = [];
-  private innermost: OpenSavepoint | null = null;
   private isOrderPostponed = false;
 
   constructor(hashKey: HashKey) {
@@ -34,7 +28,7 @@ export class Databases {
   /** The keyspace of a database. All open savepoints cover it from now on. */
   open(database: number): Keyspace {
     const keyspace = this.byNumber[database] ?? this.create(database);
-    cover(this.innermost, keyspace);
+    this.innermost?.cover(keyspace);
     return keyspace;
   }
 
@@ -78,21 +72,8 @@ export class Databases {
 
   /** Opens a savepoint. It covers `current`, and every keyspace that is opened before it ends. */
   savepoint(current: Keyspace, entryRevision: number, hasChanged: boolean): Required<Savepoint> {
-    const { innermost: outer } = this;
-    const { keysCreated } = this.commons;
-    const undos: CellUndo[] = [];
-    this.innermost = { keysCreated, entryRevision, hasChanged, outer, undos, covered: 0 };
-    cover(this.innermost, current);
-    return {
-      commit: () => {
-        this.innermost = outer;
-        for (const undo of undos) undo.commit();
-      },
-      rollBack: () => {
-        this.innermost = outer;
-        for (const undo of undos) undo.rollBack();
-      },
-    };
+    this.innermost = new DatabasesUndo(this, current, entryRevision, hasChanged);
+    return this.innermost;
   }
 
   /** `CellUndo.bytes` of the innermost savepoint. */
@@ -102,7 +83,10 @@ export class Databases {
 
   /** `CellUndo.heapBytes` of all savepoints. */
   get undoHeapBytes(): number {
-    return this.all.reduce((sum, { undo }) => sum + (undo?.heapBytes ?? 0), 0);
+    const { all } = this;
+    let bytes = 0;
+    for (let i = 0; i < all.length; i++) bytes += all[i]!.undo?.heapBytes ?? 0;
+    return bytes;
   }
 
   /** Deletes the keys of all other databases. */
@@ -127,11 +111,43 @@ export class Databases {
   }
 }
 
-/** Adds a keyspace to a savepoint and to those around it. It hasn't changed since they were opened. */
-function cover(savepoint: OpenSavepoint | null, keyspace: Keyspace): void {
-  const bit = 1 << keyspace.database;
-  if (savepoint === null || (savepoint.covered & bit) !== 0) return;
-  cover(savepoint.outer, keyspace);
-  savepoint.covered |= bit;
-  savepoint.undos.push(keyspace.savepoint(savepoint));
+/** One savepoint, with a `CellUndo` for each keyspace that was used within it. */
+class DatabasesUndo implements Savepoint, UndoStart {
+  readonly keysCreated: number;
+  readonly entryRevision: number;
+  readonly hasChanged: boolean;
+  readonly undos: CellUndo[];
+  /** The databases of `undos`: one bit for each. */
+  private covered: number;
+  private readonly databases: Databases;
+  private readonly outer: DatabasesUndo | null;
+
+  constructor(databases: Databases, current: Keyspace, entryRevision: number, hasChanged: boolean) {
+    this.keysCreated = databases.commons.keysCreated;
+    this.entryRevision = entryRevision;
+    this.hasChanged = hasChanged;
+    this.undos = [current.savepoint(this)];
+    this.covered = 1 << current.database;
+    this.databases = databases;
+    this.outer = databases.innermost;
+  }
+
+  /** Adds a keyspace, also to the outer savepoints. It hasn't changed since those that lack it began. */
+  cover(keyspace: Keyspace): void {
+    const bit = 1 << keyspace.database;
+    if ((this.covered & bit) !== 0) return;
+    this.outer?.cover(keyspace);
+    this.covered |= bit;
+    this.undos.push(keyspace.savepoint(this));
+  }
+
+  commit(): void {
+    this.databases.innermost = this.outer;
+    for (const undo of this.undos) undo.commit();
+  }
+
+  rollBack(): void {
+    this.databases.innermost = this.outer;
+    for (const undo of this.undos) undo.rollBack();
+  }
 }

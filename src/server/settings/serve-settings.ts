@@ -1,4 +1,4 @@
-import { DATABASES, defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
+import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
 import { type Address, parseAddress } from '../../client/address.ts';
 import { usageError } from '../../host/exit.ts';
 import type { Environment } from '../../host/settings/environment.ts';
@@ -18,6 +18,7 @@ import { LOG_LEVELS } from '../log-output.ts';
 import type { ServeSettings } from '../serve-contract.ts';
 import type { ServerTlsFiles } from '../server-tls.ts';
 import { administratorOf, adminPasswordOption, adminUserOption } from './admin-password.ts';
+import { flushableDatabasesOf, flushOptions } from './flush-settings.ts';
 import {
   type Endpoint,
   isLoopback,
@@ -115,11 +116,7 @@ export const serveOptions: readonly OptionSpec[] = [
     'prefer-leader',
     'take the leadership from nodes without this flag, when healthy and caught up',
   ),
-  flag('allow-flushall', 'allow clients of this node to delete all keys with FLUSHALL and FLUSHDB'),
-  option(
-    'allow-flushdb N,N',
-    'allow clients of this node to use FLUSHDB in these databases, as in 1,2',
-  ),
+  ...flushOptions,
   option(`log-level ${LOG_LEVELS.join('|')}`, 'minimum log level', 'info'),
 ];
 
@@ -218,7 +215,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
         settings.has('value-bytes-max') ? settings.count('value-bytes-max', 1, 64 * MIB) : null,
       ),
       allowFlushall: settings.flag('allow-flushall'),
-      flushableDatabases: flushableDatabasesOf(settings),
+      flushableDatabases: flushableDatabasesOf(settings).reduce((bits, n) => bits | (1 << n), 0),
       clientsMax: settings.count('max-clients', 1, 1_000_000),
     },
     prefersLeader: settings.flag('prefer-leader'),
@@ -229,18 +226,6 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     reads: readLevelOf(settings),
     isSupervised: settings.flag('supervised'),
   };
-}
-
-/** The databases of --allow-flushdb, as one bit for each. @throws CliError */
-function flushableDatabasesOf(settings: Settings): number {
-  const text = settings.has('allow-flushdb') ? settings.text('allow-flushdb') : '';
-  const words = text === '' ? [] : text.split(',');
-  if (words.every((word) => /^ *\d+ *$/.test(word) && Number(word) < DATABASES))
-    return words.reduce((bits, word) => bits | (1 << Number(word)), 0);
-  throw usageError(
-    `--allow-flushdb must list databases from 0 to ${DATABASES - 1}, not ${JSON.stringify(text)}`,
-    'for databases 1 and 2: --allow-flushdb 1,2',
-  );
 }
 
 /** The address of the HTTP server; null if it is off. @throws CliError */

@@ -56,7 +56,8 @@ const WRAPPERS: ReadonlySet<string> = new Set(['as', 'explain', 'once', 'reads']
 const onlyData = error('ERR INDB can only run a command about data');
 
 /** INDB index command …: the state machine checks that the user may use the database. */
-export const indb: RequestHandler = ({ dispatcher, identity, profile }, { limits, view }, args) => {
+export const indb: RequestHandler = (client, { limits, view }, args) => {
+  const { capabilities, dispatcher, identity, profile } = client;
   const database = parseDatabase(args[1]!, limits);
   if (typeof database !== 'number') return database;
   if (view.clusterLevel < LEVEL_WITH.databases)
@@ -67,7 +68,9 @@ export const indb: RequestHandler = ({ dispatcher, identity, profile }, { limits
   const forbidden = identity.refusalTo(spec, command);
   if (forbidden !== null) return forbidden;
   const selected = profile.database;
+  const { nowait } = capabilities;
   profile.database = database;
+  capabilities.nowait = true; // a command that waits would continue in the selected database
   try {
     if (spec.where === 'connection')
       return WRAPPERS.has(spec.name) ? dispatcher.run(spec, command) : onlyData;
@@ -75,5 +78,6 @@ export const indb: RequestHandler = ({ dispatcher, identity, profile }, { limits
     return null;
   } finally {
     profile.database = selected;
+    capabilities.nowait = nowait;
   }
 };
