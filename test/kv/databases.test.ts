@@ -79,6 +79,7 @@ describe('databases', () => {
     run(15, 'MOVE b 2');
     run(1, 'FLUSHDB');
     const pieces = takeAll(snapshot, 100);
+    assert.equal(pieces[0]![0], 3, 'a version that older builds refuse');
     const verifier = new StateVerifier();
     for (const piece of pieces) verifier.add(piece);
     assert.equal(verifier.defect, null);

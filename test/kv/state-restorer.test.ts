@@ -161,8 +161,8 @@ test('impossible numbers are rejected', () => {
   huge.fill(255, 9, 17);
   bad(huge, /above 2\^53/);
   const other = header.slice();
-  other[0] = 3;
-  bad(other, /its version is 3/);
+  other[0] = 4;
+  bad(other, /its version is 4/);
 });
 
 test('numbers of every length are restored', () => {

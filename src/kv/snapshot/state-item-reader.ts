@@ -158,7 +158,7 @@ export class StateItemReader {
   private readItem(): boolean {
     this.cursor = this.at;
     this.isShort = false;
-    const { featureLevel } = this.head!;
+    const { featureLevel, hasOtherDatabases } = this.head!;
     const hasCollections = featureLevel >= LEVEL_WITH.collections;
     const step = this.varint();
     const stray = step === 0 ? this.varint() : 0;
@@ -182,7 +182,7 @@ export class StateItemReader {
     const keyLength = this.varint();
     const valueLength = this.varint();
     if (this.isShort) return false;
-    if (code >= itemCode(0, featureLevel >= LEVEL_WITH.databases ? DATABASES : 1))
+    if (code >= itemCode(0, hasOtherDatabases ? DATABASES : 1))
       throw new MalformedState(`an item has a malformed value of type ${code}`);
     const type = code % TYPE_CODES;
     const database = (code - type) / TYPE_CODES;

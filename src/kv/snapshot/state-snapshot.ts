@@ -42,11 +42,19 @@ export class StateSnapshot {
     const { all, commons, digest, storedSize: count } = databases;
     const { keysCreated, clockMs } = commons;
     this.revision = revision;
-    const header = { revision, keysCreated, count, featureLevel, clockMs, parts };
+    const used = all.filter(({ storedSize }) => storedSize > 0);
+    const hasOtherDatabases = used.some(({ database }) => database > 0);
+    const header = {
+      revision,
+      keysCreated,
+      count,
+      featureLevel,
+      clockMs,
+      parts,
+      hasOtherDatabases,
+    };
     this.hash = trailerHash(stateHash(digest, revision, keysCreated), header);
-    this.walks = all
-      .filter(({ storedSize }) => storedSize > 0)
-      .map((keyspace) => new KeyspaceWalk(keyspace, revision, this.out));
+    this.walks = used.map((keyspace) => new KeyspaceWalk(keyspace, revision, this.out));
     this.header = encodeStateHeader(header);
   }
 

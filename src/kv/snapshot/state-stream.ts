@@ -23,6 +23,7 @@ import { mix, murmur3 } from '../murmur3.ts';
  *   trailer  hash u32: see `trailerHash`
  *
  * A state of feature level 1 is always written as version 1, so that the first release can read it.
+ * Version 3 is version 2 with keys outside database 0, which older builds would take for corruption.
  * Parts hold what later features add to the state. A large part may come in several with one tag.
  */
 /**
@@ -31,6 +32,7 @@ import { mix, murmur3 } from '../murmur3.ts';
  */
 export const UNHASHED_TAG_MIN = 100;
 const VERSION_WITH_PARTS = 2;
+const VERSION_WITH_DATABASES = 3;
 const HEADER_BYTES = 25;
 const LONG_HEADER_BYTES = HEADER_BYTES + 16;
 const PART_HEADER_BYTES = 6;
@@ -64,6 +66,8 @@ export interface StateHeader {
   /** The latest time applied, in ms since 1970. */
   readonly clockMs: number;
   readonly parts: readonly StatePart[];
+  /** Whether a database other than 0 has keys. */
+  readonly hasOtherDatabases?: boolean;
 }
 
 /** What a feature adds to the state besides keys. */
@@ -76,8 +80,9 @@ export interface StatePart {
 export function encodeStateHeader(header: StateHeader): Uint8Array[] {
   const { featureLevel, clockMs, parts } = header;
   const hasParts = featureLevel > FIRST_FEATURE_LEVEL;
+  const version = header.hasOtherDatabases ? VERSION_WITH_DATABASES : VERSION_WITH_PARTS;
   const writer = new ByteWriter(LONG_HEADER_BYTES)
-    .u8(hasParts ? VERSION_WITH_PARTS : 1)
+    .u8(hasParts ? version : 1)
     .u64(header.revision)
     .u64(header.keysCreated)
     .u64(header.count);
@@ -97,7 +102,8 @@ export function headerBytes(bytes: Uint8Array, at: number, end: number): number 
   if (end === at) return 0;
   const version = bytes[at]!;
   if (version === 1) return HEADER_BYTES;
-  if (version !== VERSION_WITH_PARTS) throw new UnknownState(`its version is ${version}`);
+  if (version !== VERSION_WITH_PARTS && version !== VERSION_WITH_DATABASES)
+    throw new UnknownState(`its version is ${version}`);
   if (end - at < LONG_HEADER_BYTES) return 0;
   const length = readU32(bytes, at + LONG_HEADER_BYTES - 4);
   if (length > PARTS_BYTES_MAX) throw new MalformedState(`its parts have ${length} bytes`);
@@ -107,7 +113,8 @@ export function headerBytes(bytes: Uint8Array, at: number, end: number): number 
 /** Decodes the header that fills bytes[at, end). Parts are copied. @throws MalformedState */
 export function decodeStateHeader(bytes: Uint8Array, at: number, end: number): StateHeader {
   const reader = new ByteReader(bytes, at, end);
-  const hasParts = reader.u8() === VERSION_WITH_PARTS;
+  const version = reader.u8();
+  const hasParts = version >= VERSION_WITH_PARTS;
   const header = {
     revision: revision(reader.u64()),
     keysCreated: reader.u64(),
@@ -115,10 +122,11 @@ export function decodeStateHeader(bytes: Uint8Array, at: number, end: number): S
     featureLevel: hasParts ? reader.u32() : FIRST_FEATURE_LEVEL,
     clockMs: hasParts ? reader.u64() : 0,
     parts: hasParts ? readParts(reader) : [],
+    ...(version === VERSION_WITH_DATABASES && { hasOtherDatabases: true }),
   };
   if (!reader.ok) throw new MalformedState('its header has a number above 2^53, or a bad length');
   if (hasParts && header.featureLevel <= FIRST_FEATURE_LEVEL) {
-    throw new MalformedState(`version 2 with feature level ${header.featureLevel}`);
+    throw new MalformedState(`version ${version} with feature level ${header.featureLevel}`);
   }
   if (header.count > header.keysCreated) {
     throw new MalformedState(`${header.count} keys where ${header.keysCreated} were created`);
@@ -142,6 +150,7 @@ function readParts(reader: ByteReader): readonly StatePart[] {
 export function trailerHash(stateHash: number, header: StateHeader): number {
   if (header.featureLevel === FIRST_FEATURE_LEVEL) return stateHash;
   let hash = mix(mix(stateHash, header.featureLevel), header.clockMs);
+  if (header.hasOtherDatabases) hash = mix(hash, VERSION_WITH_DATABASES);
   for (const { tag, bytes } of header.parts) {
     const seed = mix(hash, tag);
     const isHashed = tag < UNHASHED_TAG_MIN;
