@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { connect } from '../../../src/api/index.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
@@ -142,6 +143,23 @@ describe('the recipes', {
     await stop(machines[first === 'a' ? 0 : 1]!);
     assert.deepEqual(await leaders(2), [first, first === 'a' ? 'b' : 'a']);
     await stop(machines[first === 'a' ? 1 : 0]!);
+  });
+
+  it('run a schedule by a cron expression', async (t) => {
+    const db = connect(cluster.addresses, { timeout: '2m' });
+    t.after(() => db.close());
+    // The schedule last ran a week ago, so it makes up for that at once.
+    await db.call('HSET', 'digest:schedule', 'done', Date.now() - 7 * 86_400_000);
+    const program = start(process.execPath, 'digest.mjs');
+    const due = await until(
+      () => db.get('digest:latest'),
+      () => 'the digest',
+    );
+    assert.equal(
+      new Date(due).toLocaleTimeString('en-GB', { timeZone: 'Europe/Berlin' }),
+      '09:00:00',
+    );
+    await stop(program);
   });
 
   it('limit the rate of requests', async () => {
