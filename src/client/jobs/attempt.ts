@@ -92,6 +92,8 @@ export class Attempt {
   private callsMs = 0;
   /** The error for too many conflicts. The function's own transactions may throw others. */
   private conflict: ConflictError | null = null;
+  /** The `PermanentError` of the function. It stands if an outage prevents the check of its reads. */
+  private permanent: unknown = null;
 
   /** @param report gets the reason if the attempt fails or its claim is lost */
   constructor(caller: Caller, claim: Claim, trouble: Trouble, report: (problem: unknown) => void) {
@@ -159,6 +161,7 @@ export class Attempt {
         body: (current) => this.body(holding, current, run),
         commit: (current) => this.commit(current),
         onConflict: () => {
+          this.permanent = null;
           if (this.calls < CALLS_MAX && this.callsMs < CALLS_MS_MAX) return;
           this.conflict = new ConflictError(conflict);
           throw this.conflict;
@@ -216,6 +219,9 @@ export class Attempt {
     this.calls++;
     try {
       await caller.activity.during('holder', () => this.inTime(holding, call));
+    } catch (error) {
+      if (isPermanent(error)) this.permanent = error;
+      throw error;
     } finally {
       this.callsMs += this.nowMs - startMs;
       stopped.removeEventListener('abort', reportLoss);
@@ -273,6 +279,7 @@ export class Attempt {
       // An earlier copy of the commit may have ended the claim.
       return { outcome: this.isInDoubt && loss === null ? 'finished' : 'lost' };
     }
+    if (this.permanent !== null) return this.endingByError(errorFrom(this.permanent));
     const { activity, client } = this.caller;
     const obeys = stopped.aborted && (this.hasSignal || thrown === stopped.reason);
     if (obeys && loss !== null) {

@@ -4,6 +4,7 @@ import {
   ConflictError,
   type Database,
   type PeriodContext,
+  PermanentError,
   UnavailableError,
 } from '../../../src/api/index.ts';
 import { slow } from '../../amount.ts';
@@ -44,6 +45,22 @@ describe('a job that reads through tx', { skip: slow }, () => {
     await queue.add(1);
     await cluster.advance('5s');
     assert.deepEqual([mails, await allKeys(db), warnings], [1, ['users'], []]);
+  });
+
+  it('fails for good as it asks, although an outage prevents the check of its reads', async () => {
+    const world = await start();
+    const db = world.cluster.connect({ timeout: '3s' });
+    const queue = db.queue('q');
+    await queue.add(1);
+    let calls = 0;
+    queue.work(async (_, { tx }) => {
+      calls++;
+      await Promise.all([tx.get('a'), tx.get('b'), sleep(db, 1000)]);
+      throw new PermanentError('not again');
+    }, quiet);
+    await world.cluster.advance('500ms');
+    await outage(world);
+    assert.deepEqual([calls, (await queue.counts()).failed], [1, 1]);
   });
 
   for (const [handlerMs, callsInARow] of [
