@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { describe, test } from 'node:test';
+import { describe, type TestContext, test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { StateVerifier } from '../../src/kv/snapshot/state-verifier.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
@@ -53,6 +53,12 @@ function flip(node: Node, name: string, at: number): void {
   node.disk.damage(name, at, Uint8Array.of(byte ^ 4));
 }
 
+/** Older builds don't verify the snapshots that they write. */
+function skipVerification({ mock }: TestContext): void {
+  mock.method(StateVerifier.prototype, 'add', () => {});
+  mock.getter(StateVerifier.prototype, 'defect', () => null);
+}
+
 const checkedAt = (node: Node) => node.replica!.view.figures.diskCheckedAtMs;
 
 describe('a running node', () => {
@@ -90,24 +96,36 @@ describe('a running node', () => {
     assert.ok(world.until(() => node.replica!.view.stateHash === stateHash));
   });
 
-  test('does not replace a corrupt log with a snapshot of wrong data', () => {
-    const world = worldWithFiles(103, 3);
-    const [node] = world.followers as [Node];
-    const { context } = node.replica as unknown as { context: { machine: StateMachine } };
-    assert.notEqual(flipValue(context.machine, new Prng(1), 'key39'), null);
-    flip(node, filesOf(node, 'wal-0')[0]!, 1000);
-    const isNoticed = () => node.logs.some(({ event }) => event === 'log-damaged');
-    assert.ok(world.until(isNoticed, 30_000));
-    world.client(world.leader!).ask('SET', 'more', 'value');
-    world.run(5000);
-    const copy = SimDisk.of(node.disk.image(), (callback) => callback());
-    const right = filesOf(node, 'snapshot-0').filter((name) => {
-      const contents = new StateVerifier();
-      readSnapshotSync(copy, name, (payload) => contents.add(payload));
-      return contents.defect === null;
+  for (const writer of ['this', 'an older']) {
+    test(`does not replace a corrupt log with wrong data that ${writer} build writes`, (t) => {
+      const world = worldWithFiles(103, 3);
+      const [node] = world.followers as [Node];
+      const { context } = node.replica as unknown as { context: { machine: StateMachine } };
+      assert.notEqual(flipValue(context.machine, new Prng(1), 'key39'), null);
+      if (writer === 'an older') {
+        skipVerification(t);
+        const client = world.client(world.leader!);
+        const before = filesOf(node, 'snapshot-0');
+        while (filesOf(node, 'snapshot-0').every((name) => before.includes(name))) {
+          assert.equal(client.ask('SET', 'more', '.'.repeat(4000)), '+OK');
+        }
+        world.run(100);
+        t.mock.restoreAll();
+      }
+      flip(node, filesOf(node, 'wal-0')[0]!, 1000);
+      const isNoticed = () => node.logs.some(({ event }) => event === 'log-damaged');
+      assert.ok(world.until(isNoticed, 30_000));
+      world.client(world.leader!).ask('SET', 'more', 'value');
+      world.run(5000);
+      const copy = SimDisk.of(node.disk.image(), (callback) => callback());
+      const right = filesOf(node, 'snapshot-0').filter((name) => {
+        const contents = new StateVerifier();
+        readSnapshotSync(copy, name, (payload) => contents.add(payload));
+        return contents.defect === null;
+      });
+      assert.ok(right.length > 0, 'a snapshot with the right data is left');
     });
-    assert.ok(right.length > 0, 'a snapshot with the right data is left');
-  });
+  }
 
   test('refuses a snapshot with wrong data from a leader with faulty memory', {
     skip: slow,
@@ -118,9 +136,8 @@ describe('a running node', () => {
     world.kill(node);
     const { context } = leader.replica as unknown as { context: { machine: StateMachine } };
     assert.notEqual(flipValue(context.machine, new Prng(1), 'key39'), null);
-    // The log no longer has what the follower needs. Older builds don't verify what they write.
-    t.mock.method(StateVerifier.prototype, 'add', () => {});
-    t.mock.getter(StateVerifier.prototype, 'defect', () => null);
+    // The log no longer has what the follower needs.
+    skipVerification(t);
     for (let times = 0; times < 3; times++) fill(world, 39);
     t.mock.restoreAll();
     world.start(node);
