@@ -57,6 +57,8 @@ export const LEVEL_WITH = {
   progressReports: 9,
   /** A leader answers several pending requests of one follower for a read index. */
   overlappingReads: 9,
+  /** ONCE WAIT waits for an element without taking it. */
+  waitsWithoutTaking: 9,
   /** A step of the log's time doesn't shorten the TTLs that were granted while it was unsettled. */
   unsettledTime: 9,
   /** A state whose time was reset by a restore refuses the sessions from before it. */

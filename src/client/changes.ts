@@ -1,13 +1,10 @@
 import { byteString } from '../base/bytes.ts';
-import type { Timer } from '../platform/clock.ts';
 import { errorCode, NOT_APPLIED_CODES, revisionToContinueFrom } from '../protocol/errors.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
-import { encodeRequest } from '../protocol/resp/request-writer.ts';
-import { type Address, formatAddress } from './address.ts';
 import { ReplyError } from './errors.ts';
-import { LeaderQuestion } from './leader-question.ts';
-import { type AttemptOutcome, Connection } from './nodes/connection.ts';
-import { stateIn, stateRequest } from './nodes/node-state.ts';
+import { type Line, NodeGone } from './nodes/line.ts';
+import { LineKeeper } from './nodes/line-keeper.ts';
+import type { Nodes } from './nodes/nodes.ts';
 import type { CancelSignal, Transport } from './transport.ts';
 
 /**
@@ -57,53 +54,47 @@ export class TooOldError extends ReplyError {
   }
 }
 
-/** How long a node waits for a change. After it the client asks the next one, because a node that is
- *  cut off from the others has no news. */
+/** How long a node waits for a change. Its empty reply shows that the connection still works. */
 const BLOCK_MS = 2000;
-/** A node counts as failed if its answer is this much later than BLOCK_MS. */
+/** A node counts as failed if it is silent for this much longer than BLOCK_MS. */
 const GRACE_MS = 500;
-/** The pause after all nodes have failed. */
-const PAUSE_MS = 100;
-/** A shorter silence isn't reported, because an election or a restart can take this long. */
-const TROUBLE_MS = 5000;
 
 /** The nodes to ask, and how to reach them. */
 export interface ChangesHost {
   readonly transport: Transport;
-  /** The known nodes. */
-  readonly addresses: () => readonly Address[];
+  readonly nodes: Nodes;
   /** Fetches the revision of the next change, for a caller that gives no `from`. */
   readonly start: () => Promise<number>;
 }
 
 /**
- * Follows the changes of keys, one node at a time, and moves on to the next node when one fails or has
- * nothing new. The nodes have the same changes in the same order, so a revision is all that it must
- * remember.
+ * Follows the changes of keys at one node, and at the next when that fails. The nodes have the same
+ * changes in the same order, so a revision is all that it must remember.
  */
 export class ChangeFollower {
   private readonly host: ChangesHost;
   private readonly prefix: string | Uint8Array;
   private readonly options: ChangesOptions;
-  private readonly nodes = new Map<string, Address>();
-  private readonly connections = new Map<string, Connection>();
-  /** The node that gets the next request, as `host:port`. */
-  private current = '';
-  /** How many requests have failed since the last useful reply. */
-  private failures = 0;
+  private readonly keeper: LineKeeper;
+  private line: Line | null = null;
   /** The nodes that can't answer CHANGES, such as those of an old build. */
   private readonly refusing = new Set<string>();
-  private readonly question = new LeaderQuestion();
-  private answeredAtMs: number;
-  private isInTrouble = false;
   private isOver = false;
-  private wake: () => void = () => {};
+  /** What `onTrouble` has thrown. It ends the iteration. */
+  private thrown: { readonly error: unknown } | null = null;
 
   constructor(host: ChangesHost, prefix: string | Uint8Array, options: ChangesOptions) {
     this.host = host;
     this.prefix = typeof prefix === 'string' ? prefix : new Uint8Array(prefix);
     this.options = options;
-    this.answeredAtMs = host.transport.clock.now();
+    this.keeper = new LineKeeper(host.nodes, host.transport, (reason) => {
+      try {
+        options.onTrouble?.(reason);
+      } catch (error) {
+        this.thrown = { error };
+        this.end();
+      }
+    });
   }
 
   async *changes(): AsyncGenerator<Change, void, undefined> {
@@ -121,6 +112,7 @@ export class ChangeFollower {
         }
         from = reply.next;
       }
+      if (this.thrown !== null) throw this.thrown.error;
       if (signal?.aborted) throw signal.reason;
     } finally {
       signal?.removeEventListener('abort', onAbort);
@@ -131,115 +123,39 @@ export class ChangeFollower {
   /** Ends the iteration, even while it waits. */
   end(): void {
     this.isOver = true;
-    for (const connection of this.connections.values()) connection.destroy('no longer needed');
-    this.connections.clear();
-    this.wake();
+    this.keeper.close();
   }
 
   /** Asks one node. @returns null if it couldn't answer. @throws ReplyError */
   private async ask(from: number): Promise<Reply | null> {
-    if (this.current === '') this.chooseNext();
-    const block = ['BLOCK', String(BLOCK_MS)];
-    const outcome = await this.send(['CHANGES', this.prefix, 'FROM', String(from), ...block]);
-    if (this.isOver) return null;
-    if (outcome.kind === 'refused') throw new ReplyError(outcome.reason);
-    if (outcome.kind !== 'reply') await this.failed(outcome.reason);
-    else if (outcome.value.kind === 'error') await this.refused(outcome.value.text);
-    else {
-      const reply = replyOf(outcome.value);
-      if (reply.changes.length > 0) this.answered();
-      else await this.hadNoNews();
-      return reply;
+    if (this.line === null || this.line.connection.isClosed) this.line = await this.keeper.next();
+    const { line } = this;
+    if (line === null) return null;
+    const args = ['CHANGES', this.prefix, 'FROM', String(from), 'BLOCK', String(BLOCK_MS)];
+    const value = await line.ask(args, BLOCK_MS + GRACE_MS).catch((error: unknown) => {
+      if (error instanceof NodeGone) return null;
+      throw error;
+    });
+    if (value === null || this.isOver) return null;
+    if (value.kind === 'error') {
+      this.refused(line, value.text);
+      return null;
     }
-    return null;
-  }
-
-  /** Handles an empty reply: either nothing has changed, or the node is cut off. */
-  private async hadNoNews(): Promise<void> {
-    const hasLeader = await this.question.ask((words) => this.send(words));
-    if (this.isOver) return;
-    if (hasLeader === false) this.noteTrouble(`${this.current}: the node has no leader`);
-    else this.answered();
-    this.chooseNext();
-  }
-
-  private noteTrouble(reason: string): void {
-    const silentMs = this.host.transport.clock.now() - this.answeredAtMs;
-    if (this.isInTrouble || silentMs <= TROUBLE_MS) return;
-    this.isInTrouble = true;
-    this.options.onTrouble?.(reason);
-  }
-
-  private send(args: readonly (string | Uint8Array)[]): Promise<AttemptOutcome> {
-    const { clock } = this.host.transport;
-    const connection = this.connections.get(this.current) ?? this.connect();
-    return new Promise((resolve) => {
-      const attempt = connection.send(encodeRequest(args), (outcome) => finish(outcome));
-      const giveUp = () => {
-        connection.withdraw(attempt);
-        finish({ kind: 'lost', reason: 'no answer' });
-      };
-      const timer: Timer = clock.timer(clock.now() + BLOCK_MS + GRACE_MS, giveUp);
-      const finish = (outcome: AttemptOutcome) => {
-        timer.cancel();
-        this.wake = () => {};
-        resolve(outcome);
-      };
-      this.wake = giveUp;
-    });
-  }
-
-  private connect(): Connection {
-    const { nodes } = this;
-    const connection = new Connection(this.host.transport, nodes.get(this.current)!, () => {});
-    this.connections.set(this.current, connection);
-    // Learn the other members, because the program may have named only one node.
-    connection.send(stateRequest(this.host.transport), (outcome) => {
-      const members = outcome.kind === 'reply' ? stateIn(outcome.value).members : [];
-      for (const address of members) nodes.set(formatAddress(address), address);
-    });
-    return connection;
-  }
-
-  private chooseNext(): void {
-    for (const address of this.host.addresses()) this.nodes.set(formatAddress(address), address);
-    const names = [...this.nodes.keys()];
-    this.current = names[(names.indexOf(this.current) + 1) % names.length]!;
-  }
-
-  private answered(): void {
-    this.failures = 0;
     this.refusing.clear();
-    this.answeredAtMs = this.host.transport.clock.now();
-    if (this.isInTrouble) this.options.onTrouble?.(null);
-    this.isInTrouble = false;
+    this.keeper.served();
+    return replyOf(value);
   }
 
-  private async refused(text: string): Promise<void> {
+  private refused(line: Line, text: string): void {
     if (errorCode(text) === 'TOOOLD') throw new TooOldError(text);
+    line.close(text);
+    if (NOT_APPLIED_CODES.has(errorCode(text))) return;
     // A node that has just started may not know the cluster's feature level yet, so the others are tried.
-    if (!NOT_APPLIED_CODES.has(errorCode(text))) this.refusing.add(this.current);
-    if (this.refusing.size === this.nodes.size) throw new ReplyError(text);
-    await this.failed(text);
-  }
-
-  /** Goes on with the next node, after a pause if all have failed. */
-  private async failed(reason: string): Promise<void> {
-    const { clock } = this.host.transport;
-    const { current } = this;
-    this.connections.get(current)?.destroy('it failed');
-    this.connections.delete(current);
-    this.failures++;
-    this.chooseNext();
-    this.noteTrouble(`${current}: ${reason}`);
-    if (this.failures % this.nodes.size !== 0) return;
-    await new Promise<void>((resolve) => {
-      const timer = clock.timer(clock.now() + PAUSE_MS, resolve);
-      this.wake = () => {
-        timer.cancel();
-        resolve();
-      };
-    });
+    this.refusing.add(line.node.name);
+    const reachable = this.host.nodes.all.filter(
+      (node) => node.wasReached || node.trouble === null,
+    );
+    if (reachable.every(({ name }) => this.refusing.has(name))) throw new ReplyError(text);
   }
 }
 

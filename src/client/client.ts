@@ -4,14 +4,16 @@ import { encodeRequest } from '../protocol/resp/request-writer.ts';
 import type { Address } from './address.ts';
 import { AbortWatch } from './calls/abort-watch.ts';
 import { Answer, type PendingCall } from './calls/answer.ts';
-import type { CallOptions } from './calls/call.ts';
+import { BlockingCalls } from './calls/blocking-calls.ts';
+import type { CallOptions } from './calls/call-plan.ts';
 import { Calls } from './calls/calls.ts';
 import { KeyOrder } from './calls/key-order.ts';
-import { WaitingCalls } from './calls/waiting-calls.ts';
+import { WaitingLines } from './calls/waiting-lines.ts';
 import { type Change, ChangeFollower, type ChangesOptions, replyOf } from './changes.ts';
 import { ReplyError, UnavailableError, UsageError } from './errors.ts';
+import { Line } from './nodes/line.ts';
 import { Nodes } from './nodes/nodes.ts';
-import type { ClientOptions, CommandOptions } from './options.ts';
+import type { ClientOptions, CommandOptions, OwnCommandOptions } from './options.ts';
 import type { Outcome, Recipient } from './outcome.ts';
 import { type Argument, copied } from './requests/argument.ts';
 import { BlockingRequest } from './requests/blocking.ts';
@@ -65,7 +67,8 @@ export class Client {
   readonly transport: Transport;
   /** Called once if `exactlyOnce` is on, and writes have to go without a session. */
   warn: (message: string) => void = () => {};
-  private readonly nodes: Nodes;
+  /** What the client knows about its cluster, for the rest of this library. */
+  readonly nodes: Nodes;
   private readonly sessions: Sessions | null;
   private readonly levels: ReadLevels;
   private readonly reads: ReadLevel | undefined;
@@ -80,7 +83,7 @@ export class Client {
   private readonly order: KeyOrder;
   /** The options of each kind of call that has the default deadline. */
   private readonly usual: Readonly<Record<CommandKind, CallOptions>>;
-  private readonly waitingCalls: WaitingCalls;
+  private readonly blocking: BlockingCalls;
   private readonly signals = new AbortWatch();
   private readonly followers: Set<ChangeFollower> = new Set();
   private closed = false;
@@ -110,7 +113,8 @@ export class Client {
     this.nodes = new Nodes(this.transport, this.attemptMs, seeds, this.sessions);
     this.calls = new Calls(this.transport, this.nodes, this.attemptMs);
     this.order = new KeyOrder(transport.clock, this.calls);
-    this.waitingCalls = new WaitingCalls(this.transport, this.attemptMs, () => this.addresses);
+    const lines = new WaitingLines(this.transport, this.nodes);
+    this.blocking = new BlockingCalls(transport.clock, this.calls, lines, this.sessions);
   }
 
   /**
@@ -183,9 +187,8 @@ export class Client {
     checkedSignal(options.signal);
     if (this.closed) throw new UnavailableError('the client is closed');
     const transport = inBackground(this.transport);
-    const addresses = () => this.addresses;
     const start = () => this.nextRevision();
-    const follower = new ChangeFollower({ transport, addresses, start }, prefix, options);
+    const follower = new ChangeFollower({ transport, nodes: this.nodes, start }, prefix, options);
     this.followers.add(follower);
     try {
       yield* follower.changes();
@@ -227,9 +230,14 @@ export class Client {
     this.start([...args], null, deadlineMs, this.reads, { ended: done });
   }
 
+  /** Opens a connection to one node that no other command uses. It is closed with the client. */
+  lineTo(node: string | Address): Line {
+    return new Line(this.nodes.at(addressOf(node)), this.transport);
+  }
+
   /** The nodes that the client knows. */
   get addresses(): readonly Address[] {
-    return this.nodes.findings().map(({ address }) => address);
+    return this.nodes.all.map(({ address }) => address);
   }
 
   get isClosed(): boolean {
@@ -242,7 +250,7 @@ export class Client {
     this.closed = true;
     this.order.close('the client was closed');
     this.calls.giveUp('the client was closed');
-    this.waitingCalls.close('the client was closed');
+    this.blocking.close('the client was closed');
     for (const follower of this.followers) follower.end();
     this.nodes.destroy('the client was closed');
   }
@@ -259,14 +267,19 @@ export class Client {
    */
   ask(
     args: readonly Argument[],
-    { deadlineMs = this.deadlineMs, signal: given, reads = this.reads }: CommandOptions = {},
+    {
+      deadlineMs = this.deadlineMs,
+      signal: given,
+      reads = this.reads,
+      failsInOutage,
+    }: OwnCommandOptions = {},
     only: string | Address | null = null,
   ): Promise<Answer> {
     return new Promise((resolve) => {
       const signal = checkedSignal(given);
       if (signal?.aborted) throw signal.reason;
       const answer = new Answer(this, args, signal, resolve);
-      answer.call = this.start(args, only, deadlineMs, reads, answer);
+      answer.call = this.start(args, only, deadlineMs, reads, answer, failsInOutage);
       this.transport.callsChanged?.(1);
       this.pendingBytes += sizeOf(args);
       if (signal !== undefined && answer.call !== null) this.signals.add(signal, answer.call);
@@ -286,6 +299,7 @@ export class Client {
     deadlineMs: number,
     reads: ReadLevel | undefined,
     recipient: Recipient,
+    failsInOutage = false,
   ): PendingCall | null {
     const name = nameOf(args);
     const kind = kindOf(name);
@@ -293,7 +307,7 @@ export class Client {
     const isUsual = only === null && deadlineMs === this.deadlineMs;
     const options = isUsual ? this.usual[kind] : this.optionsFor(kind, only, deadlineMs);
     const deadlineAtMs = this.transport.clock.now() + deadlineMs;
-    const pending = this.calls.size + this.order.size + this.waitingCalls.size;
+    const pending = this.calls.size + this.order.size + this.blocking.pending.size;
     const isFull = pending >= this.pendingMax || this.pendingBytes > this.pendingBytesMax;
     if (this.closed || isFull) {
       const reason = this.closed ? 'the client is closed' : 'too many commands are pending';
@@ -307,7 +321,9 @@ export class Client {
     }
     const own = kept(args);
     const waiting = BlockingRequest.of(name, own, this.transport.clock);
-    if (waiting !== null) return this.waitingCalls.begin(waiting, options, deadlineAtMs, recipient);
+    if (waiting !== null) {
+      return this.blocking.begin(waiting, { ...options, deadlineMs, failsInOutage }, recipient);
+    }
     const level = checkedLevel(reads);
     const { sessions } = this;
     const isOnce = sessions !== null && kind === 'write' && only === null;
@@ -352,12 +368,14 @@ function kept(args: readonly Argument[]): readonly Argument[] {
 /** Returns the transport with a connect timeout that follows the command timeout, because a distant node
  *  needs several round trips. */
 function patient(transport: Transport, deadlineMs: number): Transport {
-  const { clock, idleClock, login = null, network, reports } = transport;
+  const { clock, database, idleClock, login = null, network, reports, upkeepClock } = transport;
   const connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, deadlineMs));
   return {
     network,
     clock,
     idleClock,
+    upkeepClock,
+    database,
     login,
     reports,
     connectMs,

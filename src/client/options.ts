@@ -54,3 +54,9 @@ export interface CommandOptions {
   /** The consistency of this read. It has no effect on writes. */
   readonly reads?: ReadLevel | undefined;
 }
+
+/** The options of a command that the library itself sends. */
+export interface OwnCommandOptions extends CommandOptions {
+  /** Lets a blocking pop fail in an outage that outlasts the timeout, instead of waiting for its end. */
+  readonly failsInOutage?: boolean;
+}

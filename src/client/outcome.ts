@@ -25,11 +25,11 @@ export interface Recipient {
   /** Called exactly once. */
   ended(outcome: Outcome): void;
   /** The command's place in the order of its keys; absent if it needn't keep an order. */
-  readonly turn?: Turn;
+  readonly position?: QueuePosition;
 }
 
 /** The place of a command among the others on its keys (calls/key-order.ts). */
-export interface Turn {
+export interface QueuePosition {
   /** Whether a retry could change the order, because other commands come before this one or were sent
    *  after it. */
   readonly hasOthers: boolean;
@@ -40,7 +40,7 @@ export interface Turn {
   readonly leaderless: LeaderlessNodes;
   /** Stops the queues of this command's keys, because it has to be retried. */
   interrupt(): void;
-  /** Returns the command to its queue: it had no effect, and never will. Its call ends next, and a new
-   *  one begins when it is its turn. */
-  stepBack(): void;
+  /** Returns the command to its queue, in place of an outcome: it had no effect, and never will. A new
+   *  call begins when it is its turn. */
+  requeue(): void;
 }

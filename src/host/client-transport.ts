@@ -2,6 +2,7 @@ import { UsageError } from '../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../client/nodes/login.ts';
 import type { Login, Transport } from '../client/transport.ts';
 import { reports } from './client-reports.ts';
+import { NodeClock } from './clock.ts';
 import { SharedLookup } from './lookup.ts';
 import { NodeNetwork } from './network.ts';
 import { idleClock, patientClock } from './patient-clock.ts';
@@ -26,6 +27,7 @@ export function transportWith(
     network: new NodeNetwork(() => {}, new SharedLookup(), tls, keepsRunning),
     clock: patientClock,
     idleClock: keepsRunning ? patientClock : idleClock,
+    upkeepClock: new NodeClock(false),
     atEndOfTurn: (callback) => process.nextTick(callback),
     random: Math.random,
     reports,

@@ -10,7 +10,7 @@ import type { Request } from './requests/request.ts';
  * `proxy`: forwards all commands to the leader, for clients that understand neither MOVED nor
  * REDIRECT.
  * `sentinel`: forwards as `proxy` does, and the node acts as a Redis Sentinel (sentinel/sentinel.ts).
- * Clients that have sent `CLIENT CAPA redirect` are always redirected in all modes.
+ * Clients that have sent `CLIENT CAPA redirect` are redirected in all modes, until they ask for `forward`.
  */
 export type FollowerMode = 'redirect' | 'proxy' | 'sentinel';
 

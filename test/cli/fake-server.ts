@@ -12,11 +12,11 @@ const GREETING: ReadonlyMap<string, string> = new Map([
 /** A small RESP server on a real socket, for tests of clients. */
 export class FakeServer {
   readonly port: number;
-  /** All commands received, in order, except CLUSTER SLOTS. */
+  /** All commands received, in order, except the client's questions about the cluster. */
   readonly received: string[][] = [];
-  /** What it answers to CLUSTER SLOTS, as `host:port`. Empty: it doesn't know the command. */
+  /** What it answers to CLUSTER NODES, as `host:port`. Empty: it doesn't know the command. */
   members: readonly string[] = [];
-  slotsAsked = 0;
+  membersAsked = 0;
   private readonly server: Server;
   private readonly sockets: Set<Socket> = new Set();
 
@@ -39,9 +39,10 @@ export class FakeServer {
             const taken = takeCommand(unread);
             if (taken === null) return;
             unread = unread.slice(taken.length);
-            if (taken.args.join(' ') === 'CLUSTER SLOTS') {
-              fake.slotsAsked++;
-              socket.write(slotsOf(fake.members));
+            if (/^CLUSTER (MYID|NODES|INFO)$/.test(taken.args.join(' '))) {
+              const asksMembers = taken.args[1] === 'NODES';
+              if (asksMembers) fake.membersAsked++;
+              socket.write(nodesOf(asksMembers ? fake.members : []));
               continue;
             }
             fake.received.push(taken.args);
@@ -81,13 +82,9 @@ export class FakeServer {
   }
 }
 
-function slotsOf(members: readonly string[]): string {
+function nodesOf(members: readonly string[]): string {
   if (members.length === 0) return '-ERR unknown command\r\n';
-  const nodes = members.map((address) => {
-    const [host, port] = address.split(':');
-    return `*2\r\n${bulk(host!)}:${port}\r\n`;
-  });
-  return `*1\r\n*${2 + members.length}\r\n:0\r\n:16383\r\n${nodes.join('')}`;
+  return bulk(members.map((address) => `id ${address}@1 slave\n`).join(''));
 }
 
 function takeCommand(text: string): { args: string[]; length: number } | null {

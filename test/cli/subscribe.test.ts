@@ -107,7 +107,7 @@ describe('dkvs subscribe', () => {
       io,
     );
     await until(
-      () => first.slotsAsked + second.slotsAsked > 0,
+      () => first.membersAsked + second.membersAsked > 0,
       () => 'a request for the members',
     );
     // The reply has arrived when the client is asked again, or shortly after.

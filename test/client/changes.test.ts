@@ -12,8 +12,7 @@ const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
 
 /** Answers from a history in which each revision sets two keys. At its end it waits. */
 function answers(history: { length: number }, perReply = 3): Script {
-  return ([name, , , start]) => {
-    if (name === 'STATUS') return bulk('{}');
+  return ([, , , start]) => {
     const from = start === 'NOW' ? history.length + 1 : Number(start);
     const to = Math.min(from + perReply, Math.max(history.length + 1, from));
     if (start !== 'NOW' && from === to) return silence;
@@ -109,10 +108,7 @@ describe('changes', () => {
   it('come from a node that the program has not named', async () => {
     const cluster = new FakeCluster();
     const history = { length: 4 };
-    const status = bulk(JSON.stringify({ members: [{ name: 'n2', address: '127.0.0.1:2' }] }));
-    const first = cluster.node(1, (args, time) =>
-      args[0] === 'STATUS' ? status : answers(history)(args, time),
-    );
+    const first = Object.assign(cluster.node(1, answers(history)), { leader: 1, others: [2] });
     cluster.node(2, answers(history));
     const followed = follow(new Client(cluster, { nodes: ['127.0.0.1:1'] }), { from: 1 });
     await cluster.run(100);

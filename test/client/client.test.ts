@@ -219,6 +219,7 @@ describe('routing', () => {
     assert.equal(set.result, null);
     nodes[1]!.script = follows(3);
     nodes[2]!.script = leads;
+    for (const node of nodes.slice(1)) node.leader = 3;
     for (const node of nodes) node.delayMs = 1;
     await cluster.run(3000);
     assert.deepEqual(set.result, ok);
@@ -234,7 +235,7 @@ describe('routing', () => {
     await cluster.run(1600);
     assert.equal(set.result, null);
     node.delayMs = 1;
-    cluster.node(2, follows(1));
+    cluster.node(2, follows(1)).leader = 1;
     await cluster.run(2100);
     assert.deepEqual(set.result, ok);
     assert.equal(node.received.filter((command) => command !== 'STATUS').length, 2);
@@ -446,11 +447,8 @@ describe('a frozen node', () => {
   /** A write that the leader has got and doesn't answer, and a second node that says it is `role`. */
   async function unanswered(role: string, prepare: (leader: FakeNode) => void) {
     const cluster = new FakeCluster();
-    const json = JSON.stringify({ role, leader: 'n' });
     const leader = cluster.node(1, leads);
-    cluster.node(2, (args, time) =>
-      args[0] === 'STATUS' ? `$${json.length}\r\n${json}\r\n` : leads(args, time),
-    );
+    cluster.node(2, leads).leader = role === 'leader' ? 2 : 1;
     const client = new Client(cluster, { nodes: NODES.slice(0, 2) });
     watch(cluster, client, SET);
     await cluster.run(50);

@@ -51,16 +51,33 @@ export class FakeNode {
   handshakes = 1;
   /** What it answers to the first thing that a connection says. */
   greeting = '+OK\r\n';
-  /** What it answers to CLUSTER SLOTS. */
-  members = '-ERR unknown command\r\n';
+  /** The port of the leader that it names; null: it has none; undefined: it doesn't know CLUSTER. */
+  leader: number | null | undefined;
+  /** The ports of the other members that it names. */
+  others: readonly number[] = [];
+  readonly port: number;
   script: Script;
-  /** Every command but the greeting and CLUSTER SLOTS, as it arrived. */
+  /** Every command but the greeting and CLUSTER, as it arrived. */
   readonly received: string[] = [];
   connections = 0;
   readonly streams: Set<FakeStream> = new Set();
 
-  constructor(script: Script) {
+  constructor(port: number, script: Script) {
+    this.port = port;
     this.script = script;
+  }
+
+  /** The reply to a subcommand of CLUSTER. */
+  describe(subcommand: string): string {
+    const { leader, others, port } = this;
+    if (leader === undefined || subcommand === 'MYID') return '-ERR unknown command\r\n';
+    const lines = [port, ...others].map((one) => {
+      const role = one === (leader ?? port) ? 'master' : 'slave';
+      return `id 127.0.0.1:${one}@1 ${one === port ? 'myself,' : ''}${role}\n`;
+    });
+    const text =
+      subcommand === 'INFO' ? `cluster_state:${leader === null ? 'fail' : 'ok'}` : lines.join('');
+    return `$${text.length}\r\n${text}\r\n`;
   }
 }
 
@@ -75,7 +92,7 @@ export class FakeCluster implements Transport, Network, Clock {
 
   /** Adds a node at `127.0.0.1:port`. */
   node(port: number, script: Script): FakeNode {
-    const node = new FakeNode(script);
+    const node = new FakeNode(port, script);
     this.nodes.set(`127.0.0.1:${port}`, node);
     return node;
   }
@@ -214,7 +231,7 @@ export class FakeStream implements Stream {
     const node = this.node!;
     const isGreeting = args[0] === 'CLIENT';
     // A node answers these at once, whatever it makes others wait for.
-    const delayMs = isGreeting || args[0] === 'STATUS' ? 1 : node.delayMs;
+    const delayMs = isGreeting || args[0] === 'STATUS' || args[0] === 'CLUSTER' ? 1 : node.delayMs;
     const answerAt = this.cluster.now() + node.roundTripMs + delayMs;
     this.answerAt = Math.max(answerAt, this.answerAt);
     const say = (text: string) => {
@@ -231,8 +248,8 @@ export class FakeStream implements Stream {
       say(node.greeting);
       return;
     }
-    if (args.join(' ') === 'CLUSTER SLOTS') {
-      say(node.members);
+    if (args[0] === 'CLUSTER') {
+      say(node.describe(args[1]!));
       return;
     }
     node.received.push(args.join(' '));

@@ -169,18 +169,12 @@ describe('a client with a user', () => {
 
   it('needs no right to STATUS to find the successor of a leader that hangs', async () => {
     const cluster = new FakeCluster();
-    const states = ['myself,master', 'myself,slave'].map((flags) => {
-      const text = `id 127.0.0.1:2@12 ${flags} - 0 0 1 connected\n`;
-      return `$${text.length}\r\n${text}\r\n`;
-    });
-    let leader = 1;
     const node = (port: number) =>
       cluster.node(port, (args, time) => {
         if (args[0] === 'STATUS') return '-NOPERM\r\n';
-        if (args[0] === 'CLUSTER') return states[leader === port ? 0 : 1]!;
         return knows('pw', leads)(args, time);
       });
-    const [first] = [node(1), node(2)];
+    const [first, second] = [node(1), node(2)];
     const client = clientOf(cluster, 'pw');
     send(cluster, client, SET);
     await cluster.run(100);
@@ -188,7 +182,7 @@ describe('a client with a user', () => {
     const set = send(cluster, client, SET);
     await cluster.run(110);
     first!.health = 'frozen';
-    leader = 2;
+    second!.leader = 2;
     await cluster.run(3000);
     assert.ok(set.result instanceof UnknownOutcomeError, String(set.result));
     assert.ok(set.atMs < 1500, `${set.atMs} ms`);

@@ -59,7 +59,7 @@ test('it takes nothing once it was aborted', async () => {
   const aborted = db.command(['BLPOP', 'queue', '0'], { signal: abort.signal });
   await cluster.advance('100ms');
   abort.abort();
-  await assert.rejects(aborted, UnknownOutcomeError);
+  await assert.rejects(aborted, { name: 'AbortError' });
   await cluster.advance('100ms');
   await db.command(['RPUSH', 'queue', 'job']);
   assert.equal(show(await db.command(['BLPOP', 'queue', '5'])), '[$queue $job]');
@@ -71,11 +71,13 @@ test('its connection is closed when its node does not answer in time', async () 
   const node = fake.node(1, () => silence);
   const client = new Client(fake, { nodes: ['127.0.0.1:1'] });
   const late = assert.rejects(client.command(['BLPOP', 'queue', '1']), UnknownOutcomeError);
+  await fake.run(100);
+  const [line] = node.streams;
   await fake.run(2900);
-  assert.equal(node.streams.size, 1);
+  assert.ok(node.streams.has(line!));
   await fake.run(3100);
   await late;
-  assert.equal(node.streams.size, 0);
+  assert.ok(!node.streams.has(line!));
 });
 
 test('it ends with the client', async () => {

@@ -76,15 +76,16 @@ describe('a cluster in which only users may work', () => {
   it('sends messages to subscribers that have logged in', async () => {
     const [member] = cluster.members;
     const heard: string[] = [];
-    const streams = [app, cluster.client].map(({ transport }) => {
+    const lines = [app, cluster.client].map((client) => {
+      const line = client.lineTo(member!);
       const subscribed = (refusal: string | null) =>
         heard.push(refusal === null ? 'subscribed' : refusal.slice(0, 6));
-      const stream: MessageStream = new MessageStream(transport, member!, {
+      const stream: MessageStream = new MessageStream(line, {
         ready: () => stream.add('news', false, subscribed),
         message: ({ text }) => heard.push(Buffer.from(text).toString()),
         ended: (end) => heard.push(JSON.stringify(end)),
       });
-      return stream;
+      return line;
     });
     const hears = (count: number) =>
       until(
@@ -95,6 +96,6 @@ describe('a cluster in which only users may work', () => {
     await app.command(['PUBLISH', 'news', 'hello']);
     await hears(3);
     assert.deepEqual(heard.sort(), ['NOPERM', 'hello', 'subscribed']);
-    for (const stream of streams) stream.close();
+    for (const line of lines) line.close();
   });
 });

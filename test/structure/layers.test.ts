@@ -150,7 +150,6 @@ describe('the folders of the client library', () => {
     assert.equal(new Set(imports.map(({ from }) => heightOf(from))).size, folders.length + 1);
     const wrong = imports
       .filter(({ from, target }) => heightOf(target) > heightOf(from))
-      .filter(({ from }) => from !== 'src/client/leader-question.ts')
       .map(({ from, target }) => `${from} imports ${target}`);
     assert.deepEqual(wrong, []);
   });

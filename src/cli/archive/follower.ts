@@ -1,10 +1,10 @@
 import { bytesEqual, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type Index, indexPlus } from '../../base/ids.ts';
+import type { Line } from '../../client/nodes/line.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import { isNodesFault, NodeFailed } from '../backup/node-replies.ts';
-import type { NodeSession } from '../backup/node-session.ts';
 import { type ArchiveFile, clusterTag } from './file-names.ts';
 import { UnusableFile } from './folder.ts';
 import { type ArchiveHealth, ArchiveKeeper, type KeeperOptions } from './keeper.ts';
@@ -49,7 +49,7 @@ export class ArchiveFollower {
   private readonly keeper: ArchiveKeeper;
   /** The newest block with entries, for the comparison with a node's log. */
   private lastBlock: LogBlock | null = null;
-  private readonly sessions = new Set<NodeSession>();
+  private readonly sessions = new Set<Line>();
   /** The members that have failed since the last successful round. */
   private readonly failed = new Set<string>();
   private upkeep: Promise<void> | null = null;
@@ -168,7 +168,7 @@ export class ArchiveFollower {
     return isCurrent || last > archived ? null : 'it has no contact with a leader';
   }
 
-  private async follow(session: NodeSession, { member, extent: offered }: Offer): Promise<void> {
+  private async follow(session: Line, { member, extent: offered }: Offer): Promise<void> {
     const { clock, limits, onProgress, timeoutMs } = this.options;
     for (let round = 1; ; round++) {
       const isLast = this.stopping !== null;
@@ -191,7 +191,7 @@ export class ArchiveFollower {
     }
   }
 
-  private async begin(session: NodeSession, extent: LogExtent): Promise<void> {
+  private async begin(session: Line, extent: LogExtent): Promise<void> {
     await this.compareHistory(session, extent);
     // Before the first write, so that a shorter `--keep` makes room on a full disk.
     if (!this.isPruned) await this.keeper.prune();
@@ -203,7 +203,7 @@ export class ArchiveFollower {
   }
 
   /** Two clusters have one id if they come from the same backup, or from copies of data directories. */
-  private async compareHistory(session: NodeSession, extent: LogExtent): Promise<void> {
+  private async compareHistory(session: Line, extent: LogExtent): Promise<void> {
     if (this.lastBlock === null || this.lastBlock.last <= extent.base) return;
     const { index, record } = decodeEntries(this.lastBlock).at(-1)!;
     for await (const block of logBlocks(session, extent, {
@@ -236,7 +236,7 @@ export class ArchiveFollower {
   }
 
   private async append(
-    session: NodeSession,
+    session: Line,
     member: Member,
     extent: LogExtent,
     after: Index,
@@ -294,10 +294,7 @@ export class ArchiveFollower {
       });
   }
 
-  private async withSession(
-    member: Member,
-    use: (session: NodeSession) => Promise<void>,
-  ): Promise<void> {
+  private async withSession(member: Member, use: (session: Line) => Promise<void>): Promise<void> {
     if (this.keeper.isStopped) return;
     const session = member.connect();
     this.sessions.add(session);

@@ -1,9 +1,9 @@
 import type { Index } from '../../base/ids.ts';
+import type { Line } from '../../client/nodes/line.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Log } from '../../platform/log.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import { NodeFailed } from '../backup/node-replies.ts';
-import type { NodeSession } from '../backup/node-session.ts';
 import { READ_MS } from '../backup/piece-requests.ts';
 import { SnapshotStream } from '../backup/snapshot-stream.ts';
 import { describeGap, gapsOf, startsOf } from './catalog.ts';
@@ -55,7 +55,7 @@ export class ArchiveKeeper {
   }
 
   /** One pass over the archive. @throws UnusableFile or a node's fault; then another pass is needed */
-  async run(session: NodeSession): Promise<void> {
+  async run(session: Line): Promise<void> {
     try {
       await this.verifyOnce();
       while (await this.fetchMissing(session));
@@ -97,7 +97,7 @@ export class ArchiveKeeper {
   }
 
   /** Fetches one thing that the newest run needs. @returns false if it needs nothing */
-  private async fetchMissing(session: NodeSession): Promise<boolean> {
+  private async fetchMissing(session: Line): Promise<boolean> {
     const { folder, keepMs, limits, log } = this.options;
     const extent = await askExtent(session, READ_MS);
     const catalog = folder.catalog();
@@ -126,7 +126,7 @@ export class ArchiveKeeper {
     return true;
   }
 
-  private async copySnapshot(session: NodeSession, extent: LogExtent, index: Index): Promise<void> {
+  private async copySnapshot(session: Line, extent: LogExtent, index: Index): Promise<void> {
     const { folder, log } = this.options;
     const stream = new SnapshotStream();
     await folder.add(async (write) => {

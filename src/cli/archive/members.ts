@@ -1,9 +1,7 @@
-import { parseAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { NodeFailed } from '../backup/node-replies.ts';
-import { NodeSession } from '../backup/node-session.ts';
 import { nodesOf } from '../connect.ts';
 import {
   askAll,
@@ -32,7 +30,7 @@ export function membersIn(
     .filter(({ role }) => role !== 'unreachable' || node !== null)
     .map((status) => ({
       name: status.name ?? status.address,
-      connect: () => new NodeSession(client, parseAddress(reachedAt(status))!),
+      connect: () => client.lineTo(reachedAt(status)),
     }));
 }
 

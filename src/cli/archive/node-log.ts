@@ -3,10 +3,10 @@ import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { ReplyError } from '../../client/errors.ts';
+import type { Line } from '../../client/nodes/line.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { announcedIn, bytesIn, isNodesFault, NodeFailed } from '../backup/node-replies.ts';
-import type { NodeSession } from '../backup/node-session.ts';
 import { READ_MS, snapshotPieces } from '../backup/piece-requests.ts';
 import type { SnapshotStream } from '../backup/snapshot-stream.ts';
 import type { Range } from './catalog.ts';
@@ -20,7 +20,7 @@ const WINDOW_REQUESTS = 32;
 /** A member that can be reached. */
 export interface Member {
   readonly name: string;
-  connect(): NodeSession;
+  connect(): Line;
 }
 
 /** What a member has of the past. */
@@ -33,7 +33,7 @@ export interface Offer {
 export const oldestStart = ({ base, snapshots }: LogExtent): Index | undefined =>
   base === 0 ? INDEX_ZERO : snapshots[0];
 
-export async function askExtent(session: NodeSession, timeoutMs: number): Promise<LogExtent> {
+export async function askExtent(session: Line, timeoutMs: number): Promise<LogExtent> {
   const reply = await session.ask(['BACKUP', 'LOG'], timeoutMs);
   if (reply.kind === 'error' && /^ERR unknown/i.test(reply.text)) {
     throw new NodeFailed("it can't send its log; upgrade it to version 0.9");
@@ -75,7 +75,7 @@ export async function askOffers(
  * @param sinceMs a time that the log had reached before the range
  */
 export async function* logBlocks(
-  session: NodeSession,
+  session: Line,
   extent: LogExtent,
   range: Range,
   sinceMs = 0,
@@ -118,7 +118,7 @@ function latestTime(entries: readonly Entry[]): number {
 
 /** Yields the file of the snapshot that the node has at this index, as `stream` verifies it. */
 export async function* existingSnapshot(
-  session: NodeSession,
+  session: Line,
   index: Index,
   stream: SnapshotStream,
 ): AsyncGenerator<Uint8Array> {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
+import { NodeGone } from '../../client/nodes/line.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { isAccessError, START_NODES } from '../client-errors.ts';
 import {
@@ -14,14 +14,15 @@ import {
   refusalIn,
   whyNoLeader,
 } from '../monitor/node-status.ts';
-import { NodeGone, NodeSession } from './node-session.ts';
+import { remoteLeader } from '../monitor/remote-leader.ts';
 
 const PAUSE_MS = 50;
 
 /**
  * Finds a log index that covers every write acknowledged before the call. The node that seems to
  * lead runs a read through its log and then, on the same connection, reports its index. The read
- * succeeds only on the real leader, and its entry comes after every acknowledged write.
+ * succeeds only on the real leader, and its entry comes after every acknowledged write. If the
+ * leader can't be reached from here, a follower asks it (monitor/remote-leader.ts).
  * @returns the index, and what the members have said, which spares the caller two round trips
  * @throws CliError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
  */
@@ -40,6 +41,8 @@ export async function acknowledgedPoint(
     const leftMs = Math.max(untilMs - performance.now(), Math.min(deadlineMs, ASK_MS));
     const point = leader === null ? null : await pointAt(client, leader, leftMs);
     if (point !== null) return { point, reports };
+    const remote = await remoteLeader(client, reports, leftMs);
+    if (remote !== null) return { point: remote.point, reports };
     if (performance.now() + PAUSE_MS >= untilMs) {
       throw new CliError(
         ExitCode.Unavailable,
@@ -60,7 +63,7 @@ async function pointAt(
   leader: MemberStatus,
   deadlineMs: number,
 ): Promise<number | null> {
-  const session = new NodeSession(client, parseAddress(reachedAt(leader))!);
+  const session = client.lineTo(reachedAt(leader));
   try {
     const [level, read, point] = await Promise.all([
       // The node's default level may skip the log. If it doesn't, a refusal of READS is harmless.

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
+import type { Line } from '../../client/nodes/line.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import {
@@ -14,7 +14,6 @@ import {
 import type { Interruption } from '../output/interruption.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
 import { type Announced, announcedIn, isNodesFault, NodeFailed } from './node-replies.ts';
-import { NodeSession } from './node-session.ts';
 import { READ_MS, snapshotPieces } from './piece-requests.ts';
 import type { FetchProgress } from './progress.ts';
 import { SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
@@ -125,7 +124,7 @@ export class BackupFetcher {
 
   private async fetchFrom(node: MemberStatus, point: number): Promise<WholeSnapshot> {
     const { client, interruption, progress, sink } = this.options;
-    const session = new NodeSession(client, parseAddress(reachedAt(node))!);
+    const session = client.lineTo(reachedAt(node));
     const close = () => session.close();
     interruption.signal.addEventListener('abort', close);
     try {
@@ -151,7 +150,7 @@ export class BackupFetcher {
    * Asks the node to write a snapshot. For a large state that can take minutes, so status requests
    * on another connection tell whether the node is still alive.
    */
-  private async begin(session: NodeSession, address: string, point: number): Promise<Announced> {
+  private async begin(session: Line, address: string, point: number): Promise<Announced> {
     let silentLooks = 0;
     const look = async () => {
       this.options.progress.waiting();
@@ -169,7 +168,7 @@ export class BackupFetcher {
 
   /** Waits until the sink can take more bytes, which can take hours with a slow reader. Meanwhile it
    *  reads the snapshot's header at intervals, so that the node doesn't delete the snapshot. */
-  private async untilTaken(session: NodeSession, id: number): Promise<void> {
+  private async untilTaken(session: Line, id: number): Promise<void> {
     const flushed = this.options.sink.flushed?.();
     if (flushed === undefined) return;
     const keep = () => void session.ask(['BACKUP', 'READ', `${id}`, '0'], READ_MS).catch(() => {});

@@ -1,8 +1,8 @@
 import { byteString } from '../../base/bytes.ts';
 import { ReplyError } from '../../client/errors.ts';
+import { NodeGone } from '../../client/nodes/line.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { isAccessError } from '../client-errors.ts';
-import { NodeGone } from './node-session.ts';
 import { CorruptSnapshot } from './snapshot-stream.ts';
 
 export interface Announced {

@@ -1,5 +1,6 @@
 import { Queue } from '../../base/queue.ts';
 import { TransferWindow } from '../../base/transfer-window.ts';
+import type { Line } from '../../client/nodes/line.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -8,7 +9,6 @@ import {
   type SnapshotShape,
 } from '../../storage/snapshot/snapshot-file.ts';
 import { type Announced, bytesIn, NodeFailed } from './node-replies.ts';
-import type { NodeSession } from './node-session.ts';
 import type { SnapshotStream } from './snapshot-stream.ts';
 
 /** How long a node may be silent while it owes a piece of its snapshot. */
@@ -18,7 +18,7 @@ const WINDOW_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Yields the file of a snapshot that the node keeps for this session, as `stream` verifies it. */
 export async function* snapshotPieces(
-  session: NodeSession,
+  session: Line,
   { id, bytes }: Announced,
   stream: SnapshotStream,
 ): AsyncGenerator<Uint8Array> {
@@ -35,7 +35,7 @@ export async function* snapshotPieces(
  * of all follow from the header. Only `next` sends commands, so a slow consumer slows the transfer down.
  */
 class PieceRequests {
-  private readonly session: NodeSession;
+  private readonly session: Line;
   private readonly id: number;
   private readonly bytes: number;
   private readonly pending = new Queue<{ offset: number; reply: Promise<RespValue> }>();
@@ -43,13 +43,13 @@ class PieceRequests {
   private window: TransferWindow | null = null;
 
   /** @param bytes the length of the snapshot */
-  constructor(session: NodeSession, id: number, bytes: number) {
+  constructor(session: Line, id: number, bytes: number) {
     this.session = session;
     this.id = id;
     this.bytes = bytes;
   }
 
-  /** The node's reply for this offset, which is where the last one ended. @throws as `NodeSession.ask` */
+  /** The node's reply for this offset, which is where the last one ended. @throws as `Line.ask` */
   async next(offset: number): Promise<RespValue> {
     const { pending, shape } = this;
     if (shape !== null) this.fillWindow(shape, offset);

@@ -16,6 +16,7 @@ import {
   whyNoLeader,
 } from '../monitor/node-status.ts';
 import type { View } from '../monitor/observer.ts';
+import { type RemoteLeader, remoteLeader } from '../monitor/remote-leader.ts';
 import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import { timeHints } from '../monitor/time-hints.ts';
@@ -30,7 +31,7 @@ export const command: CliCommand = {
   summary: 'Shows role, term, progress and health of every member.',
   usage: '[--watch[=SECONDS]] [--json]',
   description: [
-    'The exit code is 5 if no reachable member leads.',
+    'The exit code is 5 if no reachable member leads or forwards commands to a leader.',
     '--json prints one object per member and line. Unknown values are null. The fields are:',
     '  name, address, version, term, leader, phase, storage, commitIndex, lastApplied, lastIndex',
     '  role             "leader", "follower", "candidate" or "unreachable"',
@@ -76,6 +77,14 @@ export const command: CliCommand = {
       if (watchMs === null) {
         io.stdout.write(linesText(linesOf({ reports })));
       }
+      const mayBeRemote = watchMs === null && leaderAmong(reports) === null;
+      const remote = mayBeRemote ? await remoteLeader(client, reports, timeoutMs) : null;
+      if (remote !== null) {
+        if (!remote.isForwarding)
+          throw new CliError(ExitCode.Unavailable, whoLeads(remote), NEEDS_PROXY);
+        io.stderr.write(`${whoLeads(remote)} ${remote.follower.name} forwards commands to it.\n`);
+        return ExitCode.Ok;
+      }
       if (!settings.flag('json')) {
         const hints = [addressHints, slownessHints, joinHints].flatMap((hintsOf) =>
           hintsOf(reports),
@@ -93,9 +102,18 @@ export const command: CliCommand = {
   },
 };
 
+const NEEDS_PROXY =
+  'Connect to the leader, or start the nodes with "--follower proxy" so that they forward commands.';
+
+const whoLeads = ({ follower }: RemoteLeader): string =>
+  `The cluster works, but its leader, ${follower.leader}, can't be reached from here.`;
+
 function hintFor(reports: readonly MemberReport[]): string {
   const reachable = reports.filter(({ status }) => status.role !== 'unreachable');
   if (reachable.length === 0) return START_NODES;
+  if (reachable.some(({ status }) => status.leader !== null)) {
+    return 'A node still names a leader. Check the network between here and the leader, and try again.';
+  }
   if (reachable.length < reports.length) {
     return (
       'Start the unreachable nodes, or restore the network between them. If too many are lost for good: ' +

@@ -12,9 +12,6 @@ import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { csvReply, formatOf, jsonText, type OutputFormat } from '../output/reply-format.ts';
 
-/** How often the client refreshes its list of members, because new ones may replace those it knows. */
-const ASK_EVERY_MS = 5000;
-
 export const command: CliCommand = {
   name: 'subscribe',
   group: 'tools',
@@ -44,14 +41,10 @@ export const command: CliCommand = {
     const interruption = new Interruption(io);
     try {
       await withClient(settings, io, async (client) => {
-        const hub = new MessageHub(client.transport, () => client.addresses);
-        const ask = () => void client.command(['PING']).catch(() => {});
-        const timer = setInterval(ask, ASK_EVERY_MS);
-        ask();
+        const hub = new MessageHub(client.transport, client.nodes);
         try {
           await interruption.before(printMessages(hub, words, options, io));
         } finally {
-          clearInterval(timer);
           hub.close();
         }
       });

@@ -1,6 +1,6 @@
 import { type Client, DkvsError, ReplyError, UnavailableError } from '../../api/client.ts';
 import { majorityOf } from '../../base/majority.ts';
-import { troubleText } from '../../client/nodes/findings.ts';
+import { OTHER_CLUSTER, troubleText } from '../../client/nodes/findings.ts';
 import { NodeStatus } from '../../client/nodes/node-status.ts';
 import { listed } from '../../host/texts.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
@@ -60,6 +60,8 @@ export interface MemberStatus {
 
 /** More facts about a member. Unknown values are null. */
 export interface MemberFacts {
+  /** Null until the cluster's first election. */
+  readonly clusterId?: string | null;
   readonly keys: number | null;
   readonly revision: number | null;
   readonly clients: number | null;
@@ -139,7 +141,9 @@ export async function askAll(
   let next: readonly string[] = seeds;
   while (next.length > 0) {
     const replies = await askEach(client, next, timeoutMs);
-    replies.forEach((reply, i) => {
+    const known = [...asked.values()];
+    replies.forEach((given, i) => {
+      const reply = typeof given !== 'string' && isForeign(given, known) ? OTHER_CLUSTER : given;
       if (typeof reply === 'string') {
         asked.set(next[i]!, { status: unreachable(next[i]!), facts: null, trouble: reply });
         return;
@@ -153,6 +157,13 @@ export async function askAll(
   const checkMs = Math.max(ASK_MS, timeoutMs / 2, 2 * (performance.now() - startMs));
   await checkAddresses(client, asked, Math.ceil(Math.min(timeoutMs, checkMs)));
   return withProgress(orderly(asked, latestMembers(asked) ?? members));
+}
+
+/** Whether a node belongs to another cluster than the known ones. Behind a port-forward, the address of
+ *  a member may lead to one. */
+function isForeign({ facts }: MemberReport, known: readonly MemberReport[]): boolean {
+  const ids = known.flatMap((report) => report.facts?.clusterId ?? []);
+  return typeof facts?.clusterId === 'string' && ids.length > 0 && !ids.includes(facts.clusterId);
 }
 
 /** Adds what only the leader knows about each member: how its replication progresses. */
@@ -182,7 +193,8 @@ async function checkAddresses(
     const { address, name } = report.status;
     if (address === answersAt) return;
     const there = asked.get(address) ?? (await ask(client, address, deadlineMs));
-    if (typeof there !== 'string' && there.facts !== null && there.status.name === name) return;
+    const isOurs = typeof there !== 'string' && there.facts !== null && !isForeign(there, [report]);
+    if (isOurs && there.status.name === name) return;
     asked.set(answersAt, { ...report, status: { ...report.status, answersAt } });
   });
   await Promise.all(checks);
@@ -327,6 +339,12 @@ function orderly(
     const vote = member?.vote ?? null;
     byAddress.set(status.address, { status: { ...status, name, vote }, facts, trouble });
   }
+  for (const { address, name, vote } of members.values()) {
+    const isListed = [...byAddress.values()].some(({ status }) => status.name === name);
+    if (isListed || byAddress.has(address)) continue;
+    const status = { ...unreachable(address, name), vote };
+    byAddress.set(address, { status, facts: null, trouble: 'another member answers there' });
+  }
   const key = ({ status: { name, address } }: MemberReport) => name ?? `\uffff${address}`;
   return [...byAddress.values()].sort((a, b) =>
     key(a).localeCompare(key(b), 'en', { numeric: true }),
@@ -364,6 +382,7 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       snapshotPercent: null,
     },
     facts: {
+      clusterId: fields.text('clusterId')?.replace(/^0+$/, '') || null,
       keys: count('keys'),
       revision: count('revision'),
       clients: count('clients'),

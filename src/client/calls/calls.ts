@@ -7,9 +7,11 @@ import type { Outcome, Recipient } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
 import { Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
-import { Call, type CallOptions, type HandedOverAttempt, sentenceOf } from './call.ts';
+import { Call, type HandedOverAttempt } from './call.ts';
+import type { CallOptions } from './call-plan.ts';
 import { DirectCall } from './direct-call.ts';
 import type { LeaderlessNodes } from './leaderless-nodes.ts';
+import { sentenceOf } from './node-search.ts';
 
 /**
  * In a burst on a new client, only this many calls look for the right node. The others wait until
@@ -131,9 +133,9 @@ export class Calls {
     this.timer = null;
   }
 
-  replied(request: ClientRequest, { address }: Connection): void {
+  replied(request: ClientRequest, connection: Connection): void {
     if (request instanceof Write) request.end();
-    this.nodes.refreshMembers(address);
+    this.nodes.replied(connection);
   }
 
   /** Starts a `Call`, which tries one node after the other. */
@@ -145,13 +147,16 @@ export class Calls {
     handedOver: HandedOverAttempt | null,
   ): Call {
     const { nodes, transport } = this;
-    const { turn = null } = recipient;
-    const call = new Call(transport, nodes, request, options, deadlineAtMs, turn, (outcome) => {
+    const { position = null } = recipient;
+    const done = (outcome: Outcome | 'requeue') => {
       this.searching.delete(call);
       if (request instanceof Write) request.end();
-      if (!this.isConnected) this.scouted(outcome);
-      recipient.ended(outcome);
-    });
+      if (!this.isConnected) this.scouted(outcome !== 'requeue' && outcome.kind === 'reply');
+      if (outcome === 'requeue') position!.requeue();
+      else recipient.ended(outcome);
+    };
+    const plan = { transport, nodes, request, options, deadlineAtMs, position, lineTo: null, done };
+    const call = new Call(plan);
     this.searching.add(call);
     call.start(handedOver);
     return call;
@@ -159,8 +164,8 @@ export class Calls {
 
   /** Called when one of the first calls of a burst has ended. The calls that waited for it then either go
    *  to the node that it has found, or search themselves. */
-  private scouted({ kind }: Outcome): void {
-    this.isConnected = kind === 'reply';
+  private scouted(hasReply: boolean): void {
+    this.isConnected = hasReply;
     for (const call of this.listed()) {
       if (call.connection !== null) continue;
       const connection = this.connectionFor(call.request);
@@ -183,7 +188,7 @@ export class Calls {
   connectionFor(request: ClientRequest): Connection | null {
     if (request instanceof Write && request.needsSession) return null;
     const isForAnyNode = request instanceof Read && request.isForAnyNode;
-    return isForAnyNode ? this.nodes.reader() : this.nodes.leaderConnection();
+    return isForAnyNode ? this.nodes.readers.next() : this.nodes.leaderConnection();
   }
 
   private lookIn(delayMs: number): Timer {

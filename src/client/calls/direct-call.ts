@@ -7,7 +7,8 @@ import {
 } from '../nodes/connection.ts';
 import type { Recipient } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
-import type { Call, CallOptions } from './call.ts';
+import type { Call } from './call.ts';
+import type { CallOptions } from './call-plan.ts';
 import type { Calls } from './calls.ts';
 
 /** A wait in the client's queue restarts the timeout only if it is longer than this. */
@@ -67,7 +68,7 @@ export class DirectCall extends Attempt {
    * @returns false if it would overtake a command that has to be retried
    */
   leave(): boolean {
-    if (this.recipient.turn?.isInterrupted) {
+    if (this.recipient.position?.isInterrupted) {
       this.handOver(null);
       return false;
     }

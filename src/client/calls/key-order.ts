@@ -2,9 +2,10 @@ import { assert } from '../../base/assert.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Address } from '../address.ts';
 import type { ClientRequest, Connection } from '../nodes/connection.ts';
-import type { Outcome, Recipient, Turn } from '../outcome.ts';
+import type { Outcome, QueuePosition, Recipient } from '../outcome.ts';
 import { Write } from '../requests/write.ts';
-import type { Call, CallOptions } from './call.ts';
+import type { Call } from './call.ts';
+import type { CallOptions } from './call-plan.ts';
 import type { Calls } from './calls.ts';
 import { DirectCall } from './direct-call.ts';
 import { LeaderlessNodes } from './leaderless-nodes.ts';
@@ -18,7 +19,7 @@ import { LeaderlessNodes } from './leaderless-nodes.ts';
  * were lost, a retry would see the write.
  *
  * Only a retry can break the order. So a command with others before it, or in flight after it, is never
- * retried at once. It *interrupts* the queue and steps back to wait here. A write that may have been
+ * retried at once. It *interrupts* the queue and is requeued to wait here. A write that may have been
  * applied first asks its session, which returns the reply or cancels the write. When nothing is in
  * flight any more, the first command looks for the leader alone, and then the others follow.
  *
@@ -60,7 +61,7 @@ interface Link {
 }
 
 /** A command with keys, from its call to its outcome. */
-export class OrderedCall implements Recipient, Turn {
+export class OrderedCall implements Recipient, QueuePosition {
   /** The position of this call among all calls of the client. */
   readonly number: number;
   readonly request: ClientRequest;
@@ -72,9 +73,6 @@ export class OrderedCall implements Recipient, Turn {
   running: Call | DirectCall | null = null;
   /** Whether the command was sent before its predecessor had ended. */
   hasFollowed = false;
-  /** Whether the command is returning to its queue, so that the next outcome of its call isn't its
-   *  result. */
-  hasSteppedBack = false;
   /** Whether the command is already listed among those that may be free to start. */
   isCandidate = false;
   /** Why the program has given up on the command; null if it hasn't. */
@@ -119,9 +117,9 @@ export class OrderedCall implements Recipient, Turn {
     return this.links.some(({ queue }) => queue.applied > this.number);
   }
 
-  // The members of `Turn`, which the running call uses.
+  // The members of `QueuePosition`, which the running call uses.
 
-  get turn(): Turn {
+  get position(): QueuePosition {
     return this;
   }
 
@@ -143,8 +141,8 @@ export class OrderedCall implements Recipient, Turn {
     for (const { queue } of this.links) queue.isInterrupted = true;
   }
 
-  stepBack(): void {
-    this.hasSteppedBack = true;
+  requeue(): void {
+    this.order.requeue(this);
   }
 
   ended(outcome: Outcome): void {
@@ -211,18 +209,15 @@ export class KeyOrder {
 
   /** Called when the running call of a command has ended. */
   ended(call: OrderedCall, outcome: Outcome): void {
-    for (const { queue } of call.links) {
-      assert(queue.running > 0, () => 'a command has ended that was not running');
-      queue.running--;
-    }
     const isAnswer = outcome.kind === 'reply' || outcome.kind === 'refused';
     // A read that ran before the retry of an earlier command has to run again.
     const isEarly =
       isAnswer && call.options.isRead && call.hasFollowed && (!call.isFirst || call.isInterrupted);
-    if (call.hasSteppedBack || isEarly) {
-      this.takeBack(call);
+    if (isEarly) {
+      this.requeue(call);
       return;
     }
+    stopRunning(call);
     if (isAnswer) this.noteAnswer(call, outcome.kind === 'reply' || outcome.isResult === true);
     this.finish(call, outcome);
   }
@@ -304,13 +299,13 @@ export class KeyOrder {
   }
 
   /** Puts a command that had no effect back, to wait for its turn again. */
-  private takeBack(call: OrderedCall): void {
+  requeue(call: OrderedCall): void {
+    stopRunning(call);
     const reason = call.abortReason ?? this.closeReason;
     if (reason !== null) {
       this.finish(call, { kind: 'unavailable', reason });
       return;
     }
-    call.hasSteppedBack = false;
     call.running = null;
     call.interrupt();
     if (call.request instanceof Write) call.request.renew();
@@ -372,6 +367,13 @@ export class KeyOrder {
       this.endWait(call);
       for (const { next } of call.links) if (next !== null) this.consider(next.call);
     }
+  }
+}
+
+function stopRunning({ links }: OrderedCall): void {
+  for (const { queue } of links) {
+    assert(queue.running > 0, () => 'a command has ended that was not running');
+    queue.running--;
   }
 }
 

@@ -83,7 +83,7 @@ export class Database extends Values<string> {
     this.client = client;
     client.warn = (message) => host.warn(message);
     this.bytes = new Values(caller, asBytes);
-    this.hub = new MessageHub(inBackground(client.transport), () => client.addresses);
+    this.hub = new MessageHub(inBackground(client.transport), client.nodes);
   }
 
   /** Resolves once the cluster answers. Throws as `command` does. */

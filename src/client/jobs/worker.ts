@@ -169,7 +169,8 @@ export class Worker<T = unknown> {
   private async wait(ms: number): Promise<void> {
     const { caller, leaving, queue } = this;
     try {
-      await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], { signal: leaving });
+      const options = { signal: leaving, failsInOutage: true };
+      await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], options);
       this.hasWaitFailed = false;
       this.waitTrouble.clear();
     } catch (error) {

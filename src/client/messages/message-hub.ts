@@ -1,13 +1,13 @@
 import { byteString } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
-import { type Address, formatAddress } from '../address.ts';
+import { formatAddress } from '../address.ts';
 import { nameOf } from '../context/arguments.ts';
-import { Cancellation } from '../context/cancellation.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
-import { pause } from '../pause.ts';
+import type { Line } from '../nodes/line.ts';
+import { LineKeeper } from '../nodes/line-keeper.ts';
+import type { Nodes } from '../nodes/nodes.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { Transport } from '../transport.ts';
-import { CutOffWatch } from './cut-off-watch.ts';
 import { type Message, MessageStream, type StreamEnd } from './message-stream.ts';
 
 /** A reader of one channel, or of the channels that match a pattern. */
@@ -41,11 +41,6 @@ interface Subscribed {
   hasGap: boolean;
 }
 
-/** The pause after all nodes have failed. */
-const PAUSE_MS = 200;
-/** For this long, elections and restarts aren't reported as an outage. */
-const OUTAGE_MS = 5000;
-
 const shown = ({ name }: Listener): string => (typeof name === 'string' ? name : utf8Decode(name));
 
 /**
@@ -54,36 +49,18 @@ const shown = ({ name }: Listener): string => (typeof name === 'string' ? name :
  */
 export class MessageHub {
   private readonly transport: Transport;
-  private readonly clientAddresses: () => readonly Address[];
-  /** The members that the last node has named. */
-  private members: readonly Address[] = [];
-  /** The node to try first, because it has a leader; null: any. */
-  private preferred: Address | null = null;
-  /** When the current outage began; null if a node delivers messages, and infinite once the outage was
-   *  reported. */
-  private outageSinceMs: number | null = null;
+  private readonly nodes: Nodes;
   private readonly subscribed = new Set<Subscribed>();
   /** The listeners that have paused the connection. */
   private readonly slow = new Set<Listener>();
   /** The current connection; null while there is none. */
   private stream: MessageStream | null = null;
-  private isRunning = false;
-  /** Why the last node has failed, for error messages. */
-  private trouble = '';
-  private stop: () => void = () => {};
+  /** Null while there are no subscriptions. */
+  private keeper: LineKeeper | null = null;
 
-  constructor(transport: Transport, addresses: () => readonly Address[]) {
+  constructor(transport: Transport, nodes: Nodes) {
     this.transport = transport;
-    this.clientAddresses = addresses;
-  }
-
-  private addresses(): readonly Address[] {
-    const all = [
-      ...(this.preferred ? [this.preferred] : []),
-      ...this.clientAddresses(),
-      ...this.members,
-    ];
-    return [...new Map(all.map((address) => [formatAddress(address), address])).values()];
+    this.nodes = nodes;
   }
 
   /**
@@ -94,8 +71,8 @@ export class MessageHub {
     const { clock } = this.transport;
     const failure = await new Promise<Failure | null>((resolve) => {
       const timer = clock.timer(clock.now() + deadlineMs, () => {
+        const why = this.keeper?.trouble ? ` (${this.keeper.trouble})` : '';
         this.remove(listener);
-        const why = this.trouble === '' ? '' : ` (${this.trouble})`;
         const reason = `no node accepted the subscription to ${shown(listener)}${why}`;
         resolve(() => new UnavailableError(reason));
       });
@@ -106,7 +83,7 @@ export class MessageHub {
       const one: Subscribed = { listener, ready, hasGap: false };
       this.subscribed.add(one);
       if (this.stream !== null) this.subscribe(this.stream, one);
-      if (!this.isRunning) void this.run();
+      if (this.keeper === null) void this.run();
     });
     if (failure !== null) throw failure();
   }
@@ -146,92 +123,47 @@ export class MessageHub {
     });
   }
 
+  private stop(): void {
+    this.keeper?.close();
+    this.keeper = null;
+    this.stream = null;
+  }
+
   /** Listens at one node after the other, until no reader is left. */
   private async run(): Promise<void> {
-    this.isRunning = true;
-    const tried = new Set<string>();
-    while (this.subscribed.size > 0) {
-      const address = this.addresses().find((one) => !tried.has(formatAddress(one)));
-      if (address === undefined) {
-        tried.clear();
-        const stopped = new Cancellation();
-        this.stop = () => stopped.cancel(null);
-        await pause(this.transport.clock, PAUSE_MS, stopped);
-        continue;
+    const keeper = new LineKeeper(this.nodes, this.transport, (reason) => {
+      for (const { listener, ready } of this.subscribed) {
+        if (reason !== null && ready === null) listener.outage?.(reason);
       }
-      tried.add(formatAddress(address));
-      const end = await this.listen(address, () => tried.clear());
+    });
+    this.keeper = keeper;
+    for (let line = await keeper.next(); line !== null; line = await keeper.next()) {
+      const end = await this.listen(line, keeper);
+      if (this.keeper !== keeper) return;
       this.stream = null;
-      const node = formatAddress(address);
-      if (end?.kind === 'lost') this.noteTrouble(`${node}: ${end.reason}`);
       for (const one of this.subscribed) {
-        if (one.ready === null && !one.hasGap && end?.kind === 'lost') {
+        if (end.kind === 'refused') this.refuse(one, end.text);
+        else if (one.ready === null && !one.hasGap) {
           one.hasGap = true;
-          one.listener.lost?.(node, end.reason);
+          one.listener.lost?.(line.node.name, end.reason);
         }
-        if (end?.kind === 'refused') this.refuse(one, end.text);
       }
     }
-    this.isRunning = false;
-    this.outageSinceMs = null;
   }
 
-  private noteTrouble(trouble: string): void {
-    const nowMs = this.transport.clock.now();
-    this.trouble = trouble;
-    this.outageSinceMs ??= nowMs;
-    if (nowMs - this.outageSinceMs < OUTAGE_MS) return;
-    this.outageSinceMs = Number.POSITIVE_INFINITY;
-    for (const { listener, ready } of this.subscribed)
-      if (ready === null) listener.outage?.(trouble);
-  }
-
-  /** Listens at one node. @returns how the stream ended; null if no reader is left */
-  private listen(address: Address, answered: () => void): Promise<StreamEnd | null> {
-    return new Promise((resolve) => {
-      let watch: CutOffWatch | null = null;
-      const ended = (end: StreamEnd | null) => {
-        watch?.close();
-        resolve(end);
-      };
-      const stream = new MessageStream(this.transport, address, {
+  /** Listens at one node. @returns how the stream ended */
+  private listen(line: Line, keeper: LineKeeper): Promise<StreamEnd> {
+    return new Promise((ended) => {
+      const stream = new MessageStream(line, {
         ready: () => {
-          answered();
+          keeper.served();
           this.stream = stream;
-          this.preferred = null;
-          this.outageSinceMs = null;
           for (const one of this.subscribed) this.subscribe(stream, one);
           if (this.slow.size > 0) stream.pause();
-          watch = this.watch(stream);
         },
-        message: (message) => {
-          watch?.heard();
-          this.deliver(message);
-        },
+        message: (message) => this.deliver(message),
         ended,
       });
-      this.stop = () => {
-        stream.close();
-        ended(null);
-      };
-    });
-  }
-
-  private watch(stream: MessageStream): CutOffWatch {
-    return new CutOffWatch(this.transport, stream.address, {
-      addresses: () => this.addresses(),
-      members: (members) => {
-        if (members.length > 0) this.members = members;
-      },
-      leaderless: () =>
-        this.noteTrouble(`${formatAddress(stream.address)}: the node has no leader`),
-      healthy: () => {
-        this.outageSinceMs = null;
-      },
-      cutOff: (better) => {
-        this.preferred = better;
-        stream.abandon('the node is cut off from the leader');
-      },
     });
   }
 

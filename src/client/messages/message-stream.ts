@@ -1,14 +1,12 @@
 import { byteString } from '../../base/bytes.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { Stream, StreamHandlers } from '../../platform/network.ts';
-import { withoutArguments } from '../../protocol/errors.ts';
-import { RespReader, type RespValue } from '../../protocol/resp/reply-reader.ts';
-import { encodeRequest } from '../../protocol/resp/request-writer.ts';
-import { type Address, formatAddress } from '../address.ts';
-import { isPassingRefusal, loginRequest } from '../nodes/login.ts';
-import type { ConnectionReport } from '../reports.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import type { Address } from '../address.ts';
+import type { AttemptOutcome } from '../nodes/connection.ts';
+import type { Line } from '../nodes/line.ts';
+import { isPassingRefusal } from '../nodes/login.ts';
+import { CATCH_UP } from '../nodes/node-state.ts';
 import type { Argument } from '../requests/argument.ts';
-import type { Login, Transport } from '../transport.ts';
 
 /** A message that was published on a channel. */
 export interface Message {
@@ -27,195 +25,102 @@ export interface MessageHandlers {
   /** Called when the node has caught up with the leader, so that subscriptions may be added. */
   ready(): void;
   message(message: Message): void;
-  /** Called exactly once, last, unless this side has closed the stream. */
+  /** Called exactly once, last. */
   ended(end: StreamEnd): void;
 }
 
-/** The interval between two PINGs. */
+/** The interval between two PINGs, which show that the connection itself still works. */
 const PING_MS = 1000;
-/** A node that has sent nothing for this long counts as lost. */
+/** A node that owes a reply and sends nothing for this long counts as lost. */
 const SILENT_MS = 4000;
-const PING = encodeRequest(['PING']);
-/** A read that names no key, so that users with access to only some keys may run it. */
-export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
-/**
- * A node answers this read when it has applied everything that was committed before. Without it, a node
- * that lags behind would repeat messages to a reader that comes from another node.
- */
-const CATCH_UP = encodeRequest(['READS', 'index', ...ANY_READ]);
 /** Matches the errors of a node that can't run the catch-up read: an old build doesn't know it, and some
  *  users have no permission for it. */
 const CANT_CATCH_UP = /^(NOPERM |ERR unknown command )/;
 
-/** The messages of one node, over a connection of their own. */
-export class MessageStream implements StreamHandlers {
-  private readonly transport: Transport;
-  readonly address: Address;
+/** The messages of one node. Closing the line ends them. */
+export class MessageStream {
+  private readonly line: Line;
   private readonly handlers: MessageHandlers;
-  private readonly stream: Stream;
-  private readonly replies = new RespReader();
-  private heardAtMs: number;
   private timer: Timer | null = null;
-  /** The login that the node checks; null: none. */
-  private login: Login | null = null;
-  private isReady = false;
-  /** The callbacks that wait for the replies to `add` and `remove`, oldest first. */
-  private readonly asked: ((refusal: string | null) => void)[] = [];
-  private isPaused = false;
-  private isClosed = false;
 
-  constructor(transport: Transport, address: Address, handlers: MessageHandlers) {
-    this.transport = transport;
-    this.address = address;
+  constructor(line: Line, handlers: MessageHandlers) {
+    this.line = line;
     this.handlers = handlers;
-    this.heardAtMs = transport.clock.now();
-    this.stream = transport.network.connect(address, this, transport.connectMs);
+    // A node that lags behind would repeat messages to a reader that comes from another node.
+    line.send(CATCH_UP, SILENT_MS, (outcome) => this.caughtUp(outcome));
+  }
+
+  get address(): Address {
+    return this.line.node.address;
   }
 
   /** Subscribes to one more channel or pattern. @param done gets the node's refusal, or null */
   add(name: Argument, isPattern: boolean, done: (refusal: string | null) => void): void {
-    this.asked.push(done);
-    this.stream.write(encodeRequest([isPattern ? 'PSUBSCRIBE' : 'SUBSCRIBE', name]));
+    this.line.send([isPattern ? 'PSUBSCRIBE' : 'SUBSCRIBE', name], SILENT_MS, (outcome) => {
+      if (outcome.kind === 'reply')
+        done(outcome.value.kind === 'error' ? outcome.value.text : null);
+    });
   }
 
   remove(name: Argument, isPattern: boolean): void {
-    this.asked.push(() => {});
-    this.stream.write(encodeRequest([isPattern ? 'PUNSUBSCRIBE' : 'UNSUBSCRIBE', name]));
+    this.line.send([isPattern ? 'PUNSUBSCRIBE' : 'UNSUBSCRIBE', name], SILENT_MS, () => {});
   }
 
   /** Stops the messages, which then wait in the network and at the node. */
   pause(): void {
-    this.isPaused = true;
-    this.stream.pause();
+    this.line.connection.pause();
   }
 
   resume(): void {
-    this.isPaused = false;
-    this.heardAtMs = this.transport.clock.now();
-    if (!this.isClosed) this.stream.resume();
+    this.line.connection.resume();
   }
 
-  close(): void {
-    this.shut('no longer needed');
-  }
-
-  /** Gives up the node, as if the connection were lost. */
-  abandon(reason: string): void {
-    this.end({ kind: 'lost', reason });
-  }
-
-  private shut(reason: string): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    this.timer?.cancel();
-    this.stream.destroy();
-    this.report(this.isReady ? 'closed' : 'failed', reason);
-  }
-
-  private report(state: ConnectionReport['state'], reason: string): void {
-    const channel = this.transport.reports?.connection;
-    if (!channel?.hasSubscribers) return;
-    channel.publish({ node: formatAddress(this.address), state, reason });
-  }
-
-  onOpen(): void {
-    const { login } = this.transport;
-    if (login) this.logIn(login);
-    else this.stream.write(CATCH_UP);
-    this.watch();
-  }
-
-  private logIn(login: Login): void {
-    this.login = login;
-    this.stream.write(loginRequest(login));
-  }
-
-  onBytes(chunk: Uint8Array): void {
-    this.heardAtMs = this.transport.clock.now();
-    this.replies.feed(chunk);
-    while (!this.isClosed) {
-      const reply = this.replies.next();
-      if (reply === 'more') break;
-      if ('protocolError' in reply) this.end({ kind: 'lost', reason: reply.protocolError });
-      else this.take(reply);
-    }
-    this.replies.keep();
-  }
-
-  onEnd(): void {
-    this.end({ kind: 'lost', reason: 'the node closed the connection' });
-  }
-
-  onDrain(): void {}
-
-  onClose(): void {
-    const reason = this.isReady ? 'the connection was lost' : 'the node does not answer';
-    this.end({ kind: 'lost', reason });
-  }
-
-  private take(reply: RespValue): void {
-    if (this.login !== null) {
-      const { otherwise } = this.login;
-      this.login = null;
-      if (reply.kind !== 'error') this.stream.write(CATCH_UP);
-      else if (otherwise && !isPassingRefusal(reply.text)) this.logIn(otherwise);
-      else this.refused(withoutArguments(reply.text));
+  private caughtUp(outcome: AttemptOutcome): void {
+    const { handlers, line } = this;
+    const end = endOf(outcome);
+    if (end !== null) {
+      line.close(end.kind === 'lost' ? end.reason : end.text);
+      handlers.ended(end);
       return;
     }
-    if (reply.kind === 'error') {
-      const done = this.isReady ? this.asked.shift() : undefined;
-      if (done !== undefined) done(reply.text);
-      else if (CANT_CATCH_UP.test(reply.text)) this.accepted();
-      else this.refused(reply.text);
-      return;
-    }
-    if (!this.isReady) {
-      this.accepted();
-      return;
-    }
-    if (reply.kind !== 'array') return;
-    const [kind, ...parts] = reply.items.map((item) => (item.kind === 'bulk' ? item.bytes : null));
-    const word = kind == null ? '' : byteString(kind);
-    if (word === 'message') {
-      const [channel, text] = parts;
-      this.handlers.message({ channel: channel!, pattern: null, text: text! });
-    } else if (word === 'pmessage') {
-      const [pattern, channel, text] = parts;
-      this.handlers.message({ channel: channel!, pattern: pattern!, text: text! });
-    } else if (word.endsWith('subscribe')) {
-      this.asked.shift()?.(null);
-    }
+    line.connection.subscriber = {
+      pushed: (reply) => {
+        const message = messageIn(reply);
+        if (message !== null) handlers.message(message);
+        return message !== null;
+      },
+      closed: (reason) => {
+        this.timer?.cancel();
+        handlers.ended({ kind: 'lost', reason });
+      },
+    };
+    this.pingLater();
+    handlers.ready();
   }
 
-  private accepted(): void {
-    if (this.isReady) return;
-    this.isReady = true;
-    this.report('open', '');
-    this.handlers.ready();
-  }
-
-  private refused(text: string): void {
-    if (isPassingRefusal(text)) this.end({ kind: 'lost', reason: text });
-    else this.end({ kind: 'refused', text });
-  }
-
-  /** Sends PINGs, because a frozen or unreachable node doesn't close its connections. */
-  private watch(): void {
-    const { clock } = this.transport;
-    this.timer = clock.timer(clock.now() + PING_MS, () => {
-      if (!this.isPaused && clock.now() - this.heardAtMs > SILENT_MS) {
-        this.end({ kind: 'lost', reason: 'the node does not answer' });
-        return;
-      }
-      // Until the stream is ready, the reply to a PING could be mistaken for the reply to CATCH_UP.
-      if (this.isReady) this.stream.write(PING);
-      this.watch();
+  private pingLater(): void {
+    this.timer = this.line.clock.timer(this.line.clock.now() + PING_MS, () => {
+      this.line.send(['PING'], SILENT_MS, ({ kind }) => {
+        if (kind === 'reply') this.pingLater();
+      });
     });
   }
+}
 
-  private end(end: StreamEnd): void {
-    if (this.isClosed) return;
-    this.shut(end.kind === 'lost' ? end.reason : end.text);
-    this.handlers.ended(end);
-  }
+/** Why a stream can't begin after this outcome of its catch-up read; null if it can. */
+function endOf(outcome: AttemptOutcome): StreamEnd | null {
+  if (outcome.kind === 'refused') return { kind: 'refused', text: outcome.reason };
+  if (outcome.kind !== 'reply') return { kind: 'lost', reason: outcome.reason };
+  if (outcome.value.kind !== 'error' || CANT_CATCH_UP.test(outcome.value.text)) return null;
+  const { text } = outcome.value;
+  return isPassingRefusal(text) ? { kind: 'lost', reason: text } : { kind: 'refused', text };
+}
+
+/** Parses a message. @returns null for the reply to a command */
+function messageIn(reply: RespValue): Message | null {
+  if (reply.kind !== 'array') return null;
+  const [kind, ...parts] = reply.items.map((item) => (item.kind === 'bulk' ? item.bytes : null));
+  const word = kind == null ? '' : byteString(kind);
+  if (word === 'message') return { channel: parts[0]!, pattern: null, text: parts[1]! };
+  return word === 'pmessage' ? { channel: parts[1]!, pattern: parts[0]!, text: parts[2]! } : null;
 }

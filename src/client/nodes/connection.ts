@@ -1,5 +1,5 @@
+import { unreachable } from '../../base/assert.ts';
 import { defaultLimits } from '../../base/limits.ts';
-import { withoutArguments } from '../../protocol/errors.ts';
 import {
   CommandConnection,
   type ConnectionTrouble,
@@ -16,20 +16,15 @@ import { type Address, formatAddress } from '../address.ts';
 import type { ConnectionReport } from '../reports.ts';
 import type { BlockingRequest } from '../requests/blocking.ts';
 import type { Read } from '../requests/read.ts';
-import { OPEN_SESSION, type Sessions, Write } from '../requests/write.ts';
-import type { Login, Transport } from '../transport.ts';
-import { isPassingRefusal, loginRequest } from './login.ts';
+import { type Sessions, Write } from '../requests/write.ts';
+import type { Transport } from '../transport.ts';
+import { OTHER_CLUSTER } from './findings.ts';
+import { type ClusterCheck, Greeting } from './greeting.ts';
+import { isPassingRefusal } from './login.ts';
 
-/**
- * Tells the node that this client understands REDIRECT, the details of errors, and the mark of
- * results (protocol/verdict.ts), and that it retries in order (calls/key-order.ts). Older nodes
- * ignore what they don't know.
- */
-const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
+const FORWARD = encodeRequest(['CLIENT', 'CAPA', 'forward']);
+const REDIRECT = encodeRequest(['CLIENT', 'CAPA', 'redirect']);
 
-/** The request that is sent before the login. Any reply to it, even an error, shows that the node is
- *  alive. */
-const PING = encodeRequest(['PING']);
 /** Beyond this many buffered bytes, commands wait in the client. If the connection is lost, they are
  *  known to be unsent. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
@@ -45,16 +40,12 @@ const REPLIES_REMEMBERED = 16;
 /** How long a live node may take to check a password. Other logins can come first. */
 const LOGIN_MS = 1000;
 
-/** The commands that set up a connection, after the login. */
-const settingsOf = (hasSession: boolean): readonly Uint8Array[] =>
-  hasSession ? [CAPABILITIES, OPEN_SESSION] : [CAPABILITIES];
-
 /** How the attempt to get a reply from one node ended. */
 export type AttemptOutcome =
   | { readonly kind: 'reply'; readonly value: RespValue }
   /** Nothing was sent: the node refused the connection, can't be reached, or failed before. */
   | { readonly kind: 'unsent'; readonly reason: string }
-  /** Nothing was sent: the node refused the login. `reason` is its error reply. */
+  /** Nothing was sent: the node refused the login or the database. `reason` is its error reply. */
   | { readonly kind: 'refused'; readonly reason: string }
   /** Nothing was sent: the write needs a session first. */
   | { readonly kind: 'sessionless'; readonly reason: string }
@@ -102,50 +93,56 @@ function textBytes(value: RespValue): number {
   return value.kind === 'error' && value.isResult ? value.text.length : 0;
 }
 
-/** A connection of the client library to one node. All commands of the client share it. */
+/** The node to which a connection leads. */
+export interface ConnectionOwner extends ClusterCheck {
+  readonly address: Address;
+  opened(): void;
+  /** Called once, when the connection takes no more commands. @param trouble null: this side ended it */
+  closed(connection: Connection, trouble: ConnectionTrouble | null): void;
+}
+
+/** The reader of what a node sends by itself. */
+export interface Subscriber {
+  /** Takes a message. @returns false if this is the reply to a command instead */
+  pushed(reply: RespValue): boolean;
+  closed(reason: string): void;
+}
+
+/** A connection of the client library to one node. `KnownNode.dial` opens it. */
 export class Connection extends CommandConnection<Attempt> {
   readonly address: Address;
+  /** Whether the node was asked to forward commands to the leader, instead of redirecting them. */
+  forwards = false;
+  subscriber: Subscriber | null = null;
+  /** Why the connection was closed; empty until then. */
+  closeReason = '';
   protected override readonly bufferedBytesMax: number = BUFFERED_BYTES_MAX;
   protected override inflightMax: number = INFLIGHT_REPLY_BYTES / SHORT_REPLY_BYTES;
   /** The length of the longest recent reply to a write. */
   private replyBytes = 0;
-  private readonly sessions: Sessions | null;
+  private readonly setup: Greeting;
   private readonly transport: Transport;
   private wasOpen = false;
-  private readonly onGone: (trouble: ConnectionTrouble | null) => void;
+  private readonly owner: ConnectionOwner;
   /** The number of attempts that are neither finished nor withdrawn. */
   private wanted = 0;
   private retired = false;
-  private closeReason = '';
-  /** The next step of the login; null: it is done, or there is none. */
-  private loginStep: 'ping' | 'password' | null;
-  /** The login that the node checks. */
-  private login: Login | null;
-  /** The number of replies to skip: they answer the settings that were sent with a refused login. */
-  private staleReplies = 0;
   private isRefused = false;
 
-  /** @param onGone called once, when this connection takes no more commands; null: this side ended
-   *  it.
-   *  @param sessions null: this connection sends no writes with a session */
-  constructor(
-    transport: Transport,
-    address: Address,
-    onGone: (trouble: ConnectionTrouble | null) => void,
-    sessions: Sessions | null = null,
-  ) {
-    const greeting = () => {
-      const settings = settingsOf(sessions !== null);
-      const { login } = transport;
-      return login ? [PING, loginRequest(login), ...settings] : settings;
-    };
-    super(transport.network, transport.clock, address, greeting, transport.connectMs);
-    this.login = transport.login ?? null;
-    this.loginStep = transport.login ? 'ping' : null;
-    this.sessions = sessions;
+  /** @param sessions null: this connection sends no writes with a session */
+  constructor(transport: Transport, owner: ConnectionOwner, sessions: Sessions | null) {
+    const setup = new Greeting(transport, sessions, owner);
+    super(
+      transport.network,
+      transport.clock,
+      owner.address,
+      () => setup.requests(),
+      transport.connectMs,
+    );
+    this.setup = setup;
     this.transport = transport;
-    this.address = address;
-    this.onGone = onGone;
+    this.address = owner.address;
+    this.owner = owner;
   }
 
   /**
@@ -182,9 +179,19 @@ export class Connection extends CommandConnection<Attempt> {
     this.closeIfRetired();
   }
 
+  /** Asks the node to forward or to redirect the commands that are sent from now on. */
+  setForwarding(forwards: boolean): void {
+    if (forwards !== this.forwards) this.send(forwards ? FORWARD : REDIRECT, () => {});
+    this.forwards = forwards;
+  }
+
+  rejectCluster(): void {
+    this.destroy(OTHER_CLUSTER, 'other-cluster');
+  }
+
   /** Whether the node has shown that it is alive, and is now checking the password. */
   get isCheckingLogin(): boolean {
-    return !this.isClosed && this.loginStep === 'password' && super.silentMs() < LOGIN_MS;
+    return !this.isClosed && this.setup.isCheckingLogin && super.silentMs() < LOGIN_MS;
   }
 
   override silentMs(): number {
@@ -193,6 +200,7 @@ export class Connection extends CommandConnection<Attempt> {
 
   protected override opened(): void {
     this.wasOpen = true;
+    this.owner.opened();
     this.report('open', '');
   }
 
@@ -202,37 +210,28 @@ export class Connection extends CommandConnection<Attempt> {
     channel.publish({ node: formatAddress(this.address), state, reason });
   }
 
-  /** Handles a reply to the greeting. Only the login must succeed; any other reply shows that the node is
-   *  alive. */
-  protected override greeted(reply: RespValue, isLast: boolean): boolean {
-    if (this.staleReplies > 0) {
-      this.staleReplies--;
-      return true;
-    }
-    const step = this.loginStep;
-    this.loginStep = step === 'ping' ? 'password' : null;
-    if (step === 'password' && reply.kind === 'error') {
-      this.isRefused = !isPassingRefusal(reply.text);
-      if (this.isRefused && this.login?.otherwise) {
-        this.logInAgain(this.login.otherwise);
+  protected override greeted(reply: RespValue): boolean {
+    const move = this.setup.take(reply);
+    switch (move.kind) {
+      case 'continue':
         return true;
-      }
-      this.destroy(withoutArguments(reply.text), 'login-refused');
-      return false;
+      case 'send':
+        this.greetAlso(move.requests);
+        return true;
+      case 'refused':
+        this.isRefused = !isPassingRefusal(move.text);
+        this.destroy(move.text, 'login-refused');
+        return false;
+      case 'other-cluster':
+        this.rejectCluster();
+        return false;
+      default:
+        return unreachable(move);
     }
-    if (isLast) this.sessions?.opened(reply);
-    return true;
   }
 
-  /** Tries the alternative login. The connection's settings are sent again, because the node may have
-   *  refused them after the first login failed. */
-  private logInAgain(login: Login): void {
-    const settings = settingsOf(this.sessions !== null);
-    this.login = login;
-    this.loginStep = 'password';
-    this.isRefused = false;
-    this.staleReplies = settings.length;
-    this.greetAlso([loginRequest(login), ...settings]);
+  protected override pushed(reply: RespValue): boolean {
+    return this.subscriber?.pushed(reply) === true;
   }
 
   protected override atEndOfTurn(callback: () => void): void {
@@ -270,7 +269,8 @@ export class Connection extends CommandConnection<Attempt> {
   ): void {
     this.closeReason = reason;
     this.report(this.wasOpen ? 'closed' : 'failed', reason);
-    this.onGone(trouble);
+    this.owner.closed(this, trouble);
+    this.subscriber?.closed(reason);
     for (const attempt of attempts) {
       if (attempt.isSent) this.finish(attempt, { kind: 'lost', reason });
     }

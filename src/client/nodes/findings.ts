@@ -16,10 +16,13 @@ export interface Finding {
 /** Why a node hasn't replied to commands. One that refuses a login has replied. */
 type Trouble = Exclude<ConnectionTrouble, 'login-refused'> | 'untried' | 'checks-login';
 
+export const OTHER_CLUSTER = 'it belongs to another cluster';
+
 const TROUBLES: Record<Trouble, string> = {
   ...DIAL_TROUBLES,
   closed: 'it closes connections without an answer',
   foreign: 'not a DKVS client port',
+  'other-cluster': OTHER_CLUSTER,
   crowded: 'too many clients',
   untried: 'not asked in time',
   'checks-login': "it runs, but hasn't answered the login yet",

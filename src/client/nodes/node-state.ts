@@ -1,57 +1,78 @@
 import { byteString } from '../../base/bytes.ts';
+import { errorCode } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Address, parseAddress } from '../address.ts';
-import type { Transport } from '../transport.ts';
-import { NodeStatus } from './node-status.ts';
 
-const STATUS = encodeRequest(['STATUS']);
-/** The request for a node's state that every user may send. STATUS is only for administrators. */
-const CLUSTER_NODES = encodeRequest(['CLUSTER', 'NODES']);
+// The questions that the client asks a node about its cluster. Every build answers them at once.
 
-/** What a node knows about the cluster. */
+export const ASK_ID = encodeRequest(['CLUSTER', 'MYID']);
+export const ASK_MEMBERS = encodeRequest(['CLUSTER', 'NODES']);
+/** Asks whether the node has a leader. One that is cut off still answers its clients, and only this
+ *  question tells it apart from a quiet cluster. */
+export const ASK_HEALTH = encodeRequest(['CLUSTER', 'INFO']);
+
+/** A read that names no key, so that users with access to only some keys may run it. */
+export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
+/** A node answers this read when it has a leader, and has applied everything that was committed before.
+ *  It costs the cluster a round of heartbeats. */
+export const CATCH_UP = ['READS', 'index', ...ANY_READ] as const;
+
+/** What a node has said about its cluster. */
 export interface NodeState {
+  /** Null if the node didn't say. */
+  readonly hasLeader: boolean | null;
+  /** Empty if the node didn't say. */
+  readonly members: readonly ListedMember[];
+}
+
+export interface ListedMember {
+  readonly address: Address;
+  readonly clusterId: string | null;
+  /** Whether this is the node that has answered. */
+  readonly isSelf: boolean;
   readonly isLeader: boolean;
-  readonly knowsLeader: boolean;
-  readonly members: readonly Address[];
+  /** False for a member that is down, or doesn't have the data yet. */
+  readonly isServing: boolean;
 }
 
-/** Asks a node for its state. It replies at once, even while other commands wait. */
-export const stateRequest = ({ login }: Transport): Uint8Array => (login ? CLUSTER_NODES : STATUS);
+export const UNKNOWN_STATE: NodeState = { hasLeader: null, members: [] };
 
-/** Parses the reply to `stateRequest`. Any other reply gives a state in which nothing is known. */
-export function stateIn(reply: RespValue): NodeState {
-  if (reply.kind !== 'bulk') return UNKNOWN;
-  const isJson = reply.bytes[0] === 0x7b;
-  try {
-    return isJson ? stateInStatus(reply.bytes) : stateInNodes(byteString(reply.bytes));
-  } catch {
-    // The server isn't a DKVS node.
-    return UNKNOWN;
-  }
+/** Parses the reply to `ASK_HEALTH` or `CATCH_UP`. @returns null if the node didn't say */
+export function hasLeaderIn(reply: RespValue): boolean | null {
+  if (reply.kind === 'error') return errorCode(reply.text) === 'CLUSTERDOWN' ? false : null;
+  return !textOf(reply).startsWith('cluster_state:fail');
 }
 
-const UNKNOWN: NodeState = { isLeader: false, knowsLeader: false, members: [] };
-
-function stateInStatus(bytes: Uint8Array): NodeState {
-  const status = NodeStatus.read(bytes);
-  return {
-    isLeader: status.text('role') === 'leader',
-    knowsLeader: status.text('leader') !== null,
-    members: addressesOf(status.list('members').map((member) => member.text('address') ?? '')),
-  };
+/** Parses the replies to `ASK_HEALTH` and `ASK_MEMBERS`. */
+export function stateIn(health: RespValue, members: RespValue | null): NodeState {
+  const hasLeader = hasLeaderIn(health);
+  // Each line has an id, `host:port@peerPort`, and flags such as `myself,master`.
+  const listed = textOf(members)
+    .split('\n')
+    .flatMap((line) => {
+      const [id = '', place = '', words = ''] = line.split(' ');
+      const address = parseAddress(place.replace(/@.*/, ''));
+      const flags = words.split(',');
+      if (address === null) return [];
+      return {
+        address,
+        clusterId: clusterIdOf(id),
+        isSelf: flags.includes('myself'),
+        // A node without a leader lists itself as the master.
+        isLeader: flags.includes('master') && hasLeader !== false,
+        isServing: !flags.includes('fail') && !flags.includes('handshake'),
+      };
+    });
+  return { hasLeader, members: listed };
 }
 
-/** Each line has an id, `host:port@peerPort`, and flags such as `myself,master`. */
-function stateInNodes(text: string): NodeState {
-  const nodes = text.split('\n').map((line) => line.split(' '));
-  const flags = nodes.map(([, , words = '']) => words.split(','));
-  return {
-    isLeader: flags.some((words) => words.includes('myself') && words.includes('master')),
-    knowsLeader: flags.some((words) => words.includes('master')),
-    members: addressesOf(nodes.map(([, place = '']) => place.replace(/@.*/, ''))),
-  };
-}
+/** Parses the reply to `ASK_ID`. @returns null if the node didn't say, or its cluster has no id yet */
+export const clusterIdIn = (reply: RespValue): string | null => clusterIdOf(textOf(reply));
 
-const addressesOf = (texts: readonly string[]): readonly Address[] =>
-  texts.flatMap((text) => parseAddress(text) ?? []);
+/** The id of a node begins with that of its cluster, which is all zeros until the first election. */
+const clusterIdOf = (nodeId: string): string | null =>
+  /^(?!0{32})([\da-f]{32})[\da-f]{8}$/.exec(nodeId)?.[1] ?? null;
+
+const textOf = (reply: RespValue | null): string =>
+  reply?.kind === 'bulk' ? byteString(reply.bytes) : '';

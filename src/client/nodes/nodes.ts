@@ -1,288 +1,242 @@
-import type { ConnectionTrouble } from '../../protocol/resp/command-connection.ts';
+import type { Timer } from '../../platform/clock.ts';
 import { type Address, formatAddress } from '../address.ts';
 import type { Sessions } from '../requests/write.ts';
-import type { Transport } from '../transport.ts';
-import { MEMBERS, membersIn } from './cluster-slots.ts';
-import { Connection } from './connection.ts';
+import { inBackground, type Transport } from '../transport.ts';
+import type { Connection } from './connection.ts';
 import type { Finding } from './findings.ts';
+import { KnownNode, type NodeContext, type Origin } from './known-node.ts';
+import { NodeWatch } from './node-watch.ts';
+import { Readers } from './readers.ts';
 import { SuccessorSearch } from './successor.ts';
 
 /** The most nodes that the client remembers, which limits what redirects can add. No cluster has this
  *  many. */
 const NODES_MAX = 32;
-/** A connection on which a reply has been pending for this long is replaced: after a network partition,
- *  TCP may wait much longer before it sends again. */
-const REPLACE_AFTER_MS = 1000;
-/** A node whose reply has been pending for this long is reported as silent. One that waits for a leader
- *  may take a second. */
-const SILENT_MS = 1200;
-/** A node whose reply has been pending for this long gets no reads that other nodes can answer. */
-const SLOW_MS = 100;
-/** For this long after a failure, a node gets no reads that other nodes can answer. */
-const AVOID_MS = 1000;
-
-/** How long the list of nodes that can answer reads is reused. */
-const READERS_VALID_MS = 20;
-const NO_NAMES: ReadonlySet<string> = new Set();
-
-/** How old the list of members may be when a node replies. Members join and leave in minutes. */
+/** How old the list of members may be when a node replies. */
 const MEMBERS_VALID_MS = 1000;
+/** How often an idle client asks for the members, because new ones may replace all that it knows. */
+const UPKEEP_MS = 5000;
 
-interface Node {
-  readonly address: Address;
-  connection: Connection | null;
-  /** How the last connection ended; null: there was none, or this side ended it. */
-  trouble: ConnectionTrouble | null;
-  /** Until this time, reads avoid this node if others can answer them. */
-  avoidedUntilMs: number;
-  /** The search for a new leader, which runs while commands wait for this node and it is silent. */
-  search: SuccessorSearch | null;
-  searchers: number;
-}
-
-/** The known nodes, with one connection each, and the last known leader. */
+/**
+ * What a client knows about its cluster: the addresses, the members and the leader. Commands, feeds,
+ * subscriptions and backups all reach the cluster through it (docs/internals/client.md).
+ */
 export class Nodes {
+  readonly readers: Readers;
+  readonly watch: NodeWatch;
   private readonly transport: Transport;
-  private readonly sessions: Sessions | null;
-  private readonly silentAfterMs: number;
-  private readonly byName: Map<string, Node> = new Map();
-  private readonly connections: Set<Connection> = new Set();
-  private leader: string | null = null;
+  private readonly context: NodeContext;
+  private readonly byName = new Map<string, KnownNode>();
+  /** Where commands for the leader go: the leader itself, or a node that forwards them. */
+  private leader: KnownNode | null = null;
   /** The leader that was last reported to diagnostics listeners. */
   private reportedLeader = '';
-  /** Counts the reads that any node can answer. */
-  private reads = 0;
-  /** The nodes that can answer reads, and until when the client relies on that. */
-  private readers: readonly Connection[] = [];
-  private readersUntilMs = Number.NEGATIVE_INFINITY;
-  /** The names of all members, as the cluster has last said. */
+  /** The addresses of the members that serve, as the cluster has last said. */
   private members: ReadonlySet<string> = new Set();
   private membersAskedMs = Number.NEGATIVE_INFINITY;
+  /** The searches for a new leader, by the connection on which the old one is silent. */
+  private readonly searches = new Map<Connection, SuccessorSearch>();
+  private upkeep: Timer | null = null;
 
   /** @param silentAfterMs a node whose reply has been pending for longer gets no new commands */
   constructor(
     transport: Transport,
     silentAfterMs: number,
-    seeds: readonly Address[],
+    given: readonly Address[],
     sessions: Sessions | null,
   ) {
     this.transport = transport;
-    this.sessions = sessions;
-    this.silentAfterMs = silentAfterMs;
-    for (const address of seeds) this.named(formatAddress(address), address);
+    this.context = {
+      transport,
+      sessions,
+      silentAfterMs,
+      clusterIds: new Set(),
+      connections: new Set(),
+      probed: (node) => this.probed(node),
+    };
+    this.readers = new Readers(transport.clock, () => this.all.filter((one) => this.isMember(one)));
+    this.watch = new NodeWatch(inBackground(transport).clock, () => this.all);
+    for (const address of given) this.add(address, 'given');
   }
 
-  /** The next node to try: the leader, else the first node that is not in `tried`, else null. */
-  choose(tried: ReadonlySet<string>): Address | null {
-    const leader = this.leader === null ? undefined : this.byName.get(this.leader);
-    if (leader !== undefined && !tried.has(this.leader!)) return leader.address;
-    let other: Address | null = null;
-    for (const [name, node] of this.byName) {
-      if (tried.has(name)) continue;
-      if (this.members.size === 0 || this.members.has(name)) return node.address;
-      other ??= node.address;
-    }
-    return other;
+  /** The nodes of the cluster, in the order in which the client learned of them. */
+  get all(): readonly KnownNode[] {
+    return [...this.byName.values()].filter(({ origin }) => origin !== 'addressed');
   }
 
-  /**
-   * The next node for a read that any node can answer. The nodes take turns, but only those that are
-   * connected and answer: the others are connected in the meantime. Null if there is none.
-   */
-  chooseReader(tried: ReadonlySet<string>): Address | null {
-    const ready = this.readyNodes(tried);
-    return ready.length === 0 ? null : ready[this.reads++ % ready.length]!.address;
+  /** The node at an address that the program has chosen for a command. */
+  at(address: Address): KnownNode {
+    const known = this.byName.get(formatAddress(address));
+    if (known !== undefined) return known;
+    this.makeRoom();
+    return this.add(address, 'addressed');
   }
 
-  private readyNodes(tried: ReadonlySet<string>): readonly Node[] {
-    const nowMs = this.transport.clock.now();
-    const ready: Node[] = [];
-    for (const [name, node] of this.byName) {
-      const isMember = this.members.size === 0 || this.members.has(name);
-      if (!isMember || tried.has(name) || nowMs < node.avoidedUntilMs) continue;
-      const connection = this.connectionTo(node.address);
-      if (connection?.isOpen && connection.silentMs() < SLOW_MS) ready.push(node);
-    }
-    return ready;
+  /** The node at an address that another node has named; null if the client knows too many. */
+  discover(address: Address): KnownNode | null {
+    const known = this.byName.get(formatAddress(address));
+    known?.discovered();
+    return known ?? (this.makeRoom() ? this.add(address, 'discovered') : null);
   }
 
-  /** A connection for a read that any node can answer, if there is one that needs no search. */
-  reader(): Connection | null {
-    const nowMs = this.transport.clock.now();
-    if (nowMs >= this.readersUntilMs) {
-      this.readersUntilMs = nowMs + READERS_VALID_MS;
-      this.readers = this.readyNodes(NO_NAMES).map(({ connection }) => connection!);
-    }
-    const connection = this.readers[this.reads++ % this.readers.length];
-    return connection?.isOpen && connection.silentMs() < SLOW_MS ? connection : null;
+  /** The next node to try: the leader, else a member, else any other; null if all were tried. */
+  choose(tried: ReadonlySet<string>): KnownNode | null {
+    const { leader } = this;
+    if (leader !== null && !tried.has(leader.name)) return leader;
+    const others = this.all.filter(({ name }) => !tried.has(name));
+    return others.find((node) => this.isMember(node)) ?? others[0] ?? null;
   }
 
-  /** The connection to the leader, if it is known and answers. */
+  /** Whether a node serves. Another address of a member counts while its own isn't connected. */
+  isMember({ memberName, name }: KnownNode): boolean {
+    if (this.members.size === 0 || this.members.has(name)) return true;
+    return this.members.has(memberName) && !this.byName.get(memberName)?.connection?.isOpen;
+  }
+
+  /** The connection for commands to the leader, if it is known and answers. */
   leaderConnection(): Connection | null {
-    const connection = this.leader === null ? null : this.byName.get(this.leader)?.connection;
-    return connection?.isOpen && connection.silentMs() <= this.silentAfterMs ? connection : null;
+    return this.leader?.answering ?? null;
   }
 
-  isLeader(address: Address): boolean {
-    return this.leader === formatAddress(address);
+  isLeader(node: KnownNode): boolean {
+    return this.leader === node;
   }
 
-  /**
-   * Sends reads elsewhere for a while, because this node hasn't answered a command or couldn't run
-   * it.
-   */
-  avoidForReads(address: Address): void {
-    const node = this.byName.get(formatAddress(address));
-    if (node !== undefined) node.avoidedUntilMs = this.transport.clock.now() + AVOID_MS;
-    this.readersUntilMs = Number.NEGATIVE_INFINITY;
-  }
-
-  /** Asks a node that has just replied for the members, unless the list is recent. */
-  refreshMembers(address: Address): void {
-    const nowMs = this.transport.clock.now();
-    if (nowMs - this.membersAskedMs < MEMBERS_VALID_MS) return;
-    const connection = this.byName.get(formatAddress(address))?.connection;
-    if (!connection) return;
-    this.membersAskedMs = nowMs;
-    connection.send(MEMBERS, (outcome) => {
-      const members = outcome.kind === 'reply' ? membersIn(outcome.value) : [];
-      if (members.length === 0) return;
-      this.members = new Set(members.map(formatAddress));
-      for (const member of members) this.named(formatAddress(member), member);
-    });
-  }
-
-  learnLeader(address: Address): void {
-    const name = formatAddress(address);
-    if (name === this.leader || this.named(name, address) === null) return;
-    this.leader = name;
-    if (name !== this.reportedLeader) this.transport.reports?.leader.publish({ node: name });
-    this.reportedLeader = name;
-    // The old leader may have been replaced by a new member, so the list is refreshed.
-    this.membersAskedMs = Number.NEGATIVE_INFINITY;
+  learnLeader(node: KnownNode): void {
+    if (node !== this.leader) {
+      this.leader = node;
+      // The old leader may have been replaced by a new member, so the list is refreshed.
+      this.membersAskedMs = Number.NEGATIVE_INFINITY;
+    }
+    if (node.name === this.reportedLeader || node.connection?.forwards) return;
+    this.reportedLeader = node.name;
+    this.transport.reports?.leader.publish({ node: node.name });
   }
 
   /** Stops treating a node as the leader, because it has stepped down or can't be reached. */
-  doubtLeader(address: Address): void {
-    if (this.isLeader(address)) this.leader = null;
-    this.avoidForReads(address);
-  }
-
-  /** A usable connection to a node; null while the node leaves a request unanswered for too long. */
-  connectionTo(address: Address): Connection | null {
-    const node = this.named(formatAddress(address), address);
-    if (node === null) return null;
-    const silentMs = node.connection?.silentMs() ?? 0;
-    const { connectMs = 0 } = this.transport;
-    const isOpen = node.connection?.isOpen === true;
-    if (silentMs > (isOpen ? REPLACE_AFTER_MS : Math.max(connectMs, REPLACE_AFTER_MS))) {
-      node.connection?.retire();
-      node.connection = null;
-    } else if (silentMs > this.silentAfterMs) {
-      return null;
-    }
-    node.connection ??= this.open(node);
-    return node.connection;
+  doubtLeader(node: KnownNode): void {
+    if (this.leader === node) this.leader = null;
+    node.avoid();
   }
 
   /**
-   * Must be called when a write waits for this node, which is silent. If another node leads by now,
-   * and this one is frozen or unreachable, its connection is closed. The write then ends as
-   * unknown, long before its deadline.
+   * Takes a redirect. If the client can't reach the leader, it asks the node to forward its commands
+   * instead. A node that doesn't forward for other clients either ignores that, and redirects again.
+   * @returns whether the command should be sent on the same connection again
+   */
+  redirected(from: KnownNode, connection: Connection, leader: KnownNode): boolean {
+    // Behind a port-forward, the leader's address can lead to the node that has named it.
+    const isUnreachable = leader === from || leader.isUnreachable(connection.roundTripMs);
+    const fallsBack = isUnreachable && !connection.forwards && connection.isOpen;
+    if (fallsBack) connection.setForwarding(true);
+    if (fallsBack) this.leader = from;
+    else this.learnLeader(leader);
+    return fallsBack;
+  }
+
+  /** Called when a node has answered a command. It is asked for the members, unless the list is recent. */
+  replied({ address }: Connection): void {
+    const nowMs = this.transport.clock.now();
+    if (nowMs - this.membersAskedMs < MEMBERS_VALID_MS) return;
+    const node = this.byName.get(formatAddress(address));
+    if (node === undefined || node.origin === 'addressed') return;
+    this.membersAskedMs = nowMs;
+    node.probe('members');
+    const { leader } = this;
+    if (!leader?.connection?.forwards) return;
+    // The client keeps trying to reach the leader itself.
+    leader.probe('members');
+    const named = leader.namedLeader && this.discover(leader.namedLeader);
+    if (named?.trouble !== 'login-refused') named?.probe('members');
+  }
+
+  /**
+   * Must be called when a write waits for a node that is silent. If another node leads by now, and this
+   * one is frozen or unreachable, the connection is closed, long before the write's deadline.
    * @returns a function that must be called once, when the write no longer waits
    */
-  searchSuccessor(address: Address): () => void {
-    const node = this.byName.get(formatAddress(address));
-    const connection = node?.connection;
-    if (node === undefined || !connection || this.byName.size === 1) return () => {};
-    node.searchers++;
-    node.search ??= new SuccessorSearch({
-      transport: this.transport,
-      silent: address,
-      others: () => this.openConnections(node),
-      found: (leader) => {
-        this.learnLeader(leader);
-        connection.destroy(`it does not answer, and ${formatAddress(leader)} leads now`, 'silent');
-      },
-    });
+  searchSuccessor(silent: KnownNode, connection: Connection): () => void {
+    const others = () => this.all.filter((node) => node !== silent);
+    if (others().length === 0) return () => {};
+    const found = (leader: KnownNode) => {
+      this.learnLeader(leader);
+      connection.destroy(`it does not answer, and ${leader.name} leads now`, 'silent');
+    };
+    const search =
+      this.searches.get(connection) ?? new SuccessorSearch(this.transport, silent, others, found);
+    this.searches.set(connection, search);
+    search.waiting++;
     return () => {
-      node.searchers--;
-      if (node.searchers > 0) return;
-      node.search?.close();
-      node.search = null;
+      if (--search.waiting > 0) return;
+      search.close();
+      this.searches.delete(connection);
     };
   }
 
-  private openConnections(except: Node): readonly Connection[] {
-    return [...this.byName.values()].flatMap((node) => {
-      const connection = node === except ? null : this.connectionTo(node.address);
-      return connection === null ? [] : [connection];
-    });
-  }
-
-  /** The state of every known node, in the order in which the client learned of them. */
+  /** The state of every node. A member that answers at another address is listed only with that. */
   findings(): readonly Finding[] {
-    return [...this.byName.values()].map(findingOf);
-  }
-
-  finding(address: Address): Finding {
-    const node = this.byName.get(formatAddress(address));
-    return node === undefined ? { address, state: 'untried' } : findingOf(node);
+    const { all } = this;
+    const aliases = all.filter((node) => node.memberName !== node.name && node.answering !== null);
+    const isListed = ({ name, origin }: KnownNode) =>
+      origin === 'given' || !aliases.some(({ memberName }) => memberName === name);
+    return all.filter(isListed).map(({ finding }) => finding);
   }
 
   destroy(reason: string): void {
-    for (const connection of this.connections) connection.destroy(reason);
+    this.upkeep?.cancel();
+    for (const connection of this.context.connections) connection.destroy(reason);
   }
 
-  /** Finds or adds the node; null if there are too many. */
-  private named(name: string, address: Address): Node | null {
-    const known = this.byName.get(name);
-    if (known !== undefined) return known;
-    if (this.byName.size >= NODES_MAX && !this.forgetFormer()) return null;
-    const node: Node = {
-      address,
-      connection: null,
-      trouble: null,
-      avoidedUntilMs: Number.NEGATIVE_INFINITY,
-      search: null,
-      searchers: 0,
-    };
-    this.byName.set(name, node);
+  private probed(node: KnownNode): void {
+    const { hasLeader, members } = node.state;
+    // A node without a leader may have been removed long ago, so its list only adds addresses.
+    if (members.length > 0 && (hasLeader !== false || this.members.size === 0)) {
+      const serving = members.filter(({ isServing }) => isServing);
+      this.members = new Set(serving.map(({ address }) => formatAddress(address)));
+    }
+    for (const { address } of members) this.discover(address);
+    if (node.leads) this.endForwarding(node);
+    if (members.length > 0) this.planUpkeep(UPKEEP_MS);
+    for (const search of this.searches.values()) search.probed(node);
+    this.watch.probed(node);
+  }
+
+  /** Sends commands to the leader again, which has answered a probe. */
+  private endForwarding(leader: KnownNode): void {
+    const wasForwarding = this.leader?.connection?.forwards === true;
+    for (const connection of this.context.connections) connection.setForwarding(false);
+    if (wasForwarding) this.learnLeader(leader);
+  }
+
+  /** Asks for the members after this time, unless a node names them before. */
+  private planUpkeep(delayMs: number): void {
+    const { connectMs = 0, upkeepClock: clock } = this.transport;
+    if (clock === undefined) return;
+    this.upkeep?.cancel();
+    this.upkeep = clock.timer(clock.now() + delayMs, () => {
+      // A pending dial keeps a process running, so the next round begins after this one's have ended.
+      this.planUpkeep(UPKEEP_MS + connectMs);
+      const nodes = this.all.filter((node) => node.answering || node.trouble !== 'login-refused');
+      const healthy = nodes.find(
+        (node) => node.answering !== null && node.state.hasLeader !== false && this.isMember(node),
+      );
+      for (const node of healthy === undefined ? nodes : [healthy]) node.probe('members');
+    });
+  }
+
+  private add(address: Address, origin: Origin): KnownNode {
+    const node = new KnownNode(this.context, address, origin);
+    this.byName.set(node.name, node);
     return node;
   }
 
-  /** Makes room for another node. @returns false if all are members, or in use */
-  private forgetFormer(): boolean {
-    for (const [name, { connection }] of this.byName) {
-      if (connection === null && !this.members.has(name)) return this.byName.delete(name);
+  /** Makes room for another node. @returns false if all are given, members, or in use */
+  private makeRoom(): boolean {
+    if (this.byName.size < NODES_MAX) return true;
+    for (const [name, { connection, origin }] of this.byName) {
+      const isNeeded = origin === 'given' || connection !== null || this.members.has(name);
+      if (!isNeeded) return this.byName.delete(name);
     }
     return false;
   }
-
-  private open(node: Node): Connection {
-    const onGone = (trouble: ConnectionTrouble | null) => {
-      this.connections.delete(connection);
-      if (node.connection !== connection) return;
-      node.connection = null;
-      node.trouble = trouble;
-      if (trouble !== null) this.avoidForReads(node.address);
-    };
-    const connection = new Connection(this.transport, node.address, onGone, this.sessions);
-    this.connections.add(connection);
-    return connection;
-  }
-}
-
-function findingOf(node: Node): Finding {
-  return { address: node.address, state: stateOf(node) };
-}
-
-function stateOf({ connection, trouble: last }: Node): Finding['state'] {
-  const trouble = last === 'login-refused' ? 'answers' : last;
-  if (connection === null) return trouble ?? 'untried';
-  if (connection.isOpen) return connection.silentMs() > SILENT_MS ? 'silent' : 'answers';
-  if (connection.isCheckingLogin) return 'checks-login';
-  // While the client reconnects again and again, the last failure is the best explanation.
-  if (trouble !== null) return trouble;
-  return connection.isConnected ? 'silent' : 'unreachable';
 }

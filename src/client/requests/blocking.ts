@@ -12,6 +12,11 @@ const textOf = (arg: Argument): string => (typeof arg === 'string' ? arg : byteS
 /** The wait of a command without a timeout: a hundred years. */
 const FOREVER_MS = 100 * 365 * 86_400_000;
 
+/** The longest ONCE WAIT. Its reply shows that the connection still works, and costs no log entry. */
+const WAIT_MS_MAX = 5000;
+/** Nodes refuse a timeout above this one. */
+const TOO_LONG_MS = 2 ** 63;
+
 /** The timeout of a command that waits at its node. */
 interface Timeout {
   /** The position of the timeout among the arguments. */
@@ -57,6 +62,8 @@ export class BlockingRequest {
   private readonly timeout: Timeout;
   private readonly clock: Clock;
   private readonly sinceMs: number;
+  /** False if the command is wrapped in ONCE WAIT. */
+  private readonly takes: boolean;
 
   /**
    * Creates the request for a blocking command.
@@ -65,24 +72,65 @@ export class BlockingRequest {
   static of(name: string, args: readonly Argument[], clock: Clock): BlockingRequest | null {
     const timeout = timeoutOf(name, args);
     if (timeout === null) return null;
-    const waitMs = Number(textOf(args[timeout.at]!)) * timeout.unitMs;
-    if (!(waitMs >= 0)) return null;
-    return new BlockingRequest(args, timeout, Math.min(waitMs || FOREVER_MS, FOREVER_MS), clock);
+    const text = textOf(args[timeout.at] ?? '');
+    const waitMs = Number(text) * timeout.unitMs;
+    const isNumber = timeout.unitMs === 1 ? /^\d+$/.test(text) : /^\S+$/.test(text);
+    if (!isNumber || !(waitMs >= 0 && waitMs <= TOO_LONG_MS)) return null;
+    return new BlockingRequest(
+      args,
+      timeout,
+      Math.min(waitMs || FOREVER_MS, FOREVER_MS),
+      clock,
+      true,
+    );
   }
 
-  private constructor(args: readonly Argument[], timeout: Timeout, waitMs: number, clock: Clock) {
+  private constructor(
+    args: readonly Argument[],
+    timeout: Timeout,
+    waitMs: number,
+    clock: Clock,
+    takes: boolean,
+  ) {
     this.args = args;
     this.timeout = timeout;
     this.waitMs = waitMs;
     this.clock = clock;
     this.sinceMs = clock.now();
+    this.takes = takes;
+  }
+
+  /** How much longer the command may wait. */
+  get leftMs(): number {
+    return this.sinceMs + this.waitMs - this.clock.now();
+  }
+
+  /** Whether it may be sent again after its reply was lost. XREAD with `$` would then skip entries. */
+  get isRepeatable(): boolean {
+    const { args, takes } = this;
+    const isLastId = (arg: Argument) => arg.length === 1 && textOf(arg) === '$';
+    return !takes || (textOf(args[0]!).toLowerCase() === 'xread' && !args.some(isLastId));
+  }
+
+  /** The command as one attempt. In a session it doesn't wait at all, and without one for 1 ms. */
+  get attempt(): readonly Argument[] {
+    return this.withTimeout(1);
+  }
+
+  /** A request that waits for the next part of this one's time, and takes nothing. */
+  withoutTaking(): BlockingRequest {
+    const { args, clock, leftMs, timeout } = this;
+    return new BlockingRequest(args, timeout, Math.min(leftMs, WAIT_MS_MAX), clock, false);
   }
 
   words(): readonly Argument[] {
-    const { args, clock, sinceMs, timeout, waitMs } = this;
-    const passedMs = clock.now() - sinceMs;
-    if (waitMs === FOREVER_MS || passedMs < 1) return args;
-    const left = Math.ceil(Math.max(1, waitMs - passedMs)) / timeout.unitMs;
-    return args.with(timeout.at, String(left));
+    const { args, leftMs, takes, waitMs } = this;
+    if (!takes) return ['ONCE', 'WAIT', ...this.withTimeout(leftMs)];
+    return waitMs === FOREVER_MS || waitMs - leftMs < 1 ? args : this.withTimeout(leftMs);
+  }
+
+  private withTimeout(ms: number): readonly Argument[] {
+    const { at, unitMs } = this.timeout;
+    return this.args.with(at, String(Math.ceil(Math.max(1, ms)) / unitMs));
   }
 }

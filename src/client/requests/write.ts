@@ -137,7 +137,7 @@ export class Write {
   private isPlaced = false;
   /** Whether a retry only asks for the outcome of earlier copies. If none was applied, the session
    *  cancels them all. */
-  isQuestion = false;
+  onlyQueriesOutcome = false;
 
   constructor(sessions: Sessions, args: readonly Argument[]) {
     this.sessions = sessions;
@@ -158,7 +158,7 @@ export class Write {
     if (!this.isPlaced) this.place();
     const { acknowledged, args, sequence, session } = this;
     if (session === null) return args;
-    if (this.isQuestion)
+    if (this.onlyQueriesOutcome)
       return ['ONCE', session.id, `${sequence}`, 'ACK', `${session.acknowledged}`];
     return ['ONCE', session.id, `${sequence}`, 'ACK', `${acknowledged}`, ...args];
   }
@@ -195,7 +195,7 @@ export class Write {
   renew(): void {
     this.session = null;
     this.isPlaced = false;
-    this.isQuestion = false;
+    this.onlyQueriesOutcome = false;
   }
 
   /** Marks the write as finished, so that the cluster may forget its reply. */

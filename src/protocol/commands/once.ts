@@ -19,9 +19,11 @@ export const onceCommands = defineConnectionCommands([
     isRead: false,
     complexity: 'O(1) and that of the command',
     summary: 'Runs a command at most once, however often it is sent, and repeats its reply.',
-    syntax: 'ONCE <OPEN | session sequence [ACK sequence] [command [arg ...]]>',
+    syntax:
+      'ONCE <OPEN | WAIT command [arg ...] | session sequence [ACK sequence] [command [arg ...]]>',
     remark:
       'Not in Redis. OPEN returns the id of a new session. Without a command, ONCE returns the reply ' +
-      'to that sequence, or cancels it.',
+      'to that sequence, or cancels it. WAIT waits as a blocking pop does, but takes nothing: it returns 1 ' +
+      'if the pop may find something, and 0 at its timeout.',
   },
 ]);

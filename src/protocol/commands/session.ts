@@ -74,6 +74,7 @@ export const sessionCommands = defineConnectionCommands([
   {
     ...session,
     name: 'client|capa',
+    inOrder: true,
     argumentsMax: WORDS_MAX,
     summary:
       'Declares what the client understands. With "redirect", it gets REDIRECT instead of MOVED.',

@@ -60,6 +60,8 @@ export type ConnectionTrouble =
   | 'member-port'
   /** The node didn't accept the user or the password. */
   | 'login-refused'
+  /** The node belongs to another cluster. */
+  | 'other-cluster'
   | TlsTrouble;
 
 /** The replies after which a node closes the connection, and the trouble that each one means. */
@@ -103,6 +105,7 @@ export abstract class CommandConnection<
   private readonly inflight = new Queue<Command>();
   /** When the node last sent something, or last got a command while it owed no reply. */
   private heardAtMs = 0;
+  private isPaused = false;
   /** Whether the arrival of the next byte measures a round trip, because it answers what was sent at
    *  `heardAtMs`. */
   private isTimed = false;
@@ -138,6 +141,11 @@ export abstract class CommandConnection<
 
   /** Called when the node accepts commands. */
   protected opened(): void {}
+
+  /** Takes what a node sends by itself, such as a message. @returns false for the reply to a command */
+  protected pushed(_reply: Value): boolean {
+    return false;
+  }
 
   protected abstract replied(command: Command, reply: Value): void;
 
@@ -182,7 +190,7 @@ export abstract class CommandConnection<
   /** For how long the node has owed a reply without sending anything, apart from the round trip; 0 if it
    *  owes none. */
   silentMs(): number {
-    const owes = this.state === 'greeting' || this.inflight.length > 0;
+    const owes = this.state === 'greeting' || (this.inflight.length > 0 && !this.isPaused);
     return owes ? Math.max(0, this.clock.now() - this.heardAtMs - this.roundTripMs) : 0;
   }
 
@@ -199,6 +207,24 @@ export abstract class CommandConnection<
   /** Calls back at the end of this event loop turn, when all its commands have been queued. */
   protected atEndOfTurn(callback: () => void): void {
     this.clock.soon(callback);
+  }
+
+  /** Whether the latest event is the arrival of bytes, less than this long ago. */
+  hasHeardWithin(ms: number): boolean {
+    return this.isConnected && !this.isTimed && this.clock.now() - this.heardAtMs < ms;
+  }
+
+  /** Stops reading. The time until `resume` doesn't count as silence. */
+  pause(): void {
+    this.isPaused = true;
+    if (!this.isClosed) this.stream.pause();
+  }
+
+  resume(): void {
+    this.isPaused = false;
+    this.isTimed = false;
+    this.heardAtMs = this.clock.now();
+    if (!this.isClosed) this.stream.resume();
   }
 
   /** Closes the connection at once. */
@@ -266,6 +292,7 @@ export abstract class CommandConnection<
       this.takeGreeting(reply);
       return;
     }
+    if (this.pushed(reply)) return;
     const command = this.inflight.shift();
     if (command === undefined) {
       this.destroy('protocol error: a reply without a command', 'foreign');

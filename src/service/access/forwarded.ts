@@ -30,7 +30,7 @@ export const forward: ConnectionHandler<'peerAuth'> = ({ identity }, { peerAuth,
 };
 
 /** AS user command …: runs a forwarded command as that user, whose permissions are checked again. */
-export const as: RequestHandler<'random' | 'traces'> = (connection, services, args) => {
+export const as: RequestHandler<'random' | 'traces' | 'waiting'> = (connection, services, args) => {
   const { identity } = connection;
   if (!identity.isMember) return notAMember;
   const account = services.machine.users.find(byteString(args[1]!));

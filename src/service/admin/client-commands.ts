@@ -31,7 +31,11 @@ const CLIENTS_PER_TURN = 500;
 /** CLIENT CAPA: records what the client supports. As in Valkey, unknown capabilities are ignored. */
 export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _services, args) => {
   for (const word of args.slice(2)) {
-    if (isWord(word, 'redirect')) connection.capabilities.redirect = true;
+    if (isWord(word, 'redirect')) {
+      connection.capabilities.redirect = true;
+      connection.capabilities.forward = false;
+    }
+    if (isWord(word, 'forward')) connection.capabilities.forward = true;
     if (isWord(word, 'details')) connection.output.writer.hasDetails = true;
     if (isWord(word, 'results')) connection.output.marksResults = true;
     if (isWord(word, 'ordered')) connection.capabilities.ordered = true;

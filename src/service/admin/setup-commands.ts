@@ -74,6 +74,7 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   output.marksResults = false;
   output.repliesToSkip = 0;
   connection.capabilities.redirect = false;
+  connection.capabilities.forward = false;
   connection.capabilities.ordered = false;
   connection.capabilities.local = false;
   connection.rejectedModes.clear();

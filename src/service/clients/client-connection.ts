@@ -55,6 +55,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   readonly profile: ClientProfile = newProfile();
   readonly capabilities: Capabilities = {
     redirect: false,
+    forward: false,
     ordered: false,
     nowait: false,
     local: false,

@@ -66,8 +66,11 @@ export const newProfile = (): ClientProfile => ({
 /** What a client has declared with CLIENT CAPA. The capabilities that change how replies are written are
  *  in `ClientOutput`. */
 export interface Capabilities {
-  /** The client understands REDIRECT, so its commands are never forwarded. */
+  /** The client understands REDIRECT, so its commands aren't forwarded. */
   redirect: boolean;
+  /** The client can't reach the leader. In spite of `redirect`, a node that forwards all commands of other
+   *  clients forwards its commands too. */
+  forward: boolean;
   /** The client keeps its commands in order, so it can retry one only if no later one was applied. */
   ordered: boolean;
   /**

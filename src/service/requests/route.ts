@@ -17,7 +17,7 @@ export function routeOf(
   { peerAuth, router, view }: Services<'peerAuth' | 'router'>,
   isKeyless: () => boolean = () => false,
 ): Route {
-  if (capabilities.redirect) return 'redirect';
+  if (capabilities.redirect && !(capabilities.forward && router.isProxy)) return 'redirect';
   // To act for a user, a follower must prove that it is a member, which takes the peer secret.
   if (identity.forEntry !== null && peerAuth === null) return 'redirect';
   if (router.isProxy) return 'proxy';

@@ -10,6 +10,7 @@ import { type ErrorReply, notAnInteger, wrongArity } from '../../protocol/errors
 import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
+import { MAY_FIND } from '../waiting/waiting-command.ts';
 import { execute } from './transaction-commands.ts';
 
 const SEQUENCE = /^[1-9]\d{0,15}$/;
@@ -17,16 +18,17 @@ const SEQUENCE = /^[1-9]\d{0,15}$/;
 const badSession = error(
   'ERR the id of a session has 32 hexadecimal digits: get one with ONCE OPEN',
 );
+const onlyPops = error('ERR ONCE WAIT needs a blocking pop, or XREADGROUP with BLOCK');
 const badAcknowledgement = error('ERR ACK must be below the sequence of the command');
 
 /**
- * `ONCE OPEN` and `ONCE session sequence [ACK sequence] [command [arg ...]]`. OPEN needs no log entry,
- * because the first command of a session creates it.
+ * `ONCE OPEN`, `ONCE WAIT …` and `ONCE session sequence [ACK sequence] [command [arg ...]]`. OPEN needs
+ * no log entry, because the first command of a session creates it.
  * @returns null if the command was submitted to the log
  */
 export function once(
   connection: RequestingClient,
-  services: Services<RequestParts | 'random'>,
+  services: Services<RequestParts | 'random' | 'waiting'>,
   args: readonly Uint8Array[],
 ): Reply | Deferred | null {
   const { view } = services;
@@ -41,6 +43,7 @@ export function once(
     return bulk(formatSessionId(id));
   }
   if (args.length < 3) return wrongArity('once');
+  if (isWord(args[1]!, 'wait')) return waitWithoutTaking(connection, services, args);
   const hasAcknowledgement = args.length > 4 && isWord(args[3]!, 'ack');
   const session = parseSession(args, hasAcknowledgement);
   if ('kind' in session) return session;
@@ -61,6 +64,30 @@ export function once(
   }
   connection.dispatcher.replicate(spec, command, false, { session, level: 'log', args });
   return null;
+}
+
+/** `ONCE WAIT command [arg ...]`: waits until a blocking pop, which doesn't wait in a session, may find
+ *  something. */
+function waitWithoutTaking(
+  connection: RequestingClient,
+  services: Services<RequestParts | 'waiting'>,
+  args: readonly Uint8Array[],
+): Reply | Deferred | null {
+  const { view, waiting } = services;
+  const level = LEVEL_WITH.waitsWithoutTaking;
+  if (view.clusterLevel < level) {
+    return view.leader === null ? noLeader(view) : needsUpgrade('once wait', level, view);
+  }
+  const command = args.slice(2);
+  const spec = resolveCommand(command);
+  if ('kind' in spec) return spec;
+  const forbidden = connection.identity.refusalTo(spec, command);
+  if (forbidden !== null) return forbidden;
+  if (spec.where === 'connection' || spec.isRead || !spec.waiting?.timeoutMs(command))
+    return onlyPops;
+  if (connection.capabilities.nowait) return MAY_FIND;
+  if (connection.dispatcher.hold(args)) return null;
+  return waiting.begin(connection, services, spec, command, false, false);
 }
 
 function parseSession(

@@ -1,7 +1,7 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
 import type { Index } from '../../base/ids.ts';
 import { unpack } from '../../base/packed-reply.ts';
-import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
+import { integer, NULL_ARRAY, type Reply } from '../../base/reply.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { PAGE_BYTES, roughReplyBytes } from '../../kv/commands/reply-size.ts';
@@ -13,6 +13,7 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { HEAP } from '../clients/heap-use.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { readLevelOf } from '../requests/read-level.ts';
+import { noLeader } from '../requests/refusals.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
 import { type Demand, demandOf } from './demand.ts';
@@ -25,7 +26,13 @@ export interface BlockingCommand {
   readonly args: readonly Uint8Array[];
   readonly inline: boolean;
   readonly demand: Demand;
+  /** False in ONCE WAIT: the client makes the attempts itself. */
+  readonly takes: boolean;
 }
+
+/** The replies of ONCE WAIT. */
+export const MAY_FIND = integer(1);
+const TIMED_OUT = integer(0);
 
 /**
  * A `$` among the arguments of XREAD, and its stream. It stands for the ID that was the last one
@@ -125,6 +132,10 @@ export class WaitingCommand implements Deferred, Requester {
     this.others = others;
     this.command = command;
     this.lastIds = lastIdsIn(command);
+    if (!command.takes) {
+      this.state = 'blocked';
+      this.nothing = TIMED_OUT;
+    }
     this.bytes = command.args.reduce((sum, { length }) => sum + length, 0);
     this.heapBytes = command.demand.wants.reduce((sum, want) => sum + heapBytesOf(want), 0);
   }
@@ -157,6 +168,11 @@ export class WaitingCommand implements Deferred, Requester {
     this.hasNews = false;
     // The user may have lost the permission during the wait.
     const refusal = client.identity.refusalTo(spec, given);
+    if (refusal === null && !this.command.takes) {
+      this.others.recheckLater(this);
+      this.end(services.view.leader === null ? noLeader(services.view) : MAY_FIND);
+      return;
+    }
     const args = this.lastIds.length === 0 ? given : lastEntries(this.command, this.lastIds);
     const request = refusal ?? newRequest(client, services, spec, args, inline, null, this);
     if ('kind' in request) {
@@ -266,7 +282,7 @@ export class WaitingCommand implements Deferred, Requester {
   }
 
   endWait(instead: ErrorReply | null = null): void {
-    if (instead !== null) this.nothing = instead;
+    if (instead !== null || !this.command.takes) this.nothing = instead ?? NULL_ARRAY;
     this.expire();
   }
 

@@ -14,6 +14,8 @@ import { WaitingCommand } from './waiting-command.ts';
 /** The shortest wait for a pending entry to become idle. It limits the rate of attempts while the
  *  log's clock stands still. */
 const CLAIM_DELAY_MIN_MS = 10;
+/** How long an element is left to a client that ONCE WAIT has woken, before the next one is woken. */
+const TAKE_MS = 250;
 
 /**
  * Schedules the blocking commands of this node's clients. The commands that wait for the same thing at a
@@ -53,6 +55,7 @@ export class WaitingCommands {
   /**
    * Starts a blocking command.
    * @param args valid only during this call
+   * @param takes false for ONCE WAIT
    * @returns the command, or an error about its arguments
    */
   begin(
@@ -61,13 +64,14 @@ export class WaitingCommands {
     spec: ReplicatedCommand,
     args: readonly Uint8Array[],
     inline: boolean,
+    takes = true,
   ): WaitingCommand | Reply {
     const { clock } = this.context.options;
     const kept = args.map((arg) => arg.slice());
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
     const demand = demandOf(spec, kept, parsed, client.profile.database);
-    const command = { spec, args: kept, inline, demand };
+    const command = { spec, args: kept, inline, demand, takes };
     const waits = new WaitingCommand(client, services, this, command);
     const { machine, view } = this.context;
     // If earlier commands wait for all these keys, the keys are empty and those commands are served
@@ -90,9 +94,10 @@ export class WaitingCommands {
       });
       this.timers.set(waits, timer);
     }
-    if (isBehind) {
+    if (isBehind || !takes) {
       this.paused(waits, true);
       this.recheck(waits);
+      if (!takes) waits.leaderChanged();
     } else waits.try();
     return waits;
   }
@@ -129,6 +134,12 @@ export class WaitingCommands {
       if (queue !== undefined) this.toCheck.add(queue);
     }
     this.context.turns.soon();
+  }
+
+  /** Called when a client is told to make an attempt, which it may never do. */
+  recheckLater(waits: WaitingCommand): void {
+    const { clock } = this.context.options;
+    clock.timer(clock.now() + TAKE_MS, () => this.recheck(waits));
   }
 
   /** Called when an attempt through the log has found nothing. */

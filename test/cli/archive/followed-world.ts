@@ -5,7 +5,6 @@ import { ArchiveFolder } from '../../../src/cli/archive/folder.ts';
 import { ArchiveFollower, type Progress } from '../../../src/cli/archive/follower.ts';
 import type { ArchiveLimits } from '../../../src/cli/archive/upkeep.ts';
 import { type ArchiveReport, examine } from '../../../src/cli/archive/verify.ts';
-import { NodeSession } from '../../../src/cli/backup/node-session.ts';
 import { readSnapshotFile } from '../../../src/cli/backup/snapshot-files.ts';
 import { Client } from '../../../src/client/client.ts';
 import { StateRestorer } from '../../../src/kv/snapshot/state-restorer.ts';
@@ -103,7 +102,7 @@ export class FollowedWorld extends World {
       members: async () =>
         this.nodes.map(({ place }) => ({
           name: place.name,
-          connect: () => new NodeSession(client, place),
+          connect: () => client.lineTo(`${place.host}:${place.port}`),
         })),
       onProgress: (progress) => {
         this.progress = progress;

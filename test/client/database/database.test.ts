@@ -11,7 +11,7 @@ import {
   type TypedChange,
   UsageError,
 } from '../../../src/api/index.ts';
-import { ANY_READ } from '../../../src/client/messages/message-stream.ts';
+import { ANY_READ } from '../../../src/client/nodes/node-state.ts';
 import { slow } from '../../amount.ts';
 import { OneNode } from './one-node.ts';
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseAddress } from '../../../src/client/address.ts';
 import { type Listener, MessageHub } from '../../../src/client/messages/message-hub.ts';
+import { Nodes } from '../../../src/client/nodes/nodes.ts';
 import { FakeCluster, type Script } from '../fake-cluster.ts';
 
 const listener: Listener = {
@@ -26,7 +27,7 @@ async function subscribe(...answers: string[]): Promise<readonly number[]> {
   const cluster = new FakeCluster();
   const nodes = answers.map((answer, i) => cluster.node(i + 1, reads(answer)));
   const addresses = nodes.map((_, i) => parseAddress(`127.0.0.1:${i + 1}`)!);
-  const hub = new MessageHub(cluster, () => addresses);
+  const hub = new MessageHub(cluster, new Nodes(cluster, 400, addresses, null));
   const added = hub.add(listener, 60_000);
   await cluster.run(20_000);
   hub.close();
@@ -43,7 +44,10 @@ describe('a subscription', () => {
   it('goes on waiting for a slow reader at the next node', async () => {
     const cluster = new FakeCluster();
     const node = cluster.node(1, accepts);
-    const hub = new MessageHub(cluster, () => [parseAddress('127.0.0.1:1')!]);
+    const hub = new MessageHub(
+      cluster,
+      new Nodes(cluster, 400, [parseAddress('127.0.0.1:1')!], null),
+    );
     const added = hub.add(listener, 60_000);
     await cluster.run(1000);
     await added;

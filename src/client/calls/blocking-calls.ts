@@ -1,0 +1,147 @@
+import type { Clock } from '../../platform/clock.ts';
+import { errorCode } from '../../protocol/errors.ts';
+import type { Address } from '../address.ts';
+import type { Outcome, Recipient } from '../outcome.ts';
+import type { BlockingRequest } from '../requests/blocking.ts';
+import { type Sessions, Write } from '../requests/write.ts';
+import type { PendingCall } from './answer.ts';
+import type { CallOptions } from './call-plan.ts';
+import type { Calls } from './calls.ts';
+import type { WaitingLines } from './waiting-lines.ts';
+
+/** How long pops go without a session after a node has refused ONCE WAIT. An upgrade takes minutes. */
+const ASK_AGAIN_MS = 10_000;
+/** The pause after a node has announced an element that wasn't there. It may announce it again. */
+const MISS_MS = 10;
+
+interface BlockingOptions extends CallOptions {
+  /** The timeout that comes on top of the command's own. */
+  readonly deadlineMs: number;
+  readonly failsInOutage: boolean;
+}
+
+/**
+ * The blocking commands of a client, such as BLPOP.
+ *
+ * With a session, a pop alternates between two steps. An *attempt* is an ordinary write that doesn't
+ * wait, so it takes effect once, and its outcome is settled before anything follows. A *wait* is ONCE WAIT
+ * on a line. It takes nothing, so it can be given up and repeated at any time.
+ *
+ * Without a session, and below feature level 9, the command itself waits on the line.
+ */
+export class BlockingCalls {
+  readonly clock: Clock;
+  readonly calls: Calls;
+  readonly lines: WaitingLines;
+  readonly pending = new Set<BlockingCall>();
+  /** Until this time, the cluster is taken not to know ONCE WAIT. */
+  unsupportedUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly sessions: Sessions | null;
+
+  constructor(clock: Clock, calls: Calls, lines: WaitingLines, sessions: Sessions | null) {
+    this.clock = clock;
+    this.calls = calls;
+    this.lines = lines;
+    this.sessions = sessions;
+  }
+
+  /** Starts a blocking command. @param recipient gets the outcome later, never at once */
+  begin(request: BlockingRequest, options: BlockingOptions, recipient: Recipient): PendingCall {
+    const { sessions } = this;
+    const call = new BlockingCall(this, request, options, recipient);
+    const isPop = !options.isRead && options.route === 'leader';
+    this.pending.add(call);
+    if (isPop && sessions !== null && this.clock.now() >= this.unsupportedUntilMs)
+      call.attempt(sessions);
+    else call.sendAsGiven();
+    return call;
+  }
+
+  close(reason: string): void {
+    for (const call of this.pending) call.giveUp(reason);
+  }
+}
+
+class BlockingCall implements PendingCall {
+  private readonly all: BlockingCalls;
+  private readonly request: BlockingRequest;
+  private readonly options: BlockingOptions;
+  private readonly deadlineAtMs: number;
+  private readonly recipient: Recipient;
+  /** The current step, or the last one. */
+  private step: PendingCall | null = null;
+
+  constructor(
+    all: BlockingCalls,
+    request: BlockingRequest,
+    options: BlockingOptions,
+    recipient: Recipient,
+  ) {
+    this.all = all;
+    this.request = request;
+    this.options = options;
+    this.deadlineAtMs = all.clock.now() + request.waitMs + options.deadlineMs;
+    this.recipient = recipient;
+  }
+
+  get node(): Address | null {
+    return this.step?.node ?? null;
+  }
+
+  giveUp(reason: string): void {
+    if (this.all.pending.has(this)) this.step!.giveUp(reason);
+  }
+
+  sendAsGiven(): void {
+    const { all, deadlineAtMs, options, request } = this;
+    this.step = all.lines.begin(request, options, deadlineAtMs, (outcome) => this.end(outcome));
+  }
+
+  attempt(sessions: Sessions): void {
+    const { all, deadlineAtMs, options, request } = this;
+    const isFirst = this.step === null;
+    const ended = (outcome: Outcome) => {
+      if (outcome.kind !== 'reply' || outcome.value.kind !== 'null') this.end(outcome);
+      else if (isFirst) this.wait(sessions, outcome);
+      else this.pause(() => this.wait(sessions, outcome));
+    };
+    this.step = all.calls.begin(new Write(sessions, request.attempt), options, deadlineAtMs, {
+      ended,
+    });
+  }
+
+  /** Waits until an attempt is worthwhile. @param nothing the outcome if the time runs out */
+  private wait(sessions: Sessions, nothing: Outcome): void {
+    const { all, options, request } = this;
+    if (request.leftMs <= 0) {
+      this.end(nothing);
+      return;
+    }
+    const wait = request.withoutTaking();
+    const ownDeadlineAtMs = all.clock.now() + wait.waitMs + options.deadlineMs;
+    const deadlineAtMs = options.failsInOutage ? ownDeadlineAtMs : this.deadlineAtMs;
+    this.step = all.lines.begin(wait, options, deadlineAtMs, (outcome) => {
+      if (outcome.kind === 'refused' && errorCode(outcome.text) === 'ERR') {
+        all.unsupportedUntilMs = all.clock.now() + ASK_AGAIN_MS;
+        this.sendAsGiven();
+      } else if (outcome.kind !== 'reply' || outcome.value.kind !== 'integer') this.end(outcome);
+      else if (Number(outcome.value.value) === 0) this.wait(sessions, nothing);
+      else this.attempt(sessions);
+    });
+  }
+
+  private pause(next: () => void): void {
+    const { clock } = this.all;
+    const timer = clock.timer(clock.now() + MISS_MS, next);
+    const giveUp = (reason: string) => {
+      timer.cancel();
+      this.end({ kind: 'unavailable', reason });
+    };
+    this.step = { node: this.node, giveUp };
+  }
+
+  private end(outcome: Outcome): void {
+    this.all.pending.delete(this);
+    this.recipient.ended(outcome);
+  }
+}

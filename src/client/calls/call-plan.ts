@@ -1,0 +1,39 @@
+import type { Address } from '../address.ts';
+import type { ClientRequest, Connection } from '../nodes/connection.ts';
+import type { KnownNode } from '../nodes/known-node.ts';
+import type { Nodes } from '../nodes/nodes.ts';
+import type { Outcome, QueuePosition } from '../outcome.ts';
+import type { Transport } from '../transport.ts';
+
+export interface CallOptions {
+  /** Whether the command changes nothing, so that it may be sent again if its reply is lost. */
+  readonly isRead: boolean;
+  /**
+   * Where the command goes: to the leader, to any node, or only to this address and only once. A
+   * `Read` may go to any node instead of to the leader.
+   */
+  readonly route: 'leader' | 'any' | Address;
+  /**
+   * If the command had to wait behind others that were answered, it gets this much time from when
+   * it is sent. Undefined: the wait counts against its deadline.
+   */
+  readonly patienceMs?: number | undefined;
+  /** After this time without a reply, a read also goes to another node. After half of it without an open
+   *  connection, any command also waits for connections to the other nodes. */
+  readonly attemptMs: number;
+}
+
+/** Everything about a `Call` that never changes. */
+export interface CallPlan {
+  readonly transport: Transport;
+  readonly nodes: Nodes;
+  readonly request: ClientRequest;
+  readonly options: CallOptions;
+  readonly deadlineAtMs: number;
+  /** The command's place in the order of its keys; null if it needn't keep an order. */
+  readonly position: QueuePosition | null;
+  /** Provides the connections of a command that waits at its node; null if it uses the shared ones. */
+  readonly lineTo: ((node: KnownNode) => Connection) | null;
+  /** Called exactly once. `requeue`: the command had no effect, and has to wait for its turn again. */
+  done(outcome: Outcome | 'requeue'): void;
+}

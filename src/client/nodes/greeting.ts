@@ -1,0 +1,96 @@
+import { errorCode, withoutArguments } from '../../protocol/errors.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import { OPEN_SESSION, type Sessions } from '../requests/write.ts';
+import type { Login, Transport } from '../transport.ts';
+import { isPassingRefusal, loginRequest } from './login.ts';
+import { ASK_ID, clusterIdIn } from './node-state.ts';
+
+/**
+ * Tells the node that this client understands REDIRECT, the details of errors, and the mark of
+ * results (protocol/verdict.ts), and that it retries in order (calls/key-order.ts). Older nodes
+ * ignore what they don't know.
+ */
+const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 'results', 'ordered']);
+/** Comes before the login, which takes long. Any reply, even an error, shows that the node is alive. */
+const PING = encodeRequest(['PING']);
+
+/** What a reply of the greeting is needed for. */
+type Step = 'nothing' | 'login' | 'identity' | 'database' | 'session';
+type Request = readonly [Step, Uint8Array];
+
+/** What the connection has to do after a reply to its greeting. */
+export type GreetingMove =
+  | { readonly kind: 'continue' }
+  | { readonly kind: 'send'; readonly requests: readonly Uint8Array[] }
+  /** The node has refused the login or the database with this error. */
+  | { readonly kind: 'refused'; readonly text: string }
+  | { readonly kind: 'other-cluster' };
+
+const CONTINUE: GreetingMove = { kind: 'continue' };
+
+/** Checks that a node belongs to the client's cluster. */
+export interface ClusterCheck {
+  /** Whether the node has to show a cluster id that the client knows. */
+  readonly needsProof: boolean;
+  /** Takes the node's cluster id. @returns false if it is that of another cluster */
+  identified(clusterId: string): boolean;
+}
+
+/** The commands that set up every connection of the client. They take one round trip, and no other
+ *  command is sent before they have succeeded. */
+export class Greeting {
+  private readonly database: number;
+  private readonly sessions: Sessions | null;
+  private readonly check: ClusterCheck;
+  private login: Login | null;
+  /** The replies that are still to come, in order. */
+  private readonly steps: Step[] = [];
+
+  /** @param sessions null: the connection sends no writes with a session */
+  constructor(transport: Transport, sessions: Sessions | null, check: ClusterCheck) {
+    this.database = transport.database ?? 0;
+    this.login = transport.login ?? null;
+    this.sessions = sessions;
+    this.check = check;
+  }
+
+  /** Whether the node has shown that it is alive, and is now checking the password. */
+  get isCheckingLogin(): boolean {
+    return this.steps[0] === 'login';
+  }
+
+  /** The commands to send. They may contain a password, so they aren't kept. */
+  requests(): readonly Uint8Array[] {
+    const { database, login, sessions } = this;
+    const requests: Request[] = [];
+    if (login !== null) requests.push(['nothing', PING], ['login', loginRequest(login)]);
+    requests.push(['nothing', CAPABILITIES], ['identity', ASK_ID]);
+    if (database !== 0) requests.push(['database', encodeRequest(['SELECT', `${database}`])]);
+    if (sessions !== null) requests.push(['session', OPEN_SESSION]);
+    this.steps.push(...requests.map(([step]) => step));
+    return requests.map(([, bytes]) => bytes);
+  }
+
+  take(reply: RespValue): GreetingMove {
+    const step = this.steps.shift();
+    if (step === 'identity') return this.identify(reply);
+    if (step === 'session') this.sessions!.opened(reply);
+    if (reply.kind !== 'error' || (step !== 'login' && step !== 'database')) return CONTINUE;
+    const otherwise = step === 'login' && !isPassingRefusal(reply.text) && this.login!.otherwise;
+    if (!otherwise) return { kind: 'refused', text: withoutArguments(reply.text) };
+    // Everything is sent again, because the node may have refused it after the failed login.
+    this.login = otherwise;
+    this.steps.fill('nothing');
+    return { kind: 'send', requests: this.requests() };
+  }
+
+  private identify(reply: RespValue): GreetingMove {
+    const { check } = this;
+    if (reply.kind === 'error' && errorCode(reply.text) === 'NOAUTH' && check.needsProof) {
+      return { kind: 'refused', text: reply.text };
+    }
+    const clusterId = clusterIdIn(reply);
+    return clusterId === null || check.identified(clusterId) ? CONTINUE : { kind: 'other-cluster' };
+  }
+}

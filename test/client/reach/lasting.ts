@@ -1,0 +1,95 @@
+import type { Database } from '../../../src/api/index.ts';
+import { aborted, watch } from '../test-world.ts';
+
+/** Something long-lived that has been started. */
+export interface Running {
+  /** Gives it something to do, through another client. */
+  prod(other: Database): Promise<unknown>;
+  /** Whether it has done that. */
+  hasReacted(): boolean;
+}
+
+type Start = (db: Database) => Promise<Running>;
+
+/** Each long-lived thing of the library. It has its client to itself, so no other traffic helps it. */
+export const LASTING: Readonly<Record<string, Start>> = {
+  async worker(db) {
+    let jobs = 0;
+    db.queue('jobs').work(() => void jobs++, { onProblem: () => {} });
+    return { prod: (other) => other.queue('jobs').add('job'), hasReacted: () => jobs === 1 };
+  },
+
+  async schedule(db) {
+    let seen: unknown = null;
+    db.every('tick', '1s', { lease: '2s', onProblem: () => {} }, async ({ tx }) => {
+      seen = await tx.get('for the schedule');
+    });
+    return {
+      prod: (other) => other.set('for the schedule', 'new'),
+      hasReacted: () => seen === 'new',
+    };
+  },
+
+  async lock(db) {
+    await db.set('door', 'another holder', { ttl: '1h' });
+    const waiting = watch(db.lock('door', { ttl: '2s', wait: '1h' }));
+    return {
+      prod: (other) => other.delete('door'),
+      hasReacted: () => waiting.state === 'fulfilled',
+    };
+  },
+
+  async election(db) {
+    await db.set('chief', 'another leader', { ttl: '1h' });
+    const candidate = db.elect('chief', { ttl: '2s' }, ({ signal }) => aborted(signal));
+    return { prod: (other) => other.delete('chief'), hasReacted: () => candidate.isLeader };
+  },
+
+  async feed(db) {
+    const feed = await db.changes('feed:');
+    const first = watch(feed[Symbol.asyncIterator]().next());
+    return {
+      prod: (other) => other.set('feed:a', 'new'),
+      hasReacted: () => first.value?.value?.value === 'new',
+    };
+  },
+
+  async mirror(db) {
+    const mirror = await db.map<string>('flags:').mirror();
+    return {
+      prod: (other) => other.map<string>('flags:').set('a', 'new'),
+      hasReacted: () => mirror.get('a') === 'new',
+    };
+  },
+
+  async subscription(db) {
+    // A message may be lost in a gap. The subscriber is told, and asks for it again.
+    let publish: () => Promise<unknown> = async () => {};
+    const news = await db.subscribe('news', { onGap: () => void watch(publish()) });
+    const first = watch(news[Symbol.asyncIterator]().next());
+    return {
+      prod(other) {
+        publish = () => other.publish('news', 'new');
+        return publish();
+      },
+      hasReacted: () => first.value?.value === 'new',
+    };
+  },
+
+  async 'blocking call'(db) {
+    const popped = watch(db.call('BLPOP', 'list', 0));
+    return {
+      prod: (other) => other.call('RPUSH', 'list', 'new'),
+      hasReacted: () => String(popped.value) === 'list,new',
+    };
+  },
+
+  async 'idle client'(db) {
+    await db.increment('calls');
+    let calls = 0;
+    return {
+      prod: async () => void watch(db.increment('calls').then((sum) => (calls = sum))),
+      hasReacted: () => calls === 2,
+    };
+  },
+};

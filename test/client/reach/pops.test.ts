@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { UnknownOutcomeError } from '../../../src/client/errors.ts';
+import { slow } from '../../amount.ts';
+import { show } from '../../replica/world.ts';
+import { watch } from '../test-world.ts';
+import { Scene } from './scene.ts';
+
+const PUSH = 'RPUSH k first second';
+const POPS = [
+  ['BLPOP k 0', PUSH],
+  ['BLMPOP 60 1 k LEFT', PUSH],
+  ['BLMOVE k other LEFT LEFT 0', PUSH],
+  ['BZPOPMIN k 0', 'ZADD k 1 first 2 second'],
+  ['XREADGROUP GROUP g c BLOCK 0 STREAMS s >', 'XADD s * name first'],
+] as const;
+
+describe('a blocking pop', { skip: slow }, () => {
+  for (const [pop, push] of POPS) {
+    it(`gets its element although the leader dies with the reply: ${pop}`, async () => {
+      const scene = new Scene();
+      const { world } = scene;
+      const leader = world.leader!;
+      const { view } = leader.replica!;
+      const other = world.client(leader);
+      other.ask('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+      const popped = scene.connect().command(pop.split(' '));
+      await scene.pass(500);
+      const taking = view.lastIndex + 2;
+      other.send(...push.split(' '));
+      assert.ok(await scene.pass(100, () => view.lastIndex === taking));
+      world.network.cutOneWay(leader.member.host, scene.hosts[0]!);
+      assert.ok(await scene.pass(100, () => view.lastApplied === taking));
+      const { revision } = leader.machine;
+      world.kill(leader);
+      assert.match(show(await scene.finish(popped)), /\$first/);
+      assert.equal(world.leader!.machine.revision, revision, 'nothing else was taken');
+    });
+  }
+
+  it('causes no log entries while it waits, and ends on time', async () => {
+    const scene = new Scene();
+    const { view } = scene.world.leader!.replica!;
+    const popped = watch(scene.connect().call('BLPOP', 'k', 12));
+    await scene.pass(100);
+    const { lastIndex } = view;
+    await scene.pass(11_850);
+    assert.equal(popped.state, 'pending');
+    await scene.pass(100);
+    assert.deepEqual([popped.value, view.lastIndex], [null, lastIndex]);
+  });
+
+  it('waits at its node below feature level 9, and ends if that hangs', async () => {
+    const scene = new Scene({ featureLevel: 8 });
+    const db = scene.connect();
+    const popped = db.call('BLPOP', 'k', 0);
+    await scene.pass(500);
+    await scene.finish(db.call('RPUSH', 'k', 'a'));
+    assert.deepEqual(await scene.finish(popped), ['k', 'a']);
+    const lost = db.call('BLPOP', 'k', 0);
+    await scene.pass(500);
+    scene.world.leader!.process!.pause();
+    await assert.rejects(scene.finish(lost), UnknownOutcomeError);
+  });
+});
+
+describe('ONCE WAIT', { skip: slow }, () => {
+  const WAIT = ['ONCE', 'WAIT', 'BLPOP', 'k'];
+
+  it("wakes one client for an element, and the next if that one doesn't take it", () => {
+    const { world } = new Scene();
+    const clients = [1, 2].map(() => world.client(world.leader!));
+    const other = world.client(world.leader!);
+    for (const client of clients) {
+      client.send(...WAIT, '0');
+      world.run(50);
+    }
+    const replies = () => clients.map((client) => client.replies.map(show).join());
+    other.ask('RPUSH', 'k', 'a');
+    world.run(100);
+    assert.deepEqual(replies(), [':1', '']);
+    world.run(300);
+    assert.deepEqual(replies(), [':1', ':1']);
+    assert.deepEqual([other.ask(...WAIT, '0'), other.ask('LLEN', 'k')], [':1', ':1']);
+  });
+
+  it('tells a timeout from CLIENT UNBLOCK, and keeps the order of replies', () => {
+    const { world } = new Scene();
+    const client = world.client(world.leader!);
+    const id = client.ask('CLIENT', 'ID').slice(1);
+    client.send('SET', 'a', '1');
+    client.send(...WAIT, '0.1');
+    client.send(...WAIT, '0');
+    world.run(500);
+    world.client(world.leader!).ask('CLIENT', 'UNBLOCK', id);
+    world.run(100);
+    assert.deepEqual(client.replies.slice(1).map(show), ['+OK', ':0', '(nil)']);
+  });
+
+  it('is refused where the pop would be, and for other commands', () => {
+    const { world } = new Scene();
+    const client = world.client(world.leader!);
+    assert.match(world.client(world.followers[0]!).ask(...WAIT, '0'), /^-MOVED/);
+    assert.match(client.ask(...WAIT, '-1'), /timeout is negative/);
+    for (const command of ['LPOP k', 'PING', 'XREAD BLOCK 0 STREAMS k $']) {
+      assert.match(client.ask('ONCE', 'WAIT', ...command.split(' ')), /needs a blocking pop/);
+    }
+    client.ask('ACL', 'SETUSER', 'default', 'resetkeys', '~own');
+    assert.match(client.ask(...WAIT, '0'), /^-NOPERM/);
+  });
+});
