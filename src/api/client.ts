@@ -1,6 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
+
 import { Client, type ClientOptions } from '../client/client.ts';
+import { databaseInOptions } from '../client/cluster-url.ts';
 import { loginOf, transportFor } from '../host/client-transport.ts';
 import type { ClientTls } from '../host/tls/settings.ts';
 
@@ -42,6 +44,8 @@ export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
   readonly user?: string;
   /** The password of `user`, or of the user `default` if no user is given. */
   readonly password?: string | Uint8Array;
+  /** The database of all commands, from 0 to 15. Default: 0. */
+  readonly database?: number;
 }
 
 /**
@@ -59,12 +63,13 @@ export interface ConnectOptions extends Omit<ClientOptions, 'nodes'> {
  *     connect(['db1.example.org:7001'], { tls, user: 'app', password });
  *
  * @throws UsageError when `nodes` is empty, one of them is not `host:port`, a certificate can't be used,
- * or
- *   a user has no password.
+ *   or a user has no password.
  */
 export function connect(
   nodes: ClientOptions['nodes'],
-  { tls = false, user, password, ...options }: ConnectOptions = {},
+  { tls = false, user, password, database: given, ...options }: ConnectOptions = {},
 ): Client {
-  return new Client(transportFor(tls, loginOf(user, password)), { ...options, nodes });
+  const database = databaseInOptions(given, (text) => process.emitWarning(text, 'DkvsWarning'));
+  const transport = { ...transportFor(tls, loginOf(user, password)), database };
+  return new Client(transport, { ...options, nodes });
 }

@@ -3,7 +3,12 @@
 
 import { readFileSync } from 'node:fs';
 import { Client } from '../client/client.ts';
-import { parseTarget } from '../client/cluster-url.ts';
+import {
+  type ClusterTarget,
+  databaseInOptions,
+  databaseNumber,
+  parseTarget,
+} from '../client/cluster-url.ts';
 import { listOf, textOf } from '../client/context/arguments.ts';
 import type { DatabaseHost } from '../client/context/caller.ts';
 import {
@@ -111,6 +116,8 @@ export interface DatabaseOptions {
   /** The consistency of reads. `index`, the default, reads from any node and is linearizable, as `log`
    *  is; `stale` may return old values. */
   readonly reads?: ReadLevel;
+  /** The database, from 0 to 15. Default: the one at the end of the URL, or 0. */
+  readonly database?: number;
 }
 
 const tlsRule: Rule = (value) => {
@@ -129,6 +136,7 @@ const OPTIONS: OptionRules<DatabaseOptions> = {
   password: passwordRule,
   timeout: duration,
   reads: checkedLevel,
+  database: (value) => databaseInOptions(value, warn),
 };
 const warn = (message: string): void => process.emitWarning(message, 'DkvsWarning');
 const optionCheck = new OptionCheck(warn);
@@ -146,7 +154,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
  *
  * @param where one or more nodes: `host:port,host:port`, a list, or `dkvs://user:password@host:port`,
  *   with `dkvss` for TLS. Default: the variable DKVS_CONNECT, or a cluster on this machine. Only then do
- *   DKVS_USER, DKVS_PASSWORD and DKVS_TLS_CA apply, so that they never go to another cluster.
+ *   DKVS_USER, DKVS_PASSWORD, DKVS_TLS_CA and DKVS_DATABASE apply, so they never go to another cluster.
  * @throws UsageError
  */
 export function connect(
@@ -156,20 +164,18 @@ export function connect(
   const checked = optionCheck.check('connect', options, OPTIONS);
   const { env } = process;
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
-  const target =
+  const target: ClusterTarget =
     typeof given === 'string'
       ? parseTarget(given)
       : { nodes: listOf(given, 'the nodes'), security: {} };
-  const { reads = 'index', timeout = TIMEOUT, ...security } = checked;
+  const { database: chosen, reads = 'index', timeout = TIMEOUT, ...security } = checked;
+  const database = chosen ?? target.database ?? (where === undefined ? databaseIn(env) : 0);
   const fromEnvironment = where === undefined ? securityIn(env) : {};
   const { password, tls = false, user } = { ...fromEnvironment, ...target.security, ...security };
   const deadlineMs = msOf(timeout, 'timeout');
+  const login = loginOf(user, password instanceof Uint8Array ? new Uint8Array(password) : password);
   const client = new Client(
-    transportFor(
-      tls,
-      loginOf(user, password instanceof Uint8Array ? new Uint8Array(password) : password),
-      false,
-    ),
+    { ...transportFor(tls, login, false), database },
     {
       ...clientOptions,
       nodes: target.nodes,
@@ -179,6 +185,8 @@ export function connect(
   );
   return new Database(client, new NodeHost(), deadlineMs);
 }
+
+const databaseIn = (env: NodeJS.ProcessEnv): number => databaseNumber(env['DKVS_DATABASE'] || 0);
 
 type Security = Pick<DatabaseOptions, 'tls' | 'user' | 'password'>;
 

@@ -1,3 +1,4 @@
+import { DATABASES } from '../base/limits.ts';
 import { Client, type ClientOptions } from '../client/client.ts';
 import { parseTarget } from '../client/cluster-url.ts';
 import type { Login } from '../client/transport.ts';
@@ -34,8 +35,25 @@ export const readsOption: OptionSpec = option(
 export const readLevelOf = (settings: Settings): ReadLevel | undefined =>
   settings.has(readsOption.name) ? settings.word(readsOption.name, READ_LEVELS) : undefined;
 
+/** A command with this option gets a client that has selected the database. */
+export const databaseOption: OptionSpec = option(
+  'database NUMBER',
+  'the database, from 0 to 15; without it, the one in the URL, or 0',
+);
+
+/** The database in --database, or else in the URL, or else in a variable or file. @throws CliError */
+export function databaseOf(settings: Settings): number | undefined {
+  const { name } = databaseOption;
+  const given = settings.has(name) ? settings.count(name, 0, DATABASES - 1) : undefined;
+  return settings.isTyped(name) ? given : (parseTarget(settings.text('connect')).database ?? given);
+}
+
 /** Options of every command that sends commands to the cluster and prints the replies. */
-export const connectOptions: readonly OptionSpec[] = [...nodeOptions, ...outputOptions];
+export const connectOptions: readonly OptionSpec[] = [
+  ...nodeOptions,
+  databaseOption,
+  ...outputOptions,
+];
 
 /** The addresses in --connect. @throws CliError if there are none. */
 export function nodesOf(settings: Settings): readonly string[] {
@@ -68,8 +86,11 @@ export const requiredTls = (tls: ClientTls | false): ClientTls => ({ ...tls, mod
  * Creates a client with these security settings.
  * @throws UsageError unless the nodes are `host:port` and the certificates can be used
  */
-export const secureClient = ({ tls, login }: Security, options: ClientOptions): Client =>
-  new Client(transportFor(tls, login), options);
+export const secureClient = (
+  { tls, login }: Security,
+  options: ClientOptions,
+  database = 0,
+): Client => new Client({ ...transportFor(tls, login), database }, options);
 
 /** Runs `use` with a client for the cluster in the settings, and then closes the client.
  *  @param exactlyOnce see `ClientOptions` */
@@ -82,7 +103,8 @@ export async function withClient<T>(
   const deadlineMs = settings.duration('timeout', 1);
   const nodes = nodesOf(settings);
   const security = await securityOf(settings, io);
-  const client = secureClient(security, { nodes, deadlineMs, exactlyOnce });
+  const database = settings.offers(databaseOption) ? databaseOf(settings) : 0;
+  const client = secureClient(security, { nodes, deadlineMs, exactlyOnce }, database);
   try {
     return await use(client);
   } finally {

@@ -65,6 +65,8 @@ const PENDING_MAX = 65_536;
 export class Client {
   /** The network, clock and login, for further connections to the same cluster. */
   readonly transport: Transport;
+  /** The database of all commands. */
+  readonly database: number;
   /** Called once if `exactlyOnce` is on, and writes have to go without a session. */
   warn: (message: string) => void = () => {};
   /** What the client knows about its cluster, for the rest of this library. */
@@ -93,6 +95,7 @@ export class Client {
     if (options.nodes.length === 0) throw new UsageError('the client needs at least one node');
     this.deadlineMs = options.deadlineMs ?? DEADLINE_MS;
     this.transport = patient(transport, this.deadlineMs);
+    this.database = transport.database ?? 0;
     this.attemptMs = options.attemptMs ?? ATTEMPT_MS;
     this.pendingMax = options.pendingMax ?? PENDING_MAX;
     this.pendingBytesMax = options.pendingBytesMax ?? Number.POSITIVE_INFINITY;
@@ -314,7 +317,7 @@ export class Client {
       this.transport.clock.soon(() => recipient.ended({ kind: 'unavailable', reason }));
       return null;
     }
-    const refusal = refusalOf(name, args);
+    const refusal = refusalOf(name, args, this.database);
     if (refusal !== null) {
       this.transport.clock.soon(() => recipient.ended({ kind: 'refused', text: refusal }));
       return null;

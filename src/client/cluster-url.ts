@@ -1,8 +1,11 @@
+import { DATABASES } from '../base/limits.ts';
 import { UsageError } from './errors.ts';
 
 /** What a list of nodes or a URL says about a cluster. */
 export interface ClusterTarget {
   readonly nodes: readonly string[];
+  /** Absent unless a URL names one. */
+  readonly database?: number;
   /** Has only the fields that a URL gives. */
   readonly security: { readonly tls?: true; readonly user?: string; readonly password?: string };
 }
@@ -25,21 +28,38 @@ export function parseTarget(text: string): ClusterTarget {
       'the URL must be dkvs://[user:password@]host:port, or the same with dkvss, redis or rediss',
     );
   }
-  const database = databases.find((given) => Number(given) > 0);
-  if (database !== undefined) {
-    throw new UsageError(`the URL names database ${database}, but DKVS has only database 0`);
-  }
+  const [database, other] = new Set(databases.filter(Boolean).map(databaseNumber));
+  if (other !== undefined) throw new UsageError('the URL names two databases');
   const isRedis = scheme.toLowerCase() === 'redis';
   return {
     nodes: nodesIn(hosts).map((node) =>
       isRedis && /^[^:]*$|\]$/.test(node) ? `${node}:${REDIS_PORT}` : node,
     ),
+    ...(database === undefined ? {} : { database }),
     security: {
       ...(secure === '' ? {} : { tls: true }),
       ...(user ? { user: decoded(user) } : {}),
       ...(password ? { password: decoded(password) } : {}),
     },
   };
+}
+
+/** Checks the number of a database, which may be text. @throws UsageError */
+export function databaseNumber(given: unknown): number {
+  if (/^\d+$/.test(String(given)) && Number(given) < DATABASES) return Number(given);
+  throw new UsageError(`the database must be a number from 0 to ${DATABASES - 1}, not ${given}`);
+}
+
+/** Checks the option `database`. A name instead of a number is ignored, because programs may pass objects
+ *  with the settings of other libraries. @throws UsageError */
+export function databaseInOptions(
+  given: unknown,
+  warn: (message: string) => void,
+): number | undefined {
+  if (given === undefined || given === null) return undefined;
+  if (typeof given === 'number' || /^-?\d+$/.test(String(given))) return databaseNumber(given);
+  warn('connect ignores the option database, because it is no number.');
+  return undefined;
 }
 
 const nodesIn = (list: string): string[] => list.split(/[\s,]+/).filter((node) => node !== '');

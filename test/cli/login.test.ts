@@ -70,8 +70,8 @@ describe('dkvs with a URL', () => {
 
   it("refuses what it can't honour, without showing the password", async () => {
     for (const [expected, url, ...flags] of [
-      [/names database 2/, 'redis://:secret@NODE/2'],
-      [/names database 3/, 'redis://:secret@NODE?db=3'],
+      [/from 0 to 15, not 16/, 'redis://:secret@NODE/16'],
+      [/names two databases/, 'redis://:secret@NODE/2?db=3'],
       [/the URL must be/, 'redis://:secret@NODE?ssl=true'],
       [/the URL must be/, 'redis://:secret/x@NODE'],
       [/the URL must be/, 'http://:secret@NODE'],

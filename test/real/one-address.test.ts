@@ -18,7 +18,7 @@ describe('a cluster whose members have addresses that lead elsewhere from here',
     const peerPort = (n: number) => operator.address(n + 6).split(':')[1];
     const list = [1, 2, 3].map((n) => `n${n}=${operator.address(n)}@${peerPort(n)}`).join(',');
     const members = ['--prefer-leader', '--follower proxy', ''].map((flag, i) => {
-      const place = `--listen ${door(i + 1)} --peer-listen ${operator.address(i + 7)}`;
+      const place = `--listen ${door(i + 1)}@${peerPort(i + 1)}`;
       const usual = `--cluster ${list} --election-timeout ${STEADY_MS}`;
       return operator.serve(
         `dkvs serve --name n${i + 1} --data n${i + 1} ${usual} ${place} ${flag}`,

@@ -23,6 +23,7 @@ export type CommonLanguage = (typeof COMMON_LANGUAGES)[number];
 export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/building/embedded.md': 'test/real/embedded.test.ts',
   'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
+  'docs/from-redis/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
   'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
@@ -33,7 +34,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
 };
 
-const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby', 'haproxy', 'yaml'];
+const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby', 'php', 'haproxy', 'yaml'];
 
 /** Commands that change the machine or the checkout, take hours, or need Kubernetes. */
 const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|dkvs sim .*--minutes)\b/m;

@@ -1,7 +1,7 @@
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { linesText } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
-import { nodeOptions, withClient } from '../connect.ts';
+import { databaseOption, nodeOptions, withClient } from '../connect.ts';
 import { measure, recentCommands } from '../explain/measured-command.ts';
 import { recentLines, waterfallLines } from '../explain/waterfall.ts';
 import { jsonOption } from '../output/reply-format.ts';
@@ -25,7 +25,7 @@ export const command: CliCommand = {
     'dkvs explain recent',
     'dkvs explain --json get greeting',
   ],
-  options: [jsonOption, ...nodeOptions],
+  options: [jsonOption, ...nodeOptions, databaseOption],
   takesBytes: true,
   async run({ settings, words }, io) {
     const [name, ...rest] = words;

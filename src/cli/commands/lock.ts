@@ -2,7 +2,7 @@ import { usageError } from '../../host/exit.ts';
 import { flag, option } from '../../host/settings/options.ts';
 import { SleepingClock } from '../../host/sleeping-clock.ts';
 import type { CliCommand } from '../command.ts';
-import { nodeOptions, withClient } from '../connect.ts';
+import { databaseOption, nodeOptions, withClient } from '../connect.ts';
 import { LockLog } from '../lock/lock-log.ts';
 import { runLocked } from '../lock/run-locked.ts';
 import { Interruption } from '../output/interruption.ts';
@@ -41,6 +41,7 @@ export const command: CliCommand = {
     option('wait TIME', 'how long to wait for the lock; 0 tries once (default: until it is free)'),
     flag('json', 'report every step as JSON'),
     ...nodeOptions,
+    databaseOption,
   ],
   takesBytes: true,
   async run({ settings, words }, io) {

@@ -2,7 +2,14 @@ import { option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
-import { connectOptions, nodesOf, readLevelOf, readsOption, securityOf } from '../connect.ts';
+import {
+  connectOptions,
+  databaseOf,
+  nodesOf,
+  readLevelOf,
+  readsOption,
+  securityOf,
+} from '../connect.ts';
 import type { Io } from '../output/io.ts';
 import { formatOf } from '../output/reply-format.ts';
 import { runBatch } from '../prompt/batch.ts';
@@ -42,7 +49,8 @@ export const command: CliCommand = {
     const format = formatOf(settings, io.stdout);
     const timeoutMs = settings.duration('timeout', 1);
     const nodes = nodesOf(settings);
-    const session = new Session(nodes, timeoutMs, format, await securityOf(settings, io));
+    const security = await securityOf(settings, io);
+    const session = new Session(nodes, timeoutMs, format, security, databaseOf(settings));
     session.reads = readLevelOf(settings);
     try {
       if (!io.input.isTty || !io.stdout.isTty) return await runBatch(session, io);

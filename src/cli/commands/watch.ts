@@ -3,7 +3,7 @@ import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { quote } from '../../host/quoting.ts';
 import { option } from '../../host/settings/options.ts';
 import type { CliCommand } from '../command.ts';
-import { nodeOptions, withClient } from '../connect.ts';
+import { databaseOption, nodeOptions, withClient } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption, jsonText } from '../output/reply-format.ts';
@@ -34,6 +34,7 @@ export const command: CliCommand = {
     option('count N', 'exit after N changes'),
     jsonOption,
     ...nodeOptions,
+    databaseOption,
   ],
   takesBytes: true,
   async run({ settings, words }, io) {

@@ -238,16 +238,21 @@ export class Prompt {
 
   private promptText(): string {
     if (this.unfinished !== null) return MORE;
+    const { database } = this.session.client;
+    return `${this.leaderText()}${database === 0 ? '' : ` [${database}]`}> `;
+  }
+
+  private leaderText(): string {
     const { seen, refusal, hasAsked } = this.leaderWatch;
     const painted = (style: 'green' | 'yellow' | 'red', text: string) =>
       paint(this.io, this.io.stdout, style, text);
     if (seen === null) {
       // A user without permission for STATUS can still run commands, so the prompt shows no error.
       const isSilent = !hasAsked || refusal === 'NOPERM';
-      return isSilent ? 'dkvs> ' : `${painted('red', refusal ?? 'unreachable')}> `;
+      return isSilent ? 'dkvs' : painted('red', refusal ?? 'unreachable');
     }
     const role = painted(seen.role === 'leader' ? 'green' : 'yellow', seen.role);
-    return `${seen.name ?? seen.address} ${role} t${seen.term ?? '?'}> `;
+    return `${seen.name ?? seen.address} ${role} t${seen.term ?? '?'}`;
   }
 
   /** Shows after the cursor which arguments can follow, if there is room. */

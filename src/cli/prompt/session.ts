@@ -4,7 +4,7 @@ import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { isUnknownCommand } from '../../protocol/errors.ts';
+import { isUnknownCommand, notAnInteger } from '../../protocol/errors.ts';
 import { parseReadLevel, type ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { argumentText } from '../arguments/arguments.ts';
@@ -33,17 +33,18 @@ export class Session {
     timeoutMs: number,
     format: OutputFormat,
     security: Security = { tls: false, login: null },
+    database = 0,
   ) {
     this.nodes = nodes;
     this.timeoutMs = timeoutMs;
     this.format = format;
     this.security = security;
-    this.client = this.connected(nodes, security);
+    this.client = this.connected(nodes, security, database);
   }
 
-  /** Connects to another cluster, with the present login unless a URL has one.
+  /** Connects to another cluster, with the present login and database unless a URL has them.
    *  @throws UsageError or CliError, and keeps the present connection. */
-  connectTo({ nodes, security: { tls, user, password } }: ClusterTarget): void {
+  connectTo({ nodes, database, security: { tls, user, password } }: ClusterTarget): void {
     if (user !== undefined && password === undefined) {
       throw usageError('the URL has a user but no password', 'add it, or log in with AUTH');
     }
@@ -53,7 +54,7 @@ export class Session {
       login:
         password === undefined ? present.login : new SecretLogin(user ?? DEFAULT_USER, password),
     };
-    this.replaceClient(this.connected(nodes, security));
+    this.replaceClient(this.connected(nodes, security, database));
     this.security = security;
     this.nodes = nodes;
     this.transaction = new TypedTransaction();
@@ -72,6 +73,8 @@ export class Session {
       if (answer !== null) return answer;
       const isLogin = name.toLowerCase() === 'auth' && [2, 3].includes(request.length);
       if (isLogin) return await this.logIn(request, options);
+      if (name.toLowerCase() === 'select' && words.length === 2)
+        return await this.select(utf8Decode(words[1]!), options);
       if (name.toLowerCase() === 'reads' && words.length === 2) return this.setReads(words[1]!);
       const reply = await this.client.command(request, { ...options, reads: this.reads });
       return name.toLowerCase() === 'reads' && words.length === 1 ? this.withLevel(reply) : reply;
@@ -103,10 +106,25 @@ export class Session {
     const [, first = '', second] = request;
     const user = second === undefined ? DEFAULT_USER : argumentText(first);
     const security = { ...this.security, login: new SecretLogin(user, second ?? first) };
-    const client = this.connected(this.nodes, security);
+    return await this.reconnect(security, this.client.database, request, options);
+  }
+
+  /** Handles `SELECT index`. All later connections select this database. */
+  private select(word: string, options: CommandOptions): Promise<RespValue> {
+    if (!/^-?\d{1,9}$/.test(word)) throw new ReplyError(notAnInteger.text);
+    return this.reconnect(this.security, Number(word), ['SELECT', `${Number(word)}`], options);
+  }
+
+  /** Changes to a new client, if `request` succeeds there. The client sets its connections up by itself,
+   *  so the request only serves to show the node's exact reply. */
+  private async reconnect(
+    security: Security,
+    database: number,
+    request: readonly Argument[],
+    options: CommandOptions,
+  ): Promise<RespValue> {
+    const client = this.connected(this.nodes, security, database);
     try {
-      // The client logs in when it connects. AUTH is still sent, to show its exact reply, such as an
-      // error.
       const reply = await client.command(request, options);
       this.security = security;
       this.replaceClient(client);
@@ -117,8 +135,16 @@ export class Session {
     }
   }
 
-  private connected(nodes: readonly string[], security: Security): Client {
-    return secureClient(security, { nodes, deadlineMs: this.timeoutMs, exactlyOnce: true });
+  private connected(
+    nodes: readonly string[],
+    security: Security,
+    database: number = this.client.database,
+  ): Client {
+    return secureClient(
+      security,
+      { nodes, deadlineMs: this.timeoutMs, exactlyOnce: true },
+      database,
+    );
   }
 
   private replaceClient(client: Client): void {

@@ -58,6 +58,9 @@ export class TypedTransaction {
         if (this.queue === null) this.end();
         return OK;
       default:
+        if (name === 'select' && this.queue === null && this.guards.length > 0) {
+          this.refuse("ERR SELECT can't follow WATCH here: select the database first");
+        }
         if (this.queue === null) return null;
         if (spec.where === 'connection') {
           return this.refuse(`ERR ${name.toUpperCase()} can't be in a transaction here`);

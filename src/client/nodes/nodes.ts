@@ -134,7 +134,7 @@ export class Nodes {
     return fallsBack;
   }
 
-  /** Called when a node has answered a command. It is asked for the members, unless the list is recent. */
+  /** Called when a node has answered. It is asked for the members, unless the list is recent. */
   replied({ address }: Connection): void {
     const nowMs = this.transport.clock.now();
     if (nowMs - this.membersAskedMs < MEMBERS_VALID_MS) return;

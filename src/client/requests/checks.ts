@@ -67,10 +67,14 @@ export function nameOf(args: readonly Argument[]): string {
 
 /** The error reply to a command that is never sent, because it would change a shared connection;
  *  null if there is none. */
-export function refusalOf(name: string, args: readonly Argument[]): string | null {
+export function refusalOf(
+  name: string,
+  args: readonly Argument[],
+  database: number,
+): string | null {
   if (name === 'select') {
-    const database = typeof args[1] === 'string' ? args[1] : byteString(args[1] ?? EMPTY_BYTES);
-    return args.length === 2 && database !== '0' ? otherDatabase.text : null;
+    const wanted = typeof args[1] === 'string' ? args[1] : byteString(args[1] ?? EMPTY_BYTES);
+    return args.length === 2 && wanted !== `${database}` ? otherDatabase.text : null;
   }
   return connectionBoundRefusal(name, args.length - 1);
 }

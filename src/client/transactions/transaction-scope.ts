@@ -90,6 +90,9 @@ export class TransactionScope {
     }
     // Every target has its client in this field, which is no part of its public type.
     const { caller = this.caller } = target as { readonly caller?: Caller };
+    if (caller.client.database !== this.caller.client.database) {
+      throw new UsageError('tx.in got a map, collection or queue of another database');
+    }
     if (caller !== this.caller) this.run.checkBeforeCommit(checkSameCluster(this.caller, caller));
     return target.viewIn(this.run, this);
   }

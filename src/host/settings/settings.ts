@@ -21,7 +21,7 @@ export class Settings {
   private readonly values: ReadonlyMap<string, Value>;
   private readonly specs: readonly OptionSpec[];
 
-  /** @param specs the definitions of the settings, which only `paths` and `flagsWithout` need */
+  /** @param specs the definitions of the settings, which only `offers`, `paths` and `flagsWithout` need */
   constructor(values: ReadonlyMap<string, Value>, specs: readonly OptionSpec[] = []) {
     this.values = values;
     this.specs = specs;
@@ -29,6 +29,11 @@ export class Settings {
 
   has(name: string): boolean {
     return this.values.has(name);
+  }
+
+  /** Whether the command has this option. */
+  offers(spec: OptionSpec): boolean {
+    return this.specs.includes(spec);
   }
 
   /** Whether no flag, variable or file has set the value. */

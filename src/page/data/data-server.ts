@@ -20,7 +20,8 @@ export class DataError extends Error {
 }
 
 async function request<Reply>(name: string, body: string | null): Promise<Reply> {
-  const response = await fetch(at(`data/${name}`), {
+  // The page's own address names the database.
+  const response = await fetch(at(`data/${name}${location.search}`), {
     method: body === null ? 'GET' : 'POST',
     // Even without a token, the header shows the server that the request comes from its own page.
     headers: { [tokenHeader]: location.hash.slice(1) },
@@ -40,6 +41,9 @@ async function request<Reply>(name: string, body: string | null): Promise<Reply>
  * @param how with `login`, the browser prompts for a user and a password if they are missing
  */
 export const askAccess = (how: 'access' | 'login'): Promise<DataAccess> => request(how, null);
+
+/** For each database, whether it is known to have keys. */
+export const askDatabases = (): Promise<readonly boolean[]> => request('databases', null);
 
 /** Sends one request for data to the server, and returns its reply. @throws DataError */
 export const ask = <Name extends keyof DataCalls>(

@@ -4,6 +4,7 @@ import { askAccess, DataError } from './data-server.ts';
 import { ADDITIONS, addKey } from './edit-forms.ts';
 import type { DataAccess, KeyType } from './messages.ts';
 import { Poller } from './poller.ts';
+import { showDatabases } from './views/database-choice.ts';
 import { Editor, type OpenForm } from './views/editor.ts';
 import { type DetailHost, KeyView } from './views/key-view.ts';
 import { QueueView } from './views/queue-view.ts';
@@ -45,6 +46,7 @@ class DataPage {
   constructor({ canEdit, user }: DataAccess) {
     setText(byId('visitor'), [user ?? [], canEdit ? [] : 'read-only'].flat().join(' · '));
     byId('browser').hidden = false;
+    showDatabases();
     const tree = new TreeView(
       (selection) => this.select(selection, false),
       (what) => this.pollers[what].now(),

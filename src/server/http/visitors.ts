@@ -11,10 +11,14 @@ interface Access {
   readonly client: Client;
   /** The user of the client; null if it has only the access that needs no login. */
   readonly user: string | null;
+  /** The login of the client; null if it has none. */
+  readonly login: Login | null;
 }
 
 /** A client with the login of a visitor. Requests share it. */
-export interface Visit extends Access {
+export interface Visit extends Omit<Access, 'login'> {
+  /** A client with the same login in this database. */
+  clientIn(database: number): Client;
   /** Must be called once, when the visitor no longer needs the client. */
   release(): void;
 }
@@ -22,6 +26,8 @@ export interface Visit extends Access {
 interface Entry {
   /** Resolves once a node has checked the password, or didn't answer in time. */
   readonly access: Promise<Access>;
+  /** The clients in other databases than 0, which are opened on demand. */
+  readonly others: Map<number, Client>;
   users: number;
   isForgotten: boolean;
   readonly timer: NodeJS.Timeout;
@@ -53,7 +59,14 @@ export class Visitors {
     };
     entry.users++;
     try {
-      return { ...(await entry.access), release };
+      const { client, login, user } = await entry.access;
+      const clientIn = (database: number) => {
+        if (database === 0) return client;
+        if (!entry.others.has(database))
+          entry.others.set(database, this.clientWith(login, database));
+        return entry.others.get(database)!;
+      };
+      return { client, clientIn, user, release };
     } catch (error) {
       this.forget(authorization);
       release();
@@ -72,9 +85,9 @@ export class Visitors {
   }
 
   close(): void {
-    for (const [authorization, { access }] of this.entries) {
+    for (const [authorization, entry] of this.entries) {
       this.forget(authorization);
-      void close(access);
+      void close(entry);
     }
   }
 
@@ -85,17 +98,17 @@ export class Visitors {
     }
     const access =
       login === null
-        ? Promise.resolve({ client: this.clientWith(null), user: null })
+        ? Promise.resolve({ client: this.clientWith(null), login, user: null })
         : this.logIn(login);
     const timer = setTimeout(() => this.forget(authorization), httpLimits.loginMs).unref();
-    const entry = { access, users: 0, isForgotten: false, timer };
+    const entry = { access, others: new Map(), users: 0, isForgotten: false, timer };
     this.entries.set(authorization, entry);
     return entry;
   }
 
-  private clientWith(login: Login | null): Client {
+  private clientWith(login: Login | null, database = 0): Client {
     const nodes = this.site.nodes.map(({ address }) => address);
-    return new Client({ ...this.site.transport, login }, { nodes });
+    return new Client({ ...this.site.transport, login, database }, { nodes });
   }
 
   /**
@@ -107,7 +120,7 @@ export class Visitors {
     const client = this.clientWith(login);
     const refusal = await this.greet(client).then(() => null, refusalAmong);
     if (refusal === null) {
-      return { client, user: (await this.provesNothing(login)) ? null : login.user };
+      return { client, login, user: (await this.provesNothing(login)) ? null : login.user };
     }
     client.close();
     const anonymous = this.clientWith(null);
@@ -115,7 +128,7 @@ export class Visitors {
       () => true,
       () => false,
     );
-    if (isOpen) return { client: anonymous, user: null };
+    if (isOpen) return { client: anonymous, login: null, user: null };
     anonymous.close();
     throw refusal;
   }
@@ -146,12 +159,13 @@ export class Visitors {
 const refusalAmong = ({ errors }: AggregateError): HttpError | null =>
   errors.map(accessErrorOf).find((error) => error !== null) ?? null;
 
-function closeIfUnused({ access, isForgotten, users }: Entry): void {
-  if (isForgotten && users === 0) void close(access);
+function closeIfUnused(entry: Entry): void {
+  if (entry.isForgotten && entry.users === 0) void close(entry);
 }
 
-/** Closes a visitor's client. If its login was refused, the client is closed already. */
-const close = (access: Promise<Access>): Promise<void> => {
+/** Closes a visitor's clients. If its login was refused, the client is closed already. */
+const close = ({ access, others }: Entry): Promise<void> => {
+  for (const client of others.values()) client.close();
   return access.then(
     ({ client }) => client.close(),
     () => {},

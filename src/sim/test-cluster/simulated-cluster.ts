@@ -1,4 +1,5 @@
 import { nodeId } from '../../base/ids.ts';
+import { databaseNumber } from '../../client/cluster-url.ts';
 import type { DatabaseHost } from '../../client/context/caller.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';
 import { type Duration, msOf } from '../../client/duration.ts';
@@ -116,7 +117,13 @@ export class SimulatedCluster {
   }
 
   /** Creates a client of the cluster, like the one that `connect` of the package returns. */
-  connect({ timeout = DEADLINE }: { readonly timeout?: Duration } = {}): Database {
+  connect({
+    timeout = DEADLINE,
+    database = 0,
+  }: {
+    readonly timeout?: Duration;
+    readonly database?: number;
+  } = {}): Database {
     const name = `client${this.databases.length + 1}`;
     const process = new SimProcess(this.scheduler, {
       ran: () => {
@@ -134,6 +141,7 @@ export class SimulatedCluster {
       random: () => random.float(),
       callsChanged: (change) => this.callsChanged(change),
       reports: this.host.reports,
+      database: databaseNumber(database),
     };
     const deadlineMs = msOf(timeout, 'timeout');
     const client = new CountedClient(this.pending, transport, {
@@ -156,10 +164,10 @@ export class SimulatedCluster {
       warn,
       keepRunning,
     };
-    const database = new Database(client, host, deadlineMs);
-    this.databases.push(database);
-    if (this.isClosed) database.close();
-    return database;
+    const db = new Database(client, host, deadlineMs);
+    this.databases.push(db);
+    if (this.isClosed) db.close();
+    return db;
   }
 
   /** The name of the leader; null if there is none. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Database } from '../../../src/api/index.ts';
+import type { Client } from '../../../src/client/client.ts';
 import { slow } from '../../amount.ts';
 import { type Node, World } from '../../replica/world.ts';
 import { largeLimits, Scene } from './scene.ts';
@@ -9,7 +10,7 @@ const NOWHERE = { host: 'nowhere', port: 1 };
 
 /** The host that answers a command. */
 async function hostFor(scene: Scene, db: Database, ...args: string[]): Promise<string> {
-  const answer = await scene.finish(db['client'].ask(args));
+  const answer = await scene.finish((db['client'] as Client).ask(args));
   answer.take();
   return answer.call!.node!.host;
 }

@@ -60,6 +60,22 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.page.selectOption('#type', '');
   });
 
+  it('shows and edits another database', async () => {
+    for (const line of ['SET k three', 'MOVE k 3', 'MSET k zero other zero']) await run(line);
+    await site.page.focus('#database');
+    await site.page.selectOption('#database', 'Database 3 · has keys');
+    await site.page.waitForURL(/database=3#/);
+    await site.shows(LABELS, ['k']);
+    await site.choose('k');
+    await site.shows('pre', ['three']);
+    await site.click('Edit');
+    await site.send({ Value: 'changed' });
+    await site.shows('pre', ['changed']);
+    await site.page.screenshot({ path: '/tmp/sentinel/p.png' });
+    assert.equal(await run('GET k'), 'zero');
+    await site.open();
+  });
+
   it('formats, follows and edits a string, and notices a newer value', async () => {
     await opened('SET config {"id":12345678901234567890,"tags":[]}');
     await site.shows('pre', ['{\n  "id": 12345678901234567890,\n  "tags": []\n}']);

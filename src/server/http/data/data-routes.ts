@@ -6,6 +6,7 @@ import { checkAction, checkOwnPage, hasToken } from '../origin.ts';
 import { bodyOf, HttpError, type Route, sendJson } from '../reply.ts';
 import type { Site } from '../site.ts';
 import { accessErrorOf, loginOf, needsLogin, type Visit, type Visitors } from '../visitors.ts';
+import { databaseOf, databasesWithKeys } from './databases.ts';
 import { applyEdit } from './edits.ts';
 import { factsOf, scanKeys } from './keys.ts';
 import { dataLimits } from './limits.ts';
@@ -37,6 +38,9 @@ export class DataRoutes {
     this.routes = [
       this.route('GET', 'access', (request) => this.access(request)),
       this.route('GET', 'login', (request) => this.login(request)),
+      this.route('GET', 'databases', (request) =>
+        this.asReader(request, ({ client }) => databasesWithKeys(client)),
+      ),
       this.reading('keys', scanKeys),
       this.reading('facts', (reader, { keys }) =>
         Promise.all(keys.map((key) => factsOf(reader, key).catch(hiddenIfRefused))),
@@ -65,9 +69,9 @@ export class DataRoutes {
     read: (reader: NodeReader, query: QueryOf<Name>) => Promise<ReplyOf<Name>>,
   ): readonly [string, Route] {
     return this.route('POST', name, (request) =>
-      this.asReader(request, async ({ client }) => {
+      this.asReader(request, async ({ clientIn }) => {
         const query = queryIn(name, await bodyOf(request, dataLimits.queryBytesMax));
-        const reader = new NodeReader(client);
+        const reader = new NodeReader(clientIn(databaseOf(request)));
         return this.pacer.run(reader, async () =>
           request.socket.destroyed ? null : read(reader, query),
         );
@@ -84,7 +88,7 @@ export class DataRoutes {
       if (local === null) throw new HttpError(403, 'The page of a node can only show data.');
       checkAction(request, this.scheme, local.token);
       const query = queryIn(name, await bodyOf(request, dataLimits.editBytesMax));
-      return this.asReader(request, ({ client }) => change(client, query));
+      return this.asReader(request, ({ clientIn }) => change(clientIn(databaseOf(request)), query));
     });
   }
 

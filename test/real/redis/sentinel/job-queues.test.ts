@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, existsSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { page } from '../../../structure/documents.ts';
 import { ROOT } from '../../../structure/sources.ts';
 import { mayMiss } from '../../../tools.ts';
 import { sleep, until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
 import { type Command, DKVS, Program } from '../../program.ts';
-import { hasDone, missingPackage, PYTHON, RUBY, SOURCES } from './programs.ts';
+import { hasDone, missingPackage, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
 
 // Four job queues with the files of docs/from-redis/job-queues.md share one cluster and one sequence of
 // faults. Each worker prints "mail to N" for the job N.
@@ -27,20 +25,12 @@ const skip =
   missingPackage('python3-rq') ||
   missingPackage('ruby-sidekiq');
 
-/** Writes the files of the page, whose first lines name them, with the ports of this cluster. */
-function writeFiles({ members }: Cluster): string {
-  const directory = mkdtempSync(join(tmpdir(), 'dkvs-job-queues-'));
+function writeFiles(cluster: Cluster): string {
+  const directory = writeFilesOf('docs/from-redis/job-queues.md', cluster, (text) =>
+    // A job whose reply was lost would otherwise wait for a minute.
+    text.replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&'),
+  );
   symlinkSync(MODULES, join(directory, 'node_modules'));
-  for (const { lines } of page('docs/from-redis/job-queues.md').blocks) {
-    const [, name] = /^(?:#|\/\/) (\w+\.\w+)/.exec(lines[0]!) ?? [];
-    if (name === undefined) continue;
-    const text = lines
-      .join('\n')
-      .replace(/\b700([123])\b/g, (_, node) => String(members[node - 1]!.port))
-      // A job whose reply was lost would otherwise wait for a minute.
-      .replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&');
-    writeFileSync(join(directory, name), text);
-  }
   copyFileSync(join(SOURCES, 'producers', 'produce.mjs'), join(directory, 'produce.mjs'));
   return directory;
 }

@@ -1,7 +1,11 @@
 import { execFileSync } from 'node:child_process';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { page } from '../../../structure/documents.ts';
 import { ROOT } from '../../../structure/sources.ts';
 import { mayMiss } from '../../../tools.ts';
+import type { Cluster } from '../../cluster.ts';
 import type { Program } from '../../program.ts';
 
 /** The programs in other languages, which the build doesn't copy. */
@@ -10,8 +14,14 @@ export const SOURCES: string = join(ROOT, 'test', 'real', 'redis', 'sentinel');
 /** Debian's packages are for Debian's interpreters, which may not be the first in PATH. */
 export const PYTHON = '/usr/bin/python3';
 export const RUBY = '/usr/bin/ruby';
+export const PHP = '/usr/bin/php';
 
 const PROBES = {
+  'php-laravel-framework': [PHP, '-r', 'require "Illuminate/autoload.php";'],
+  'php-nrk-predis': [PHP, '-r', 'require "Predis/Autoloader.php";'],
+  'php-redis': [PHP, '-r', 'new Redis;'],
+  'python3-django-redis': [PYTHON, '-c', 'import django_redis'],
+  'ruby-activesupport': [RUBY, '-e', 'require "active_support/version"'],
   'python3-celery': [PYTHON, '-c', 'import celery, redis'],
   'python3-redis': [PYTHON, '-c', 'import redis'],
   'python3-rq': [PYTHON, '-c', 'import rq'],
@@ -28,6 +38,27 @@ export function missingPackage(name: keyof typeof PROBES): string | false {
   } catch {
     return mayMiss(name, `${name} is not installed`);
   }
+}
+
+/**
+ * Writes the files of a page, whose first lines name them, with the ports of this cluster.
+ * @returns their directory
+ */
+export function writeFilesOf(
+  path: string,
+  { members }: Cluster,
+  adapt = (text: string) => text,
+): string {
+  const directory = mkdtempSync(join(tmpdir(), 'dkvs-page-files-'));
+  for (const { lines } of page(path).blocks) {
+    const [, name] = /(?:#|\/\/) (\w+\.\w+)/.exec(lines[0]!) ?? [];
+    if (name === undefined) continue;
+    const text = lines
+      .join('\n')
+      .replace(/\b700([123])\b/g, (_, node) => String(members[node - 1]!.port));
+    writeFileSync(join(directory, name), adapt(text));
+  }
+  return directory;
 }
 
 /** Gives a program one line of input, and waits until it prints that it has done the work for it. */

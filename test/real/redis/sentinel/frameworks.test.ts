@@ -1,0 +1,92 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { until } from '../../../until.ts';
+import { Cluster } from '../../cluster.ts';
+import { type Command, Program } from '../../program.ts';
+import { hasDone, missingPackage, PHP, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
+
+// The files of docs/from-redis/frameworks.md. The programs catch no errors, and retry nothing themselves.
+
+const skip =
+  missingPackage('php-laravel-framework') ||
+  missingPackage('php-nrk-predis') ||
+  missingPackage('php-redis') ||
+  missingPackage('python3-celery') ||
+  missingPackage('python3-django-redis') ||
+  missingPackage('ruby-activesupport') ||
+  missingPackage('ruby-redis');
+
+const source = (name: string) => join(SOURCES, 'frameworks', name);
+const PREDIS: Command = [PHP, source('laravel.php'), 'predis'];
+const PHPREDIS: Command = [PHP, source('laravel.php'), 'phpredis'];
+const RAILS: Command = [RUBY, source('rails.rb')];
+const DJANGO: Command = [PYTHON, source('python.py'), 'django'];
+const CELERY: Command = [PYTHON, source('python.py'), 'celery'];
+
+async function allDo(programs: readonly Program[], ...lines: readonly string[]): Promise<void> {
+  for (const line of lines) await Promise.all(programs.map((program) => hasDone(program, line)));
+}
+
+describe('Laravel, Rails, Django and Celery with their usual databases', { skip }, () => {
+  let cluster: Cluster;
+  let cwd: string;
+  let queues: readonly Program[];
+  let caches: readonly Program[];
+  let all: readonly Program[];
+  const started: Program[] = [];
+
+  function start(command: Command): Program {
+    const env = { ...process.env, PYTHONPATH: cwd, DJANGO_SETTINGS_MODULE: 'settings' };
+    started.push(new Program(command, { cwd, env }));
+    return started.at(-1)!;
+  }
+
+  before(async () => {
+    // phpredis stays with n3, which doesn't fail.
+    cluster = await Cluster.start({ flags: () => ['--follower=sentinel', '--allow-flushdb=1'] });
+    await cluster.makeLeader('n1');
+    cwd = writeFilesOf('docs/from-redis/frameworks.md', cluster);
+    start([PYTHON, '-m', 'celery', '-A', 'tasks', 'worker', '--pool=solo', '--without-mingle']);
+    queues = [PREDIS, PHPREDIS].map(start);
+    caches = [...queues, start(RAILS), start(DJANGO)];
+    all = [...caches, start(CELERY)];
+  });
+  after(async () => {
+    await Promise.all(started.map((program) => program.end('SIGKILL')));
+    await cluster.close();
+  });
+
+  it('keep values and results in database 1, and jobs in 0', async () => {
+    await allDo(all, 'store first');
+    await allDo(queues, 'push ann');
+    assert.match((await cluster.ask('n1', 'INFO', 'keyspace')).text, /db1:keys=5,expires=5/);
+    assert.equal((await cluster.ask('n1', 'EXISTS', 'queues:predis', 'queues:phpredis')).text, '2');
+  });
+
+  it('follow a transfer, and find their data after kill -9 of the leader', async () => {
+    await cluster.makeLeader('n2');
+    await allDo(all, 'store second');
+    await cluster.kill('n2');
+    await cluster.leader(['n1', 'n3']);
+    await allDo(all, 'find first', 'find second', 'store third', 'find third');
+  });
+
+  it('clear a cache, and keep the jobs', async () => {
+    for (const cache of caches) await allDo([cache], 'store old', 'clear old');
+    await allDo(queues, 'work ann');
+  });
+
+  it('find the master and a replica while the first listed node is cut off', async () => {
+    await cluster.start('n2');
+    await cluster.makeLeader('n3');
+    cluster.cutOff('n1');
+    const isNoticed = async () =>
+      (await cluster.runningStatus('n1')).leader === null &&
+      (await cluster.ask('n2', 'SENTINEL', 'CKQUORUM', 'mymaster')).text.startsWith('OK 2');
+    await until(isNoticed, () => 'the nodes to notice the partition');
+    const rails = start(RAILS);
+    await allDo([start(PREDIS), start(DJANGO), rails], 'store last', 'find last');
+    await allDo([rails], 'replica last');
+  });
+});
