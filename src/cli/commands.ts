@@ -20,6 +20,7 @@ const files: ReadonlyMap<string, () => Promise<{ readonly command: CliCommand }>
   ['restore', () => import('./commands/restore.ts')],
   ['export', () => import('./commands/export.ts')],
   ['import', () => import('./commands/import.ts')],
+  ['history', () => import('./commands/history.ts')],
   ['snapshot', () => import('./commands/snapshot.ts')],
   ['wal', () => import('./commands/wal.ts')],
   ['watch', () => import('./commands/watch.ts')],

@@ -14,7 +14,7 @@ import {
   SET,
   UPDATE,
 } from './changes/history.ts';
-import { groupOf } from './changes/key-events.ts';
+import { FIELD_EXPIRY_EVENTS, groupOf } from './changes/key-events.ts';
 import { borrowedBlock } from './collections/block.ts';
 import type { BlockAge } from './collections/block-age.ts';
 import { Fields } from './collections/fields.ts';
@@ -477,7 +477,7 @@ export class CommandContext extends ReplicatedState {
       if (next === undefined || next.deadlineMs > this.clockMs) break;
       hash.delete(next.nameBytes);
     }
-    this.eventNames = { set: 'hexpired', del: 'del' };
+    this.eventNames = FIELD_EXPIRY_EVENTS;
     this.saveCollection(key, ValueType.Hash, hash);
     return removed;
   }

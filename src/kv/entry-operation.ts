@@ -1,4 +1,6 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
+import { isTimeOperation } from './commands/cluster/clock.ts';
+import { stateCheck, tick } from './commands/cluster/tick.ts';
 import { findOperation } from './commands/command.ts';
 import { type AnyOperation, definitionWithCode } from './commands/definitions.ts';
 
@@ -9,6 +11,10 @@ export function operationOf({ type, record }: Entry): AnyOperation | undefined {
   const at = findOperation(record, ENTRY_HEADER_BYTES);
   return typeof at === 'number' ? definitionWithCode(record[at]!) : undefined;
 }
+
+/** Whether a leader appends this operation by itself, rather than for a client. */
+export const isLeadersOwn = ({ opcode }: AnyOperation): boolean =>
+  opcode === tick.opcode || opcode === stateCheck.opcode || isTimeOperation(opcode);
 
 /** The name of an operation as messages print it, such as `EVAL` or `XGROUP CREATE`. */
 export const printedName = (operation: AnyOperation | undefined): string =>

@@ -5,6 +5,7 @@ import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts'
 import type { StateLimits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
 import { AwaitedKeys, fullName } from './changes/awaited-keys.ts';
+import type { ChangeRecorder } from './changes/change-recorder.ts';
 import {
   type ChangeCode,
   DEL,
@@ -111,6 +112,8 @@ export class ReplicatedState {
   /** The messages for this node's subscribers. Not part of the state. */
   readonly publications = new Publications();
   readonly awaitedKeys = new AwaitedKeys();
+  /** Only a replay in the command line has one. */
+  recorder: ChangeRecorder | null = null;
   /** The names of the key events that the current command's changes cause. */
   eventNames: EventNames = PLAIN_EVENTS;
   /** The rules of the cluster's feature level. Only `raiseFeatureLevel` changes them. */
@@ -277,6 +280,13 @@ export class ReplicatedState {
     this.progress.hasShrunkCollection = false;
   }
 
+  /** Gives the entry that has just begun this revision, whether it changes keys or not. */
+  fixRevision(at: Revision): void {
+    assert(at >= this.progress.revision, () => `revision ${at} after ${this.progress.revision}`);
+    this.progress.revision = at;
+    this.progress.hasChanged = true;
+  }
+
   /** Ends an entry. */
   end(): void {
     this.parts.history.settle(this.progress.revision);
@@ -318,6 +328,7 @@ export class ReplicatedState {
     if (rules.fullSavepoints)
       all.push(this.databases.savepoint(keyspace, at, progress.hasChanged), savepointOf(parts));
     else all.push(this.copyingUndo.savepoint(keyspace, parts, rules.nestedUndo));
+    if (this.recorder !== null) all.push(this.recorder.savepoint());
     return allOf(all);
   }
 
@@ -381,6 +392,13 @@ export class ReplicatedState {
     const hasEvents = parts.keyEvents !== 0;
     const typeBefore = hasEvents ? keyspace.typeOf(key.subarray(keyFrom, keyTo)) : undefined;
     const at = this.changeRevision();
+    this.recorder?.add(
+      code,
+      database,
+      partOf(key, keyFrom, keyTo),
+      partOf(value, valueFrom, valueTo),
+      this.eventNames,
+    );
     switch (code) {
       case SET:
         updated.delete(

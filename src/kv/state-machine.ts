@@ -14,6 +14,7 @@ import { databaseRefusal } from './access/refusal.ts';
 import type { Users } from './access/users.ts';
 import { belowCeiling, mayOutgrow } from './ceiling.ts';
 import type { AwaitedKeys } from './changes/awaited-keys.ts';
+import { ChangeRecorder } from './changes/change-recorder.ts';
 import type { Changes, KeyVisitor } from './changes/history.ts';
 import { PLAIN_EVENTS } from './changes/key-events.ts';
 import type { Publications } from './changes/publications.ts';
@@ -97,6 +98,8 @@ export interface ExpiryFigures {
  * clock, no randomness, no settings.
  */
 export class StateMachine {
+  /** The revision of the next entry, in a replay that leaves entries out. Always null on a node. */
+  fixedRevision: Revision | null = null;
   private readonly state: CommandContext;
   private readonly plainSet = new PlainSet();
   /** Identifies the user who sent the current command (`Account.created`). */
@@ -233,6 +236,12 @@ export class StateMachine {
     return this.state.publications;
   }
 
+  /** Records the changes of keys from now on. The caller must take them after each entry. */
+  recordChanges(): ChangeRecorder {
+    this.state.recorder ??= new ChangeRecorder();
+    return this.state.recorder;
+  }
+
   /** The keys for which clients of this node wait. */
   get awaitedKeys(): AwaitedKeys {
     return this.state.awaitedKeys;
@@ -338,6 +347,7 @@ export class StateMachine {
     });
     this.state.begin(entry.index);
     this.state.lookups.isCounting = isAwaited;
+    if (this.fixedRevision !== null) this.state.fixRevision(this.fixedRevision);
     if (entry.type === EntryType.Command) return this.applyCommand(entry.record, isAwaited);
     if (entry.type === EntryType.FeatureLevel) {
       const level = decodeFeatureLevel(entry.payload);

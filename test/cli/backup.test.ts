@@ -213,7 +213,7 @@ describe('dkvs backup', () => {
     io.signal('SIGINT');
     assert.equal(await running, 1);
     assert.equal(io.listeners, 0);
-    assert.match(io.stderr.text, /interrupted; no backup was written/);
+    assert.match(io.stderr.text, /interrupted before the output was complete/);
     assert.deepEqual([existsSync(path), leftovers()], [false, []]);
   });
 

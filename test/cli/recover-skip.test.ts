@@ -27,19 +27,36 @@ before(() => {
 });
 after(() => rmSync(parent, { recursive: true }));
 
-/** A cluster of one. Its commands begin with entry 3. */
+/** A member, by default the only one. Its commands begin with entry 3. */
 class Member {
   readonly machine = new StateMachine();
-  private readonly directory = new MemberDirectory(1);
+  private readonly directory: MemberDirectory;
+  private readonly configuration: Uint8Array;
 
-  constructor() {
-    this.append(logOf(clusterOf(1))[0]!);
+  constructor(id = 1, size = 1) {
+    this.directory = new MemberDirectory(id);
+    this.configuration = clusterOf(size);
+    this.append(logOf(this.configuration)[0]!);
     const level = unsealedRecord(encodeFeatureLevel(FEATURE_LEVEL));
     this.append(sealEntry(level, EntryType.FeatureLevel, term(1), index(2)));
   }
 
   send(line: string, session?: CommandSession): this {
     this.append(nextEntry(this.machine, line, session === undefined ? {} : { session }));
+    return this;
+  }
+
+  /** Sets n from 0 to 20, as a client does with WATCH, MULTI and EXEC. */
+  countWithGuards(): this {
+    this.send('SET n 0');
+    for (let i = 1; i <= 20; i++)
+      this.send(`TRANSACTION IFREV n ${this.machine.revision} 3 SET n ${i}`);
+    return this;
+  }
+
+  /** The log is compacted by whole segments. */
+  fillSegments(): this {
+    for (let i = 0; i < 40; i++) this.send(`PUBLISH news ${'x'.repeat(500)}`);
     return this;
   }
 
@@ -52,7 +69,7 @@ class Member {
   snapshot(log: 'kept' | 'compacted'): this {
     const { run } = this.directory;
     const { lastApplied } = this.machine;
-    const meta = { index: lastApplied, term: term(1), id: 1, configuration: clusterOf(1) };
+    const meta = { index: lastApplied, term: term(1), id: 1, configuration: this.configuration };
     const writer = run.storage.snapshots.begin(meta);
     for (const part of takeAll(this.machine.beginSnapshot())) writer.write(part);
     writer.finish(() => {});
@@ -97,7 +114,8 @@ describe('dkvs recover --skip', () => {
     assert.match(failed.err, /entry 4 \(INCRBY\) can't be applied: RangeError: a bug.*--skip 4/s);
     const { out, state } = await recover(directory, '--skip', '4');
     assert.equal(state, 'a=1 b=2');
-    assert.match(out, /^left out entry 4 \(INCRBY\)$.*every other acknowledged write is there/ms);
+    assert.match(out, /^left out entry 4 \(INCRBY\)$.*can't be known.* 1 later command.*a bug/ms);
+    assert.doesNotMatch(out, /write is there/);
   });
 
   it('also leaves out the retries of a client', async () => {
@@ -109,9 +127,71 @@ describe('dkvs recover --skip', () => {
     assert.match(out, /^left out entry 5 \(INCRBY\), a retry/m);
   });
 
+  it('begins before a snapshot that a backup has caused', async () => {
+    const member = new Member().send('SET a 1').fillSegments().snapshot('compacted').send('DEL a');
+    const skip = `--skip=${member.machine.lastApplied}`;
+    assert.equal(
+      (await recover(member.snapshot('kept').send('SET b 2').save(), skip)).state,
+      'a=1 b=2',
+    );
+  });
+
+  it('uses the log of another member that reaches back further', async () => {
+    const [first, second] = [1, 2].map((id) =>
+      new Member(id, 3).send('SET a 1').send('DEL a').fillSegments(),
+    );
+    const directory = first!.snapshot('compacted').send('SET b 2').save();
+    assert.match((await recover(directory, '--skip=4')).err, /part of the snapshot/);
+    assert.equal((await recover(directory, second!.save(), '--skip=4')).state, 'a=1 b=2');
+  });
+
+  for (const skipped of ['SUNIONSTORE o s', 'DEL missing']) {
+    it(`keeps the revisions after ${skipped}, so that guards hold`, async () => {
+      const directory = new Member().send('SADD s x').send(skipped).countWithGuards().save();
+      const { out, state } = await recover(directory, '--skip=4');
+      assert.equal(state, 'n=20 s');
+      assert.match(out, /every other acknowledged write is there/);
+    });
+  }
+
+  it('names the entries whose outcome changes, and keeps the revisions after those too', async () => {
+    const member = new Member()
+      .send('MSET a 1 b 1 c 1 d x e 1')
+      .send('DEL a b c d e')
+      .send('SET a 2 NX')
+      .send('INCR b');
+    member
+      .send('SET c 2 XX')
+      .send('TRANSACTION 2 INCR b 2 INCR d ATOMIC')
+      .send('GETREV e')
+      .send('SET e 2');
+    const { out, state } = await recover(member.countWithGuards().save(), '--skip=4');
+    assert.equal(state, 'a=1 b=2 c=2 d=x e=2 n=20');
+    assert.deepEqual(out.match(/^entry .*/gm), [
+      'entry 5 (SET) had changed keys, and now changes none',
+      'entry 6 (INCRBY) now has another result',
+      'entry 7 (SET) had changed no key, and now does',
+      'entry 8 (TRANSACTION) had succeeded, and now fails',
+    ]);
+    assert.match(out, /4 later commands differs/);
+    assert.doesNotMatch(out, /write is there/);
+  });
+
+  it('never runs the entry with --no-compare, and assumes that it took a revision', async (t) => {
+    const directory = new Member().send('SET a 1').countWithGuards().save();
+    const { mock } = t.mock.method(StateMachine.prototype, 'apply');
+    const { out, state } = await recover(directory, '--skip=3', '--no-compare');
+    assert.equal(state, 'n=20');
+    assert.match(out, /can't be known.* 21 later commands/);
+    const types = mock.calls.flatMap(({ arguments: [entry] }) =>
+      entry.index === 3 ? entry.type : [],
+    );
+    assert.deepEqual(types, [EntryType.Noop]);
+  });
+
   it('refuses what is no command of the log', async () => {
     const whole = new Member().send('SET a 1').save();
-    const covered = new Member().send('SET a 1').snapshot('kept').save();
+    const covered = new Member().send('SET a 1').fillSegments().snapshot('compacted').save();
     for (const [directory, entry, why] of [
       [whole, '2', /it is not a command/],
       [whole, '4', /the log ends with entry 3/],

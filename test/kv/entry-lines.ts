@@ -4,7 +4,12 @@ import { ENTRY_HEADER_BYTES, type Entry, EntryType, sealEntry } from '../../src/
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { type CommandSession, encodeCommand, stampTime } from '../../src/kv/commands/command.ts';
+import {
+  type CommandSession,
+  type CommandUser,
+  encodeCommand,
+  stampTime,
+} from '../../src/kv/commands/command.ts';
 import { replicatedCommand } from '../../src/kv/commands/definitions.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { argumentsOf } from './commands.ts';
@@ -13,15 +18,16 @@ interface Envelope {
   readonly timeMs?: number;
   readonly ceilingBytes?: number;
   readonly session?: CommandSession;
+  readonly user?: CommandUser;
 }
 
 /** The next entry for a machine, with the command that a client types as `line`. */
 export function nextEntry(machine: StateMachine, line: string, envelope: Envelope = {}): Entry {
   const { timeMs = 1000, ceilingBytes = Number.POSITIVE_INFINITY, session = null } = envelope;
   const args = argumentsOf(line);
-  const command = replicatedCommand(args)!.parse(args, defaultLimits);
+  const command = replicatedCommand(args)!.parse(args, { ...defaultLimits, allowFlushall: true });
   assert.ok(command.kind !== 'error', line);
-  const record = encodeCommand(command, undefined, FEATURE_LEVEL, session);
+  const record = encodeCommand(command, undefined, FEATURE_LEVEL, session, envelope.user);
   stampTime(record, timeMs);
   writeCeiling(record, ENTRY_HEADER_BYTES, ceilingBytes);
   return sealEntry(record, EntryType.Command, term(1), index(machine.lastApplied + 1));

@@ -31,6 +31,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/operating/cluster.md': 'test/real/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
   'docs/operating/production.md': 'test/real/securing.test.ts',
+  'docs/operating/undo.md': 'test/real/undo.test.ts',
   'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
 };
 

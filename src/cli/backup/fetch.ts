@@ -11,7 +11,7 @@ import {
   reachedAt,
   whyNoMember,
 } from '../monitor/node-status.ts';
-import type { Interruption } from '../output/interruption.ts';
+import { type Interruption, interrupted } from '../output/interruption.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
 import { type Announced, announcedIn, isNodesFault, NodeFailed } from './node-replies.ts';
 import { READ_MS, snapshotPieces } from './piece-requests.ts';
@@ -181,8 +181,7 @@ export class BackupFetcher {
   }
 
   private checkStopped(): void {
-    if (!this.options.interruption.signal.aborted) return;
-    throw new CliError(ExitCode.Other, 'interrupted; no backup was written');
+    if (this.options.interruption.signal.aborted) throw interrupted();
   }
 
   private noNode(why: string): CliError {

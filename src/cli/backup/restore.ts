@@ -51,6 +51,7 @@ export interface RestoredCluster {
  * The id of the snapshot comes from the same hash, because the file differs from the backup.
  * @param token distinguishes two restores of one backup to the same members.
  * @param above the highest known revision of the old cluster, if it is above that of the backup.
+ * @param content identifies a replayed state, whose bytes depend on where the replay began.
  * @throws CliError
  */
 export function restoredCluster(
@@ -59,6 +60,7 @@ export function restoredCluster(
   token: string,
   above = 0,
   resetMs: number | null = null,
+  content: Uint8Array | null = null,
 ): RestoredCluster {
   const last = Math.max(state.revision, above);
   const revision = raisedRevision(last);
@@ -68,11 +70,13 @@ export function restoredCluster(
   const known = new ByteWriter();
   if (resetMs !== null) known.rawText('reset clock').u64(resetMs);
   known.rawText(LABEL).u64(snapshot.id).u64(snapshot.index).u64(snapshot.term);
-  known.u64(snapshot.bytes).u32(shape.fileCrc).u64(revision);
+  const file = new ByteWriter().u64(snapshot.bytes).u32(shape.fileCrc).view();
+  known.raw(content ?? file).u64(revision);
   const image = membersImage(members);
   known.u32(image.length).raw(image).raw(utf8Encode(token));
-  const digest = sha256(known.view());
-  const clusterId = digest.slice(0, CLUSTER_ID_BYTES);
+  const clusterId = sha256(known.view()).slice(0, CLUSTER_ID_BYTES);
+  // Snapshots with different bytes must not share an id.
+  const digest = sha256((content === null ? known : known.raw(file)).view());
   const id = readU32(digest, 16) + (readU32(digest, 20) & 0x1fffff) * 2 ** 32;
   const configuration = encodeConfiguration({ clusterId, members });
   const { index, term } = snapshot;

@@ -6,10 +6,11 @@ import { checkFollowFlags, follow, followOptions } from '../archive/follow-comma
 import { onlyArgument } from '../arguments/positionals.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import { configurationOf } from '../backup/snapshot-files.ts';
-import { readState, sourceOptions } from '../backup/source.ts';
+import { archiveOption, readState, sourceOptions } from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
 import { outliveOutput } from '../output/lasting-command.ts';
 import { jsonOption } from '../output/reply-format.ts';
+import { untilOption } from '../past/point.ts';
 
 export const forceOption: OptionSpec = flag('force', 'replace FILE if it exists');
 
@@ -17,7 +18,7 @@ export const command: CliCommand = {
   name: 'backup',
   group: 'cluster',
   summary: 'Writes a consistent backup of a cluster to a file.',
-  usage: 'FILE|- [--node NAME | --data DIR …] [--force] | --follow DIR [--keep TIME]',
+  usage: 'FILE|- [--node NAME | --data DIR …] [--until POINT] | --follow DIR [--keep TIME]',
   description: [
     'The backup is a consistent snapshot of every write acknowledged before the command started. The',
     'cluster keeps serving. The backup comes from a follower, unless --node names another node.',
@@ -27,6 +28,7 @@ export const command: CliCommand = {
     'command, because the output is incomplete.',
     'With --data, the backup is read from the data directories of stopped members, which stay as they',
     'are. Name all directories that are left: only a majority has every acknowledged write.',
+    'With --until, it has the data of an earlier moment, from the log or from the archive in --from.',
     'dkvs restore creates a cluster from the backup, and dkvs snapshot verify checks it.',
     'With --follow, it runs until it is stopped, and keeps an archive in DIR about a second behind the',
     'cluster: snapshots, and every committed entry after them. Each moment in it can be restored.',
@@ -38,7 +40,14 @@ export const command: CliCommand = {
     'dkvs backup last.backup --data ./dkvs-data/n1 --data ./dkvs-data/n2',
     'dkvs backup --follow ./archive --keep 7d',
   ],
-  options: [...sourceOptions, forceOption, ...followOptions, jsonOption],
+  options: [
+    ...sourceOptions,
+    archiveOption,
+    untilOption,
+    forceOption,
+    ...followOptions,
+    jsonOption,
+  ],
   async run({ settings, positionals }, io) {
     checkFollowFlags(settings);
     installNodeNative();
@@ -76,7 +85,7 @@ export const command: CliCommand = {
       const what = `${counted(keys, 'key')} at revision ${revision}, ${bytesText(bytes)}`;
       const seconds = (tookMs / 1000).toFixed(1);
       io.stderr.write(
-        `${target.name}: ${what}, as of entry ${index}, from ${node} in ${seconds} s\n`,
+        `${target.name}: ${what}, as of entry ${index}, from ${node ?? 'the archive'} in ${seconds} s\n`,
       );
       return ExitCode.Ok;
     } finally {

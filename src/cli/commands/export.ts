@@ -16,10 +16,17 @@ import { type ExportedKey, encodeLine } from '../backup/json-lines.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import { type Element, Pieces } from '../backup/pieces.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
-import { readState, sourceOptions } from '../backup/source.ts';
+import {
+  checkOneSource,
+  needsArchive,
+  prefixOption,
+  readState,
+  sourceOptions,
+} from '../backup/source.ts';
 import { StreamCommands } from '../backup/stream-commands.ts';
 import type { Target } from '../backup/target.ts';
 import type { CliCommand } from '../command.ts';
+import { untilOption } from '../past/point.ts';
 import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
 
@@ -33,7 +40,7 @@ export const command: CliCommand = {
   name: 'export',
   group: 'cluster',
   summary: 'Prints a consistent copy of all keys and values as JSON lines.',
-  usage: '[FILE] [--from BACKUP | --node NAME | --data DIR …] [--force]',
+  usage: '[FILE] [--from SOURCE | --node NAME | --data DIR …] [--until POINT] [--prefix TEXT]',
   description: [
     'Each line is an object: {"key":"greeting","value":"hello"}. Keys and values that are not valid',
     'UTF-8 are base64, in "key64" and "value64". A collection has "hash", "set", "zset", "list" or',
@@ -44,33 +51,39 @@ export const command: CliCommand = {
     'may come earlier.',
     'The export contains every write acknowledged before the command started. Without FILE it goes to',
     'standard output; then a failure of the node ends the command.',
-    'With --from, it is read from a backup. With --data, it is read from the data directories of stopped',
-    'members, which stay as they are. Name all directories that are left: only a majority has every',
-    'acknowledged write.',
+    'With --from, it is read from a backup or an archive. With --data, it is read from the data',
+    'directories of stopped members, which stay as they are. Name all directories that are left: only a',
+    'majority has every acknowledged write.',
+    'With --until, it has the data of an earlier moment, as far back as the log or the archive reaches.',
+    'dkvs history finds that moment, and dkvs import --nx brings deleted keys back.',
   ],
   examples: [
     'dkvs export all.jsonl',
     'dkvs export --from monday.backup | jq .key',
+    'dkvs export old.jsonl --until 10m --prefix user:',
     'dkvs export | dkvs import --connect 10.0.0.9:7001',
     'dkvs export all.jsonl --data ./dkvs-data/n1 --data ./dkvs-data/n2',
   ],
   options: [
-    option('from FILE', 'read a backup instead of a cluster; - is standard input'),
+    option('from FILE', 'read a backup or an archive instead of a cluster; - is standard input'),
+    untilOption,
+    prefixOption,
     ...sourceOptions,
     forceOption,
   ],
   async run({ settings, positionals }, io) {
     const [file = '-', ...more] = positionals;
     if (more.length > 0) throw usageError('name one file', 'usage: dkvs export FILE');
-    if (settings.has('from') && settings.has('data')) {
-      throw usageError("--from and --data can't be combined");
-    }
+    checkOneSource(settings);
     installNodeNative();
     const options = { force: settings.flag('force'), isBinary: false, inputs: settings.paths() };
     const target = await openTarget(file, options, io);
     try {
-      const lines = new LineSink(target);
-      if (settings.has('from')) {
+      const lines = new LineSink(
+        target,
+        Buffer.from(settings.has('prefix') ? settings.text('prefix') : ''),
+      );
+      if (settings.has('from') && !needsArchive(settings.text('from'), settings)) {
         await withBackup(settings.text('from'), io, (backup) => readFrom(backup, lines));
       } else await readState(lines, settings, io);
       lines.writeOut();
@@ -130,11 +143,13 @@ function* elementsOf(packed: Uint8Array, type: number): Generator<Element, void>
 class LineSink implements BackupSink {
   count = 0;
   private readonly target: Target;
+  private readonly prefix: Uint8Array;
   private text = '';
   /** The large collections that still have elements to come, by the serial number of their key. */
   private readonly large = new Map<number, OpenKey>();
 
-  constructor(target: Target) {
+  constructor(target: Target, prefix: Uint8Array) {
+    this.prefix = prefix;
     this.target = target;
   }
 
@@ -153,6 +168,7 @@ class LineSink implements BackupSink {
       if (owner !== undefined && this.take(owner, value)) this.large.delete(serial);
     } else {
       const key = bytes.subarray(keyFrom, keyTo);
+      if (!this.prefix.every((byte, at) => key[at] === byte)) return;
       this.count++;
       if (type === ValueType.String) {
         this.add({ key, content: { type: 'string', value }, expiresAtMs });

@@ -1,15 +1,19 @@
 import { resolve } from 'node:path';
-import { type Index, index } from '../../base/ids.ts';
+import type { Index } from '../../base/ids.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { lockHolder } from '../../host/lock.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { shellWord } from '../../host/quoting.ts';
-import { option } from '../../host/settings/options.ts';
+import { flag, option } from '../../host/settings/options.ts';
 import { counted } from '../../host/texts.ts';
 import { newDirectory } from '../../server/directory/new-directory.ts';
 import { formatEndpoint } from '../../server/settings/member-addresses.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import type { CliCommand } from '../command.ts';
+import { withMonitor } from '../past/monitor.ts';
+import { parseIndex } from '../past/point.ts';
+import { replayWithout, type SkipReport } from '../past/skip.ts';
+import { writeBackup } from '../past/state-backup.ts';
 import type { Choice } from '../stopped/choose.ts';
 import type { MemberData } from '../stopped/member-data.ts';
 import { readStoppedCluster } from '../stopped/read.ts';
@@ -37,6 +41,7 @@ export const command: CliCommand = {
     'that has every write that is known to be acknowledged, like "dkvs export --data". It writes a',
     'backup, from which "dkvs restore" creates a new cluster, and changes no directory.',
     ...RISK,
+    'With --skip, later entries keep their revisions, and the output names those whose outcome changes.',
   ],
   examples: [
     'dkvs recover /var/lib/dkvs --to rescued.backup',
@@ -49,6 +54,10 @@ export const command: CliCommand = {
       flagOnly: true,
       repeats: true,
     },
+    {
+      ...flag('no-compare', 'never run a skipped entry, not even to compare outcomes'),
+      flagOnly: true,
+    },
     forceOption,
   ],
   async run({ settings, positionals }, io) {
@@ -59,7 +68,8 @@ export const command: CliCommand = {
       );
     }
     const file = settings.text('to');
-    const skipped = settings.texts('skip').map(parseIndex);
+    const skipped = settings.texts('skip').map(skippedIndex);
+    const skipping = { skipped, compares: !settings.flag('no-compare') };
     installNodeNative();
     // Standard output has the report, so `-` is the name of a file here.
     const path = file === '-' ? './-' : file;
@@ -72,9 +82,13 @@ export const command: CliCommand = {
     try {
       const directories = positionals.map((path) => resolve(path));
       for (const directory of directories) await checkIsFree(directory);
-      const recovered = await readStoppedCluster(directories, target, io, { skipped });
+      const { choice, members, result } = await withMonitor(io, (monitor) =>
+        readStoppedCluster(directories, 'recover', monitor, (past) =>
+          replayWithout(past, skipping, monitor),
+        ),
+      );
+      const { state } = await withMonitor(io, (monitor) => writeBackup(result, target, monitor));
       await target.publish();
-      const { choice, leftOut, members, state } = recovered;
       for (const one of members) {
         const { index, term } = lastOf(one);
         const used = one === choice.member ? ', used' : '';
@@ -82,11 +96,12 @@ export const command: CliCommand = {
         const last = `last entry ${index} of term ${term}`;
         io.stdout.write(`${one.state.name} in ${one.directory}: ${last}${fault}${used}\n`);
       }
-      for (const what of leftOut) io.stdout.write(`left out ${what}\n`);
-      const assurance = leftOut.length === 0 ? NO_RISK : NO_OTHER_RISK;
+      const { report } = result;
+      for (const what of report.leftOut) io.stdout.write(`left out ${what}\n`);
+      for (const what of report.changed) io.stdout.write(`${what}\n`);
       io.stdout.write(
         `saved ${counted(state.count, 'key')} at revision ${state.revision} in ${file}\n` +
-          `  ${(choice.isComplete ? assurance : RISK).join('\n  ')}\n` +
+          `  ${verdict(choice, report).join('\n  ')}\n` +
           `  ${nextStep(file, choice)}\n`,
       );
       return ExitCode.Ok;
@@ -96,8 +111,31 @@ export const command: CliCommand = {
   },
 };
 
-function parseIndex(text: string): Index {
-  if (/^[1-9]\d{0,14}$/.test(text)) return index(Number(text));
+/** Says which acknowledged writes the backup has. */
+function verdict({ isComplete }: Choice, report: SkipReport): readonly string[] {
+  const { changed, changedCount, leftOut, unknownCount, whyUnknown } = report;
+  const lines = isComplete ? [] : [...RISK];
+  if (changedCount > 0) {
+    const named =
+      changed.length < changedCount ? ` The first ${changed.length} are named above.` : '';
+    lines.push(
+      `The outcome of ${counted(changedCount, 'later command')} differs from what clients were told.${named}`,
+    );
+  }
+  if (unknownCount > 0) {
+    lines.push(
+      `It can't be known whether the outcome of ${counted(unknownCount, 'later command')} has changed, because`,
+      `${whyUnknown}.`,
+      'If no node got past the skipped entries, no later command was acknowledged.',
+    );
+  }
+  if (lines.length > 0) return lines;
+  return leftOut.length === 0 ? NO_RISK : NO_OTHER_RISK;
+}
+
+function skippedIndex(text: string): Index {
+  const at = parseIndex(text);
+  if (at !== null) return at;
   throw usageError(
     `--skip needs the index of an entry, not "${text}"`,
     'the log of a node names it',

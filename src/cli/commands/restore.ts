@@ -15,7 +15,6 @@ import {
   parseMembers,
 } from '../../server/settings/member-addresses.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
-import { type BackupInput, withBackup } from '../backup/backup-input.ts';
 import { resetClockOption, resetTimeOf, timeWarning } from '../backup/reset-clock/option.ts';
 import {
   checkHasNoMembers,
@@ -24,9 +23,11 @@ import {
   restoredCluster,
   restoreMembers,
 } from '../backup/restore.ts';
+import { type RestoreInput, withRestoreInput } from '../backup/restore-input.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import type { CliCommand } from '../command.ts';
 import { jsonOption } from '../output/reply-format.ts';
+import { entryText, untilOption } from '../past/point.ts';
 import { clusterMembers, clusterOptions } from './cluster.ts';
 import { corruptError } from './snapshot.ts';
 
@@ -40,10 +41,11 @@ const localOption = (name: string, summary: string): OptionSpec => {
 export const command: CliCommand = {
   name: 'restore',
   group: 'cluster',
-  summary: 'Creates the data directories of a new cluster from a backup.',
-  usage: 'FILE|- --data DIR [--name NAME --cluster MEMBERS] [--token TEXT] [--reset-clock]',
+  summary: 'Creates the data directories of a new cluster from a backup or an archive.',
+  usage: 'FILE|DIR|- --data DIR [--until POINT] [--name NAME --cluster MEMBERS] [--reset-clock]',
   description: [
     'FILE may be compressed with gzip. It can also be a pipe, or - for standard input.',
+    'An archive of dkvs backup --follow is restored up to its end, or up to --until.',
     'With --name and --cluster, the command creates the data directory of one member. Run it on every',
     'host with the same backup and --cluster, then start each node with the same --name, --cluster and',
     "--data. Restore all members: an empty one can't join them.",
@@ -60,12 +62,14 @@ export const command: CliCommand = {
   ],
   examples: [
     'dkvs restore monday.backup --data ./restored && dkvs cluster --data ./restored',
+    'dkvs restore ./archive --until "2026-12-27 10:15" --data ./restored',
     'zstd -dc monday.backup.zst | dkvs restore - --data ./restored',
     'dkvs restore monday.backup --name n1 --data /var/lib/dkvs \\',
     '  --cluster n1=10.0.0.1:7001,n2=10.0.0.2:7001,n3=10.0.0.3:7001',
   ],
   options: [
     option('data DIR', 'the directory to create'),
+    untilOption,
     option('name NAME', 'the member to restore'),
     option('cluster NAME=HOST:PORT,…', 'all members of the new cluster, as for serve'),
     localOption('nodes', 'size of a local cluster'),
@@ -85,7 +89,9 @@ export const command: CliCommand = {
     for (const { directory } of plan.restored) checkIsFree(directory);
     if (plan.isLocal) checkHasNoMembers(settings.text('data'));
     installNodeNative();
-    const { backup, cluster } = await withBackup(file, io, (input) => restoreAll(input, plan));
+    const { backup, cluster, isReplayed } = await withRestoreInput(file, settings, io, (input) =>
+      restoreAll(input, plan),
+    );
     const { index, term } = backup.snapshot;
     const { revision, count: keys } = backup.state;
     const { revision: continuesFrom } = cluster;
@@ -101,8 +107,12 @@ export const command: CliCommand = {
       return ExitCode.Ok;
     }
     const names = plan.restored.map(({ member }) => member.name).join(', ');
+    const hasOtherHosts = plan.restored.length < plan.members.length;
+    const forOthers = hasOtherHosts ? `; use --until ${index} on every host` : '';
+    const point = `  this is the data after ${entryText(index, backup.state.clockMs)}${forOthers}\n`;
     io.stdout.write(
       `restored ${names} of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}\n` +
+        (isReplayed ? point : '') +
         `  new revisions are above ${continuesFrom}\n` +
         `  ${nextStep(plan, settings)}\n`,
     );
@@ -110,12 +120,19 @@ export const command: CliCommand = {
   },
 };
 
-async function restoreAll(input: BackupInput, plan: RestorePlan) {
+async function restoreAll({ input, content, above }: RestoreInput, plan: RestorePlan) {
   try {
     const backup = await readSnapshotFile(input);
-    const cluster = restoredCluster(backup, plan.members, plan.token, plan.above, plan.resetMs);
+    const cluster = restoredCluster(
+      backup,
+      plan.members,
+      plan.token,
+      Math.max(plan.above, above),
+      plan.resetMs,
+      content,
+    );
     await restoreMembers(input, plan.restored, cluster, backup);
-    return { backup, cluster };
+    return { backup, cluster, isReplayed: content !== null };
   } catch (error) {
     throw corruptError(input.name, error);
   }

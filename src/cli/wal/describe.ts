@@ -27,6 +27,7 @@ import type { InspectItem } from '../../storage/recovery/inspect.ts';
 import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
 import type { StateImage } from '../../storage/state/hard-state.ts';
 import { jsonText } from '../output/reply-format.ts';
+import { formatTime } from '../past/times.ts';
 
 const KEY_CHARS_MAX = 40;
 const VALUE_CHARS_MAX = 32;
@@ -127,22 +128,16 @@ function describeEnvelope(payload: Uint8Array): string {
   const session = sessionOf(payload, 0);
   const { database } = scopeOf(payload, 0);
   const place = database === 0 ? '' : `  in database ${database}`;
-  const time = timeMs === 0 ? place : `${place}  at ${timeText(timeMs)}`;
+  const time = timeMs === 0 ? place : `${place}  at ${formatTime(timeMs)}`;
   if (session === null) return time;
   const { id, sequence, acknowledged } = session;
   return `${time}, session ${hex(id)} sequence ${sequence} (acknowledged ${acknowledged})`;
 }
 
-/** The latest time that Date knows. */
-const DATE_MAX = 8.64e15;
-
-export const timeText = (ms: number): string =>
-  ms > DATE_MAX ? `${ms} ms` : new Date(ms).toISOString();
-
 const showKey = (key: Uint8Array): string => quoteStart(key, KEY_CHARS_MAX);
 const showValue = (value: Uint8Array): string => quoteStart(value, VALUE_CHARS_MAX);
 
-function describeCommand(command: Command): string {
+export function describeCommand(command: Command): string {
   switch (command.kind) {
     case 'set':
     case 'setex': {
@@ -161,6 +156,12 @@ function describeCommand(command: Command): string {
         return each === null ? 'an unknown command' : describeCommand(each);
       });
       return `TRANSACTION${guards.join('')} (${commands.join('; ')})`;
+    }
+    case 'eval':
+    case 'evalsha': {
+      const { isReadOnly, keyCount, kind, script, words } = command;
+      const name = `${kind.toUpperCase()}${isReadOnly ? '_RO' : ''}`;
+      return [name, showKey(script), keyCount, ...words.map(showKey)].join(' ');
     }
     case 'incrby':
       return `INCRBY ${showKey(command.key)} ${command.delta}`;

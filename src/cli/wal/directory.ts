@@ -47,7 +47,7 @@ export function isMemberDirectory(path: string): boolean {
 }
 
 /** The names of the files in a directory; empty if the path isn't a readable directory. */
-function namesIn(path: string): readonly string[] {
+export function namesIn(path: string): readonly string[] {
   try {
     return readdirSync(path).sort();
   } catch {

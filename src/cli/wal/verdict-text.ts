@@ -2,7 +2,7 @@ import { unreachable } from '../../base/assert.ts';
 import { counted } from '../../host/texts.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import { type Io, paint } from '../output/io.ts';
-import { timeText } from './describe.ts';
+import { formatTime } from '../past/times.ts';
 import type { Report } from './verdict.ts';
 
 /** The report of `dkvs wal verify`, as lines for a person. */
@@ -36,7 +36,7 @@ function summary(directory: string, runningPid: number | null, report: Report): 
   ];
   if (featureLevel !== null || lastTimeMs !== null) {
     const level = featureLevel === null ? [] : [`feature level ${featureLevel}`];
-    const time = lastTimeMs === null ? [] : [`last command at ${timeText(lastTimeMs)}`];
+    const time = lastTimeMs === null ? [] : [`last command at ${formatTime(lastTimeMs)}`];
     lines.push(`  ${[...level, ...time].join(', ')}`);
   }
   if (snapshots > 0) {

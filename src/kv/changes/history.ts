@@ -13,7 +13,7 @@ import type { Savepoint } from '../savepoint.ts';
  */
 export type ChangeKind = (typeof KINDS)[number];
 /** The kinds of changes, in the order of their codes. */
-const KINDS = ['set', 'expire', 'del', 'expired', 'flushall', 'update', 'flushall'] as const;
+export const KINDS = ['set', 'expire', 'del', 'expired', 'flushall', 'update', 'flushall'] as const;
 export const SET = 0;
 export const EXPIRE = 1;
 export const DEL = 2;

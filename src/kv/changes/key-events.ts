@@ -61,4 +61,5 @@ export interface EventNames {
 }
 
 export const PLAIN_EVENTS: EventNames = { set: 'set', del: 'del' };
+export const FIELD_EXPIRY_EVENTS: EventNames = { set: 'hexpired', del: 'del' };
 export const OWN_EVENTS: EventNames = { set: null, del: null };

@@ -1,0 +1,117 @@
+import { byteString, bytesOf } from '../../base/bytes.ts';
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { harmless, quote } from '../../host/quoting.ts';
+import { counted } from '../../host/texts.ts';
+import type { Command } from '../../kv/commands/command.ts';
+import { archiveOption, prefixOption, readPast, sourceOptions } from '../backup/source.ts';
+import type { CliCommand } from '../command.ts';
+import { jsonOption, jsonText } from '../output/reply-format.ts';
+import { type KeyChange, searchHistory } from '../past/key-history.ts';
+import { pointOf, pointOption } from '../past/point.ts';
+import { formatTime } from '../past/times.ts';
+import { describeCommand } from '../wal/describe.ts';
+
+const COMMAND_CHARS_MAX = 160;
+
+export const command: CliCommand = {
+  name: 'history',
+  group: 'cluster',
+  summary: 'Prints when a key was changed, by which user and by which command.',
+  usage: 'KEY | --prefix TEXT [--from ARCHIVE] [--since POINT] [--until POINT] [--json]',
+  description: [
+    'Each line has the log index, the time, the user, the event, the key and the start of the command.',
+    'The events are set, update (of a collection), expire (another TTL), del, flushall, expired, and',
+    'hexpired (fields of a hash). Changes by scripts and transactions are included.',
+    'The command replays the log of the running cluster as far back as it reaches, which needs the',
+    'permission for backups, and memory for all data. --from reads an archive of dkvs backup --follow.',
+    'To get the data before a change, run dkvs export --until with the index before it.',
+  ],
+  examples: [
+    'dkvs history user:7',
+    'dkvs history --prefix user: --since 10m --json',
+    'dkvs history user:7 --from ./archive --since "2026-12-27 10:15"',
+  ],
+  options: [
+    prefixOption,
+    archiveOption,
+    pointOption('since', 'begin at this point'),
+    pointOption('until', 'end at this point'),
+    ...sourceOptions,
+    jsonOption,
+  ],
+  takesBytes: true,
+  async run({ settings, words }, io) {
+    const isPrefix = settings.has('prefix');
+    if (words.length !== (isPrefix ? 0 : 1)) {
+      throw usageError(
+        'name one key, or a prefix',
+        'usage: dkvs history KEY, or dkvs history --prefix TEXT',
+      );
+    }
+    const word = words[0] ?? settings.text('prefix');
+    const key = byteString(word instanceof Uint8Array ? word : Buffer.from(String(word)));
+    const since = settings.has('since') ? pointOf(settings, 'since', io) : null;
+    const query = { database: 0, key, isPrefix, since, until: pointOf(settings, 'until', io) };
+    const lineOf = settings.flag('json') ? jsonLine : textLine;
+    installNodeNative();
+    await readPast(settings, io, async (past, monitor) => {
+      let count = 0;
+      const ranges = await searchHistory(past, query, monitor, (change) => {
+        count++;
+        monitor.print(lineOf(change));
+      });
+      const searched =
+        ranges.length === 0
+          ? 'it has no entries in this range'
+          : `searched ${ranges.join('; and ')}`;
+      monitor.note(`${counted(count, 'change')} in ${past.name}: ${searched}`);
+    });
+    return ExitCode.Ok;
+  },
+};
+
+/** One command may change thousands of keys, and be as long. */
+const commandTexts = new WeakMap<Command, string>();
+
+function commandText(cause: Command): string {
+  let text = commandTexts.get(cause);
+  if (text === undefined) {
+    text = describeCommand(cause);
+    if (text.length > COMMAND_CHARS_MAX)
+      text = `${text.slice(0, text.lastIndexOf(' ', COMMAND_CHARS_MAX))} …`;
+    commandTexts.set(cause, text);
+  }
+  return text;
+}
+
+function textLine({ index, timeMs, user, event, key, command: cause }: KeyChange): string {
+  return [
+    index,
+    timeMs === 0 ? '-' : formatTime(timeMs),
+    user === null ? '-' : quote(bytesOf(user)).slice(1, -1),
+    event,
+    key === null ? '-' : quote(bytesOf(key)),
+    cause === null ? '-' : harmless(commandText(cause)),
+  ].join('  ');
+}
+
+function jsonLine({
+  index,
+  timeMs,
+  revision,
+  user,
+  event,
+  key,
+  command: cause,
+}: KeyChange): string {
+  return jsonText({
+    index,
+    timeMs: timeMs === 0 ? null : timeMs,
+    revision,
+    user: user === null ? null : bytesOf(user),
+    event,
+    key: key === null ? null : bytesOf(key),
+    command: cause === null ? null : commandText(cause),
+  });
+}

@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { ArchivedLog, dkvs, timeAt } from './archived-log.ts';
+
+/** Index, user, event and the name of the command of each change. */
+async function history(archive: string, ...args: string[]): Promise<readonly string[]> {
+  const { code, out, err } = await dkvs('history', ...args, '--from', archive, '--json');
+  assert.equal(code, 0, err);
+  return out
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => {
+      const { index, user, event, command } = JSON.parse(line);
+      return [index, user, event, command?.split(' ')[0]].filter(Boolean).join(' ');
+    });
+}
+
+describe('dkvs history', () => {
+  it('prints index, time, user and command', async () => {
+    const log = new ArchivedLog('ACL SETUSER ann on nopass ~* +@all', 'SET k 1', 'SET kk 1');
+    log.send('DEL k kk', { user: log.machine.users.find('ann')! });
+    const { out, err } = await dkvs('history', 'k', '--from', log.archive());
+    assert.equal(
+      out,
+      `4  ${timeAt(4)}  default  set  "k"  SET "k" "1"\n6  ${timeAt(6)}  ann  del  "k"  DEL "k" "kk"\n`,
+    );
+    assert.match(err, /^2 changes in the archive .*: searched entries 1 to 6, 2020/);
+  });
+
+  it('shows what scripts and transactions did, but not what was undone or refused', async () => {
+    const log = new ArchivedLog(
+      `EVAL "redis.call('incr','k');redis.call('incr','k');redis.call('del','k')" 0`,
+      `EVAL "redis.call('set','k',1);error('no')" 0`,
+      'TRANSACTION 3 SADD k a 2 INCR k ATOMIC',
+      'TRANSACTION 3 SADD k a 3 EXPIRE k 99',
+      'SET k 1 NX',
+    );
+    assert.deepEqual(await history(log.archive(), 'k'), [
+      '3 default set EVAL',
+      '3 default del EVAL',
+      '6 default update TRANSACTION',
+      '6 default expire TRANSACTION',
+    ]);
+  });
+
+  it('blames no user for an expiry', async () => {
+    const log = new ArchivedLog(
+      'SET k 1 PX 5',
+      'HSET k a 1 b 2',
+      'HPEXPIRE k 5 FIELDS 1 a',
+      'SET x 1',
+      'HPEXPIRE k 5 FIELDS 1 b',
+      'GET x',
+      'SET k 2',
+    );
+    const changes = await history(log.archive(), 'k');
+    assert.deepEqual(
+      changes.filter((change) => !change.includes('default')),
+      ['4 expired', '6 hexpired', '8 expired'],
+    );
+    assert.equal(changes.length, 8);
+  });
+
+  it('shows a flush if it deleted the key', async () => {
+    const archive = new ArchivedLog('SET k 1', 'FLUSHALL', 'SET x 1', 'FLUSHALL').archive([3, 6]);
+    assert.deepEqual(await history(archive, 'k'), ['4 default flushall FLUSHALL']);
+    assert.equal((await history(archive, '--prefix=')).length, 3);
+  });
+
+  it('searches from --since to --until, and names gaps', async () => {
+    const archive = new ArchivedLog(...Array<string>(10).fill('INCR k')).archive(
+      [0, 4],
+      [4, 6],
+      [9, 12],
+    );
+    const indexes = async (...flags: string[]) =>
+      (await history(archive, 'k', ...flags)).map((change) => change.split(' ')[0]).join(' ');
+    assert.equal(await indexes(), '3 4 5 6 10 11 12');
+    assert.equal(await indexes('--since=4', '--until=10'), '4 5 6 10');
+    assert.equal(await indexes('--since', timeAt(4), '--until', timeAt(5)), '4 5');
+    assert.equal(await indexes('--since=12'), '12');
+    assert.equal(await indexes('--since=12', '--until=4'), '');
+    assert.match((await dkvs('history', 'k', '--from', archive)).err, /has a gap after entry 6/);
+    assert.match(
+      (await dkvs('history', 'k', '--from', archive, '--until=7')).err,
+      /doesn't cover entry 7/,
+    );
+  });
+});
