@@ -19,6 +19,13 @@ type SchemaResult<T> =
 /** A Standard Schema, such as one of Zod, or a function that returns the checked value or throws. */
 export type Schema<T> = StandardSchema<T> | ((value: unknown) => T);
 
+/** A Standard Schema that also declares the type of the values that it accepts. */
+export interface SchemaWithInput<T, Input> {
+  readonly '~standard': StandardSchema<T>['~standard'] & {
+    readonly types?: { readonly input: Input } | undefined;
+  };
+}
+
 /** Checks the option `schema`. @throws UsageError */
 export function schemaOf(schema: unknown): unknown {
   if (
@@ -59,11 +66,17 @@ export function parsed<T>(
   if (!('~standard' in schema)) return schema(value);
   const accepted = (result: SchemaResult<T>): T => {
     if (result.issues === undefined) return result.value;
-    const messages = Array.from(result.issues, ({ message }) => message);
+    const messages = Array.from(result.issues, ({ message, path }) => `${placeIn(path)}${message}`);
     throw withKey(key, new UsageError(`${subject}: ${messages.join('; ')}`));
   };
   const result = schema['~standard'].validate(value);
   return isPromise(result) ? result.then(accepted) : accepted(result);
+}
+
+/** Names the field of an issue, as in `items.0.price: `. A segment is a key, or an object with a key. */
+function placeIn(path: unknown): string {
+  if (!Array.isArray(path) || path.length === 0) return '';
+  return `${Array.from(path, (segment) => String(segment?.key ?? segment)).join('.')}: `;
 }
 
 const isForeignInteger = (text: string, value: number): boolean =>

@@ -129,7 +129,7 @@ export class Database extends Values<string> {
   }
 
   /** Returns a map of typed values, stored as JSON in the keys that begin with `prefix`. */
-  map<T>(prefix: string, options: MapOptions<T> = {}): TypedMap<T> {
+  map<T, Input = never>(prefix: string, options: MapOptions<T, Input> = {}): TypedMap<T, Input> {
     return new TypedMap(this.caller, prefix, options);
   }
 

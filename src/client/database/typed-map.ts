@@ -2,7 +2,7 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Change } from '../changes.ts';
 import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
-import type { Caller } from '../context/caller.ts';
+import { type Caller, checkReplies } from '../context/caller.ts';
 import { asText } from '../context/codec.ts';
 import { jsonOf } from '../context/json-values.ts';
 import { anyValue, type OptionRules } from '../context/option-check.ts';
@@ -11,11 +11,14 @@ import {
   isPromise,
   parsed,
   type Schema,
+  type SchemaWithInput,
   schemaOf,
   withWarning,
 } from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
 import { UsageError } from '../errors.ts';
+import type { Argument } from '../requests/argument.ts';
+import { transactionRequest } from '../requests/transaction.ts';
 import { transact } from '../transactions/transact.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import type { TransactionScope } from '../transactions/transaction-scope.ts';
@@ -26,12 +29,13 @@ import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
+import { SchemaUpdate } from './updates/schema-update.ts';
 
-export interface MapOptions<T> {
+export interface MapOptions<T, Input = never> {
   /** Time to live of each value. Default: none. */
   readonly ttl?: Duration;
   /** Checks each value that is read or written. A function must return the value, or throw. */
-  readonly schema?: Schema<T>;
+  readonly schema?: Schema<T> | SchemaWithInput<T, Input>;
 }
 
 /** What happened to a key of a map. */
@@ -56,9 +60,9 @@ export interface UpdateOptions<T> {
 }
 
 /** A map within a transaction. `get` sees the transaction's own writes. */
-export interface MapInTransaction<T> {
+export interface MapInTransaction<T, Input = never> {
   get(key: string): Promise<T | null>;
-  set(key: string, value: T, options?: Pick<SetOptions, 'ttl' | 'keepTtl'>): void;
+  set(key: string, value: T | Input, options?: Pick<SetOptions, 'ttl' | 'keepTtl'>): void;
   delete(key: string): void;
 }
 
@@ -66,8 +70,13 @@ export interface MapInTransaction<T> {
 const MAP_OPTIONS: OptionRules<MapOptions<unknown>> = { ttl: anyValue, schema: schemaOf };
 const UPDATE_OPTIONS: OptionRules<UpdateOptions<unknown>> = { initial: anyValue };
 
-/** The keys with one prefix, whose values are stored as JSON. */
-export class TypedMap<T> {
+const IF_EXISTING = ['XX', 'KEEPTTL'];
+
+/**
+ * The keys with one prefix, whose values are stored as JSON.
+ * @typeParam Input what the schema accepts, if it transforms values
+ */
+export class TypedMap<T, Input = never> {
   readonly prefix: string;
   private readonly caller: Caller;
   private readonly options: MapOptions<T>;
@@ -101,17 +110,21 @@ export class TypedMap<T> {
    * @returns false if a condition didn't hold, and nothing was written
    * @throws UsageError if the schema rejects the value
    */
-  async set(key: string, value: T, options: Omit<SetOptions, 'ifValue'> = {}): Promise<boolean> {
+  async set(
+    key: string,
+    value: T | Input,
+    options: Omit<SetOptions, 'ifValue'> = {},
+  ): Promise<boolean> {
     const text = this.jsonOf(key, value);
-    const args = [
-      'SET',
-      keyOf(this.fullKey(key)),
-      text,
-      ...wordsOf(this.caller, this.withTtl(options)),
-    ];
+    const write = ['SET', keyOf(this.fullKey(key)), text];
+    const args = this.keepsTtl(options)
+      ? this.keepingTtl(write, options)
+      : [...write, ...wordsOf(this.caller, this.withTtl(options))];
     const check = this.check(key, text);
     const answer = await this.caller.ask(args, undefined, isPromise(check) ? check : undefined);
-    return answer.take().value.kind !== 'null';
+    const { value: reply } = answer.take();
+    if (reply.kind === 'array') checkReplies([write, write], reply.items);
+    return reply.kind !== 'null';
   }
 
   /**
@@ -120,7 +133,8 @@ export class TypedMap<T> {
    * turns.
    * @param change returns null to delete the key
    * @returns the new value; null if there is none
-   * @throws ConflictError if others write the key all the time
+   * @throws ConflictError if others write the key all the time; UsageError if the schema rejects the
+   *   new value, or would change it again with each update
    */
   async update(
     key: string,
@@ -141,11 +155,12 @@ export class TypedMap<T> {
         // `change` may modify its argument, and may run again.
         const old = stored === null ? copied(initial!) : await this.parsed(key, stored);
         if (stored !== null) await checkUpdatable(this.options.schema, stored, old, full);
+        const parse = (text: string) => this.parsed(key, text);
+        const update = this.options.schema && new SchemaUpdate(full, parse, stored, old);
         const value = await change(old);
         if (value === null) run.write(['DEL', full]);
         else {
-          const text = this.jsonOf(key, value);
-          await this.check(key, text);
+          const text = update ? await update.textFor(value) : this.jsonOf(key, value);
           run.write(['SET', full, text, ...ttlWords]);
         }
         return value;
@@ -194,7 +209,7 @@ export class TypedMap<T> {
   }
 
   /** @deprecated Internal: use `tx.in`. */
-  viewIn(run: TransactionRun, scope: TransactionScope): MapInTransaction<T> {
+  viewIn(run: TransactionRun, scope: TransactionScope): MapInTransaction<T, Input> {
     return {
       get: async (key) => {
         const text = await scope.get(this.fullKey(key));
@@ -204,7 +219,12 @@ export class TypedMap<T> {
         const text = this.jsonOf(key, value);
         const check = this.check(key, text);
         run.checkBeforeCommit(isPromise(check) ? check : undefined);
-        scope.set(this.fullKey(key), text, this.withTtl(options));
+        const full = this.fullKey(key);
+        const own = this.withTtl(options);
+        if (!this.keepsTtl(options)) return scope.set(full, text, own);
+        const ifNew: SetOptions = { ...own, ifAbsent: true };
+        run.write(['SET', full, text, ...IF_EXISTING]);
+        scope.set(full, text, ifNew);
       },
       delete: (key) => {
         run.checkBeforeCommit(undefined);
@@ -239,7 +259,29 @@ export class TypedMap<T> {
     return ttl === undefined ? options : { ...options, ttl, keepTtl: undefined };
   }
 
-  private jsonOf(key: string, value: T): string {
+  /** Whether an existing key is to keep its TTL, while a new one gets that of the map. */
+  private keepsTtl(options: SetOptions): boolean {
+    const { ifAbsent, keepTtl, ttl } = options ?? {};
+    return Boolean(keepTtl) && !ifAbsent && ttl === undefined && this.options.ttl !== undefined;
+  }
+
+  /** The request for `keepsTtl`: two writes, of which exactly one takes effect. */
+  private keepingTtl(write: readonly Argument[], options: SetOptions): readonly Argument[] {
+    const words = wordsOf(this.caller, options);
+    const { ifRevision: revision, ifValue } = options;
+    if (ifValue !== undefined) return [...write, ...words];
+    const ifNew = wordsOf(this.caller, this.withTtl({ ifAbsent: true }));
+    const guards = revision === undefined ? [] : [{ key: write[1]!, revision }];
+    return transactionRequest(
+      [
+        [...write, ...IF_EXISTING],
+        [...write, ...ifNew],
+      ],
+      guards,
+    );
+  }
+
+  private jsonOf(key: string, value: unknown): string {
     return jsonOf(value, this.fullKey(key), JSON.stringify(key));
   }
 
