@@ -17,6 +17,8 @@ export class FakeServer {
   /** What it answers to CLUSTER NODES, as `host:port`. Empty: it doesn't know the command. */
   members: readonly string[] = [];
   membersAsked = 0;
+  /** The last SELECT on the connection of the command that is being answered. */
+  database = 0;
   private readonly server: Server;
   private readonly sockets: Set<Socket> = new Set();
 
@@ -33,6 +35,7 @@ export class FakeServer {
         socket.on('close', () => fake.sockets.delete(socket));
         socket.on('error', () => {});
         let unread = '';
+        let database = 0;
         socket.on('data', (chunk) => {
           unread += chunk.toString('latin1');
           for (;;) {
@@ -45,6 +48,8 @@ export class FakeServer {
               socket.write(nodesOf(asksMembers ? fake.members : []));
               continue;
             }
+            if (taken.args[0] === 'SELECT') database = Number(taken.args[1]);
+            fake.database = database;
             fake.received.push(taken.args);
             const text = GREETING.get(taken.args[0]!) ?? answer(taken.args);
             if (text !== null) socket.write(typeof text === 'string' ? Buffer.from(text) : text);

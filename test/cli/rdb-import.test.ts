@@ -84,7 +84,7 @@ describe('dkvs import of an RDB file', () => {
     const key = (name: string) => `\x00${text(name)}${text('v')}`;
     const file = fileOf('\xfe\x02', key('a'), key('b'), '\xfe\x05', key('c'), key('d'));
     const first = await dryRun(file);
-    assert.match(first.err, /^left out: database 5: DKVS has one database.*--db 5/m);
+    assert.match(first.err, /^left out: database 5: this import takes database 2; --db 5/m);
     assert.match(first.err, /^2 keys can be imported, 1 left out$/m);
     const kv = newKv();
     const { code, err } = await importInto(kv, file, '--db', '5');

@@ -86,11 +86,12 @@ describe('export and import keep the states of the generator', { skip: slow }, (
         checkRoundTrip(kv).catch((error: Error) => {
           throw new Error(`DKVS_GENERATED_SEED=${seed}: ${error.message}`, { cause: error });
         });
-      for (const { afterMs = 0, request } of steps) {
+      for (const { afterMs = 0, database = 0, request } of steps) {
         kv.clockMs += afterMs;
         // The next command gets a new key, so this is the last chance to see what the previous one left.
         if (request[0] === 'DEL' && request[1]?.endsWith(':mixed')) await roundTrip();
         const spec = replicatedCommand(request.map(bytesOf));
+        kv.database = database;
         if (spec !== undefined && !spec.isRead) kv.runWords(request);
       }
       await roundTrip();

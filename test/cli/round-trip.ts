@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { defaultLimits } from '../../src/base/limits.ts';
+import { DATABASES, defaultLimits } from '../../src/base/limits.ts';
 import { main } from '../../src/cli/main.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { plain, type TestMachine } from '../kv/test-machine.ts';
@@ -27,8 +27,10 @@ export async function checkRoundTrip(
   target.clockMs = source.clockMs;
   const expected = contentsOf(source);
   const answer = disturb(answerOf(target));
-  const server = await FakeServer.listen((words) => {
+  const server: FakeServer = await FakeServer.listen((words) => {
     if (words[0] === 'CONFIG') return Buffer.from(encodeRequest(LIMITS.split(' ')));
+    if (words[0] === 'SELECT') return '+OK\r\n';
+    target.database = server.database;
     // The import's clock runs on while the target's stands still, so it starts at the early time of TIME.
     return answer(words[0] === 'EVAL_RO' ? ['TIME'] : words);
   });
@@ -57,9 +59,14 @@ function shortened(value: unknown): unknown {
   return `${value.length} bytes, ${createHash('sha1').update(value, 'latin1').digest('hex')}`;
 }
 
-function contentsOf(kv: TestMachine): unknown {
+const contentsOf = (kv: TestMachine): unknown =>
+  Array.from({ length: DATABASES }, (_, database) => keysOf(kv, database));
+
+function keysOf(kv: TestMachine, database: number): unknown {
   const ask = <T = string[]>(...words: string[]): T => {
+    kv.database = database;
     const reply = kv.runWords(words);
+    kv.database = 0;
     if (reply.kind === 'error') assert.fail(`${words[0]}: ${reply.text}`);
     return plain(reply) as T;
   };
@@ -97,7 +104,7 @@ function contentsOf(kv: TestMachine): unknown {
   };
   // This entry brings the log's clock up to date.
   ask('DBSIZE');
-  return [...kv.machine.keysFrom('')].flatMap((key) => {
+  return [...kv.machine.keysFrom('', database)].flatMap((key) => {
     const type = ask<string>('TYPE', key);
     return type === 'none'
       ? []

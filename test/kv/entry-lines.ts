@@ -15,6 +15,7 @@ import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { argumentsOf } from './commands.ts';
 
 interface Envelope {
+  readonly database?: number;
   readonly timeMs?: number;
   readonly ceilingBytes?: number;
   readonly session?: CommandSession;
@@ -27,7 +28,10 @@ export function nextEntry(machine: StateMachine, line: string, envelope: Envelop
   const args = argumentsOf(line);
   const command = replicatedCommand(args)!.parse(args, { ...defaultLimits, allowFlushall: true });
   assert.ok(command.kind !== 'error', line);
-  const record = encodeCommand(command, undefined, FEATURE_LEVEL, session, envelope.user);
+  const record = encodeCommand(command, undefined, FEATURE_LEVEL, session, envelope.user, {
+    database: envelope.database ?? 0,
+    flushable: 0,
+  });
   stampTime(record, timeMs);
   writeCeiling(record, ENTRY_HEADER_BYTES, ceilingBytes);
   return sealEntry(record, EntryType.Command, term(1), index(machine.lastApplied + 1));

@@ -43,7 +43,7 @@ describe('a database', { skip: slow }, () => {
       /range.* db=12 /,
     );
     assert.equal(talk('READS stale; GET a; INDB 0 GET a; GET a', client), '+OK $12 $0 $12');
-    assert.equal(talk('INDB 1 BLPOP l 0', client), '(nil)');
+    assert.equal(talk('INDB 1 BLPOP l 0; INDB 1 ONCE WAIT BLPOP l 0', client), '(nil) :1');
     assert.equal(talk('RESET; GET a', client), '+RESET $0');
     assert.match(talk('MULTI; SELECT 12; PING; EXEC; GET a'), /\[\+OK \+PONG\] \$12$/);
   });

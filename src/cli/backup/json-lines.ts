@@ -1,4 +1,5 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import { DATABASES } from '../../base/limits.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { usageError } from '../../host/exit.ts';
 import { textOf } from '../../host/quoting.ts';
@@ -7,6 +8,8 @@ import { textLines } from '../../host/settings/text-input.ts';
 /** A key with its value, or with elements of its collection: one line of an export
  *  (docs/operating/backup.md). */
 export interface ExportedKey {
+  /** Absent means 0. Older builds refuse a line with this field, so it is only written for others. */
+  readonly database?: number;
   readonly key: Uint8Array;
   readonly content: Content;
   /** When the key expires, in ms since 1970; null if it doesn't. */
@@ -58,9 +61,10 @@ const TEXT_BYTES_MAX = 32 * 1024 * 1024;
 
 /** Encodes one line of an export. Key, value and elements are text if they are valid UTF-8, and base64
  *  otherwise. */
-export function encodeLine({ key, content, expiresAtMs }: ExportedKey): string {
+export function encodeLine({ database = 0, key, content, expiresAtMs }: ExportedKey): string {
   const expiry = expiresAtMs === null ? '' : `,"expiresAtMs":${expiresAtMs}`;
-  return `{${encodeField('key', key)},${encodeContent(content)}${expiry}}\n`;
+  const place = database === 0 ? '' : `"database":${database},`;
+  return `{${place}${encodeField('key', key)},${encodeContent(content)}${expiry}}\n`;
 }
 
 function encodeContent(content: Content): string {
@@ -112,24 +116,33 @@ export function decodeLine(line: string): ExportedKey | string {
   if (expiresAtMs !== null && !isTime(expiresAtMs)) {
     return 'expiresAtMs must be a time in ms since 1970';
   }
+  const database = fields.has('database') ? fields.get('database') : 0;
+  fields.delete('database');
+  if (!isDatabase(database)) return `database must be a number from 0 to ${DATABASES - 1}`;
   const [unknown] = fields.keys();
   if (unknown !== undefined) return `unknown field ${JSON.stringify(unknown)}`;
   if (key.length === 0) return 'the key is empty';
-  return { key, content, expiresAtMs };
+  return database === 0 ? { key, content, expiresAtMs } : { database, key, content, expiresAtMs };
 }
 
 /** Matches the JSON field that holds the key. It is searched for only near the start of a line. */
 const KEY_FIELD = /"key(?:64)?"\s*:\s*"(?:[^"\\]|\\.)*"/;
+/** Matches the field with the database. It must come before any hash, which may have that name too. */
+const DATABASE_FIELD = /^[^{]*\{[^{]*?"database"\s*:\s*(\d+)/;
 const KEY_FIELD_CHARS_MAX = 64 * 1024;
 
 /** Recovers the key from a line that `decodeLine` rejects, and whether more lines of that key may follow.
  *  Returns null if even the key is unreadable. */
-export function ownerOfLine(line: string): { key: Uint8Array; mayHaveMore: boolean } | null {
-  const [field] = KEY_FIELD.exec(line.slice(0, KEY_FIELD_CHARS_MAX)) ?? [''];
+export function ownerOfLine(
+  line: string,
+): { database: number; key: Uint8Array; mayHaveMore: boolean } | null {
+  const start = line.slice(0, KEY_FIELD_CHARS_MAX);
+  const [field] = KEY_FIELD.exec(start) ?? [''];
+  const database = Number(DATABASE_FIELD.exec(start)?.[1] ?? 0);
   const found = decodeLine(`{${field},"value":""}`);
-  if (typeof found === 'string') return null;
+  if (typeof found === 'string' || !isDatabase(database)) return null;
   const isCutOff = !line.trimEnd().endsWith('}');
-  return { key: found.key, mayHaveMore: isCutOff || /"more"\s*:(?!\s*false)/.test(line) };
+  return { database, key: found.key, mayHaveMore: isCutOff || /"more"\s*:(?!\s*false)/.test(line) };
 }
 
 function takeValue(fields: Map<string, unknown>): Content | string {
@@ -186,6 +199,9 @@ function takeDeadlines(fields: Map<string, unknown>, isBase64: boolean): FieldDe
   }
   return deadlines;
 }
+
+const isDatabase = (value: unknown): value is number =>
+  Number.isInteger(value) && Number(value) >= 0 && Number(value) < DATABASES;
 
 const isTime = (value: unknown): value is number =>
   Number.isSafeInteger(value) && Number(value) > 0;

@@ -1,4 +1,5 @@
 import { formatDouble } from '../../base/double.ts';
+import { DATABASES } from '../../base/limits.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { option } from '../../host/settings/options.ts';
@@ -48,7 +49,7 @@ export const command: CliCommand = {
     'but the first with "offset". A stream is a list of commands that create it, without its key.',
     'A key that expires also has "expiresAtMs", in ms since 1970; fields that expire are in',
     '"fieldsExpireAtMs". Keys are in creation order, except that keys changed during the export',
-    'may come earlier.',
+    'may come earlier. All databases are included, and a key outside database 0 has "database".',
     'The export contains every write acknowledged before the command started. Without FILE it goes to',
     'standard output; then a failure of the node ends the command.',
     'With --from, it is read from a backup or an archive. With --data, it is read from the data',
@@ -68,6 +69,7 @@ export const command: CliCommand = {
     option('from FILE', 'read a backup or an archive instead of a cluster; - is standard input'),
     untilOption,
     prefixOption,
+    { ...option('database NUMBER', 'only the keys of this database'), flagOnly: true },
     ...sourceOptions,
     forceOption,
   ],
@@ -82,6 +84,7 @@ export const command: CliCommand = {
       const lines = new LineSink(
         target,
         Buffer.from(settings.has('prefix') ? settings.text('prefix') : ''),
+        settings.has('database') ? settings.count('database', 0, DATABASES - 1) : null,
       );
       if (settings.has('from') && !needsArchive(settings.text('from'), settings)) {
         await withBackup(settings.text('from'), io, (backup) => readFrom(backup, lines));
@@ -111,6 +114,7 @@ async function readFrom(backup: BackupInput, lines: LineSink): Promise<void> {
 
 /** A collection that is being exported. Its elements may arrive in several pieces. */
 interface OpenKey extends Pick<ExportedKey, 'key' | 'expiresAtMs'> {
+  readonly database: number;
   /** The type of the collection, as its number in the snapshot. */
   readonly type: number;
   readonly elements: Pieces;
@@ -144,11 +148,14 @@ class LineSink implements BackupSink {
   count = 0;
   private readonly target: Target;
   private readonly prefix: Uint8Array;
+  /** The only database to export; null for all. */
+  private readonly database: number | null;
   private text = '';
   /** The large collections that still have elements to come, by the serial number of their key. */
   private readonly large = new Map<number, OpenKey>();
 
-  constructor(target: Target, prefix: Uint8Array) {
+  constructor(target: Target, prefix: Uint8Array, database: number | null) {
+    this.database = database;
     this.prefix = prefix;
     this.target = target;
   }
@@ -168,13 +175,16 @@ class LineSink implements BackupSink {
       if (owner !== undefined && this.take(owner, value)) this.large.delete(serial);
     } else {
       const key = bytes.subarray(keyFrom, keyTo);
+      const { database } = item;
+      if (this.database !== null && database !== this.database) return;
       if (!this.prefix.every((byte, at) => key[at] === byte)) return;
       this.count++;
       if (type === ValueType.String) {
-        this.add({ key, content: { type: 'string', value }, expiresAtMs });
+        this.add({ database, key, content: { type: 'string', value }, expiresAtMs });
       } else {
         const isLarge = type >= LARGE;
         const owner = {
+          database,
           key: key.slice(),
           type,
           expiresAtMs,
@@ -208,8 +218,8 @@ class LineSink implements BackupSink {
   }
 
   /** Adds a line with the elements that were collected. */
-  private addPart({ elements, expiresAtMs, key }: OpenKey, hasMore: boolean): void {
-    this.add({ key, content: elements.take(hasMore), expiresAtMs });
+  private addPart({ database, elements, expiresAtMs, key }: OpenKey, hasMore: boolean): void {
+    this.add({ database, key, content: elements.take(hasMore), expiresAtMs });
   }
 
   private add(line: ExportedKey): void {

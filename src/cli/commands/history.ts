@@ -6,6 +6,7 @@ import { counted } from '../../host/texts.ts';
 import type { Command } from '../../kv/commands/command.ts';
 import { archiveOption, prefixOption, readPast, sourceOptions } from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
+import { databaseOf, databaseOption } from '../connect.ts';
 import { jsonOption, jsonText } from '../output/reply-format.ts';
 import { type KeyChange, searchHistory } from '../past/key-history.ts';
 import { pointOf, pointOption } from '../past/point.ts';
@@ -34,6 +35,7 @@ export const command: CliCommand = {
   ],
   options: [
     prefixOption,
+    databaseOption,
     archiveOption,
     pointOption('since', 'begin at this point'),
     pointOption('until', 'end at this point'),
@@ -52,7 +54,13 @@ export const command: CliCommand = {
     const word = words[0] ?? settings.text('prefix');
     const key = byteString(word instanceof Uint8Array ? word : Buffer.from(String(word)));
     const since = settings.has('since') ? pointOf(settings, 'since', io) : null;
-    const query = { database: 0, key, isPrefix, since, until: pointOf(settings, 'until', io) };
+    const query = {
+      database: databaseOf(settings) ?? 0,
+      key,
+      isPrefix,
+      since,
+      until: pointOf(settings, 'until', io),
+    };
     const lineOf = settings.flag('json') ? jsonLine : textLine;
     installNodeNative();
     await readPast(settings, io, async (past, monitor) => {

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { defaultLimits } from '../../base/limits.ts';
+import type { Client } from '../../client/client.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, option } from '../../host/settings/options.ts';
@@ -7,8 +8,17 @@ import type { Settings } from '../../host/settings/settings.ts';
 import { systemText } from '../../host/system-error.ts';
 import { counted } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
-import { nodeOptions, withClient } from '../connect.ts';
+import {
+  databaseOf,
+  databaseOption,
+  nodeOptions,
+  nodesOf,
+  secureClient,
+  securityOf,
+  withClient,
+} from '../connect.ts';
 import { clusterClock, earlyExpiryWarning } from '../import/cluster-clock.ts';
+import type { DatabaseChoice } from '../import/databases.ts';
 import { DryRun } from '../import/dry-run.ts';
 import type { Source } from '../import/found.ts';
 import { foundInFile, STANDARD_INPUT } from '../import/found-in-file.ts';
@@ -27,7 +37,7 @@ export const command: CliCommand = {
   name: 'import',
   group: 'cluster',
   summary: 'Imports keys from an export, or from Redis or Valkey.',
-  usage: '[FILE | --from URL] [--nx] [--skip] [--dry-run]',
+  usage: '[FILE | --from URL] [--all-databases] [--nx] [--skip] [--dry-run]',
   description: [
     'The file has JSON lines, as dkvs export writes them, or is a dump.rdb of Redis 2.4 to 8 or Valkey.',
     'It may be compressed with gzip. Keys that have expired are skipped. If a key occurs twice, the later',
@@ -35,6 +45,8 @@ export const command: CliCommand = {
     'With --from, it copies one database of a running Redis or Valkey, or all masters of a Redis Cluster.',
     'Keys that change meanwhile arrive as they were when they were read. REDISCLI_AUTH can hold the',
     'password.',
+    'The keys of an export go back into their databases. From Redis, one database goes into --database,',
+    'or with --all-databases each into its own.',
     'It stops at the first key that DKVS cannot store exactly, and prints how many keys were set. With',
     '--skip it names such keys and continues. --dry-run names them beforehand. It needs no cluster, but',
     'takes the size limits from the one that --connect names.',
@@ -57,7 +69,9 @@ export const command: CliCommand = {
     flag('nx', 'keep the values of existing keys'),
     flag('skip', 'leave out what cannot be imported, and name it'),
     flag('dry-run', 'only read, and name what cannot be imported'),
-    option('db NUMBER', 'the database to import from an RDB file'),
+    option('db NUMBER', 'the database to import from a file'),
+    { ...databaseOption, summary: 'the database to import into' },
+    flag('all-databases', 'import each database into the one with its number'),
     jsonOption,
   ],
   async run({ settings, positionals }, io) {
@@ -71,7 +85,8 @@ export const command: CliCommand = {
       throw usageError(`--${other.name} needs --from`);
     installNodeNative();
     if (settings.flag('dry-run')) return await dryRun(file, settings, io);
-    return await withClient(settings, io, async (client) => {
+    return await withClients(settings, io, async (clientOf) => {
+      const client = clientOf(0);
       const [limits, now] = await Promise.all([
         limitsOf(client),
         clusterClock(client, settings.has('from')),
@@ -84,7 +99,7 @@ export const command: CliCommand = {
         keepsExisting: settings.flag('nx'),
         skips: settings.flag('skip'),
       };
-      const counts = await importInto(client, file, options, settings, io);
+      const counts = await importInto(clientOf, file, options, settings, io);
       const warning = counts.expired > 0 ? earlyExpiryWarning(now) : null;
       if (warning !== null) io.stderr.write(`${warning}\n`);
       report(counts, summaryOf(counts), settings, io);
@@ -100,7 +115,7 @@ export const command: CliCommand = {
 async function dryRun(file: string | undefined, settings: Settings, io: Io): Promise<ExitCode> {
   const limits = await dryRunLimits(settings, io);
   const options = { limits, now: Date.now, undoesScripts: true, keepsExisting: false, skips: true };
-  const counts = await importInto(new DryRun(limits), file, options, settings, io);
+  const counts = await importInto(() => new DryRun(limits), file, options, settings, io);
   const { set, expired, refused } = counts;
   const summary = `${counted(set, 'key')} can be imported${expired > 0 ? `, ${expired} expired` : ''}`;
   report(counts, summary, settings, io);
@@ -118,14 +133,14 @@ async function dryRunLimits(settings: Settings, io: Io): Promise<SizeLimits> {
 }
 
 async function importInto(
-  target: Target,
+  targetOf: (database: number) => Target,
   file: string | undefined,
   options: ImportOptions,
   settings: Settings,
   io: Io,
 ): Promise<ImportCounts> {
   const source = await openSource(file, options, settings, io);
-  return await runImport(source.found, target, options, io).finally(source.close);
+  return await runImport(source.found, targetOf, options, io).finally(source.close);
 }
 
 async function openSource(
@@ -135,12 +150,49 @@ async function openSource(
   io: Io,
 ): Promise<Source> {
   if (settings.has('from')) {
-    return foundOnServer(await serverAddressOf(settings, io.env), limits, now);
+    const address = await serverAddressOf(settings, io.env);
+    return foundOnServer(address, limits, now, choiceOf(settings, address.database));
   }
   const chunks = file === '-' ? io.input.chunks() : chunksOf(file);
   const name = file === '-' ? STANDARD_INPUT : file;
   const database = settings.has('db') ? settings.count('db', 0, DATABASE_MAX) : null;
-  return { found: foundInFile(chunks, name, { database, limits }), close: () => {} };
+  return {
+    found: foundInFile(chunks, name, limits, choiceOf(settings, database)),
+    close: () => {},
+  };
+}
+
+/** @param from the database that the user has named in the source @throws CliError */
+function choiceOf(settings: Settings, from: number | null): DatabaseChoice {
+  // Many URLs end with /0 by habit, which is no choice.
+  const into = databaseOf(settings) || (settings.isTyped('database') ? 0 : null);
+  if (!settings.flag('all-databases')) return { from, into };
+  if (from === null && into === null) return { from: 'all', into };
+  throw usageError(
+    "--all-databases can't be combined with --db, --database, or a URL that names one",
+  );
+}
+
+/** Runs `use` with a client for each database that it asks for. */
+async function withClients<T>(
+  settings: Settings,
+  io: Io,
+  use: (clientOf: (database: number) => Client) => Promise<T>,
+): Promise<T> {
+  const options = {
+    deadlineMs: settings.duration('timeout', 1),
+    nodes: nodesOf(settings),
+    exactlyOnce: false,
+  };
+  const security = await securityOf(settings, io);
+  const clients: (Client | undefined)[] = [];
+  try {
+    return await use(
+      (database) => (clients[database] ??= secureClient(security, options, database)),
+    );
+  } finally {
+    for (const client of clients) client?.close();
+  }
 }
 
 function report(

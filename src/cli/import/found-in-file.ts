@@ -3,8 +3,10 @@ import { usageError } from '../../host/exit.ts';
 import { shellWord } from '../../host/quoting.ts';
 import { decompressed, peek } from '../arguments/compressed-input.ts';
 import { decodeLine, type ExportedKey, linesOf, ownerOfLine } from '../backup/json-lines.ts';
+import { chosenOf, type DatabaseChoice } from './databases.ts';
 import type { Found } from './found.ts';
-import { foundInRdb, isRdbFile, MAGIC_BYTES, type RdbOptions } from './redis/rdb-file.ts';
+import { foundInRdb, isRdbFile, MAGIC_BYTES } from './redis/rdb-file.ts';
+import type { SizeLimits } from './size-limits.ts';
 
 /** The name that messages use for the input `-`. */
 export const STANDARD_INPUT = 'the input';
@@ -36,10 +38,11 @@ const START_BYTES = 262;
 export async function* foundInFile(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
-  options: RdbOptions,
+  limits: SizeLimits,
+  choice: DatabaseChoice,
 ): AsyncGenerator<Found, void> {
   const first = await peek(decompressed(chunks, name, 'dkvs import -'), MAGIC_BYTES);
-  if (isRdbFile(first.start)) return yield* foundInRdb(first.all, name, options);
+  if (isRdbFile(first.start)) return yield* chosenOf(foundInRdb(first.all, name, limits), choice);
   // An empty input isn't an error, because the export of an empty cluster is empty.
   if (first.start.length === 0) return yield { warning: `${name} is empty; ${WHY_EMPTY}` };
   // If the start looks like JSON, the import begins at once, without waiting for more input.
@@ -49,7 +52,9 @@ export async function* foundInFile(
     if (!pattern.test(byteString(start))) continue;
     throw usageError(`${name} is ${what}`, hint(name === STANDARD_INPUT ? '-' : shellWord(name)));
   }
-  yield* foundInLines(all);
+  // Unless the user has chosen a database, the keys of an export go back to where they were.
+  const isChosen = choice.from !== null || choice.into !== null;
+  yield* isChosen ? chosenOf(foundInLines(all), choice) : foundInLines(all);
 }
 
 async function* foundInLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Found, void> {
@@ -62,7 +67,13 @@ async function* foundInLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<
       const owner = ownerOfLine(text);
       yield owner === null
         ? { place, why: key, refusedKey: null, isUnreadable: true }
-        : { place, why: key, refusedKey: owner.key, hasMore: owner.mayHaveMore };
+        : {
+            place,
+            why: key,
+            refusedKey: owner.key,
+            database: owner.database,
+            hasMore: owner.mayHaveMore,
+          };
     }
   }
 }

@@ -25,6 +25,8 @@ export interface Refusal {
   readonly why: string;
   /** The key that is refused, if any. Some of its elements may already have been found. */
   readonly refusedKey: Uint8Array | null;
+  /** The database that the refusal is about, if any. */
+  readonly database?: number;
   /** Whether more elements of the refused key may follow in the source. */
   readonly hasMore?: boolean;
   /** Whether this part of the source is unreadable, and so may have held elements of any collection. */

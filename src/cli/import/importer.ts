@@ -82,15 +82,15 @@ interface Outcome {
 }
 
 /**
- * Sets keys, many at a time, and waits for each acknowledgement. Two lines with the same key are
- * never in flight together, so the later one wins.
+ * Sets keys of one database, many at a time, and waits for each acknowledgement. Two lines with the same
+ * key are never in flight together, so the later one wins.
  *
  * A write with an unknown outcome is sent again. That is safe unless another client writes the same
  * key in between. The client library never retries a write by itself, because most commands aren't
  * idempotent.
  */
 export class Importer {
-  readonly counts: ImportCounts = { set: 0, kept: 0, unsure: 0, expired: 0, refused: 0 };
+  private readonly counts: ImportCounts;
   /** The number of pending stream entries that couldn't be created, because the entries were deleted. */
   forgottenPending = 0;
   private readonly target: Target;
@@ -105,7 +105,13 @@ export class Importer {
   private wake = () => {};
 
   /** @param leaveOut reports a key that the target refuses, if the import skips such keys */
-  constructor(target: Target, options: ImportOptions, leaveOut: Importer['leaveOut']) {
+  constructor(
+    target: Target,
+    options: ImportOptions,
+    counts: ImportCounts,
+    leaveOut: Importer['leaveOut'],
+  ) {
+    this.counts = counts;
     this.target = target;
     this.options = options;
     this.leaveOut = leaveOut;

@@ -8,18 +8,31 @@ import { type ImportCounts, Importer, type ImportOptions, type Target } from './
 import { OpenCollections } from './open-collections.ts';
 import { whyTooLong } from './size-limits.ts';
 
-/** Imports all keys of a source into the target. @throws CliError */
+interface OpenDatabase {
+  readonly collections: OpenCollections;
+  readonly importer: Importer;
+}
+
+/** Imports all keys of a source, each into the target for its database. @throws CliError */
 export async function runImport(
   found: AsyncGenerator<Found, void>,
-  target: Target,
+  targetOf: (database: number) => Target,
   options: ImportOptions,
   io: Io,
 ): Promise<ImportCounts> {
   const progress = new ProgressLine(io);
   const interruption = new Interruption(io);
-  const collections = new OpenCollections();
-  const importer = new Importer(target, options, leaveOut);
-  const { counts } = importer;
+  const counts: ImportCounts = { set: 0, kept: 0, unsure: 0, expired: 0, refused: 0 };
+  const databases = new Map<number, OpenDatabase>();
+  let current = open(0);
+
+  function open(database = 0): OpenDatabase {
+    if (!databases.has(database)) {
+      const importer = new Importer(targetOf(database), options, counts, leaveOut);
+      databases.set(database, { collections: new OpenCollections(), importer });
+    }
+    return databases.get(database)!;
+  }
 
   function print(line: string): void {
     progress.clear();
@@ -32,20 +45,28 @@ export async function runImport(
   }
 
   async function refuse(refusal: Refusal): Promise<void> {
-    const { place, why, refusedKey } = refusal;
-    collections.refuse(refusal);
-    if (refusedKey !== null) await importer.drop(refusedKey);
+    const { database, place, why, refusedKey } = refusal;
+    for (const { collections, importer } of refusedKey === null
+      ? databases.values()
+      : [open(database)]) {
+      collections.refuse(refusal);
+      if (refusedKey !== null) await importer.drop(refusedKey);
+    }
     if (!options.skips) throw refusalError(place, why);
     leaveOut(place, why);
   }
 
   async function take(piece: FoundKey): Promise<void> {
+    const { database = 0, key, content } = piece.key;
+    // Only one database has keys in flight, so its limits apply to all, and its failure ends the import.
+    if (open(database) !== current) await current.importer.end();
+    current = open(database);
+    const { collections, importer } = current;
     if (collections.skips(piece)) return;
     const why = whyTooLong(piece.key, options.limits) ?? collections.add(piece);
     if (why === null) return await importer.take(piece);
-    const { key, content } = piece.key;
     const hasMore = content.type !== 'string' && content.hasMore;
-    await refuse({ place: piece.place, why, refusedKey: key, hasMore });
+    await refuse({ place: piece.place, why, refusedKey: key, database, hasMore });
   }
 
   try {
@@ -62,13 +83,15 @@ export async function runImport(
       }
       progress.show(`${total(counts)} keys`);
     }
-    await importer.end();
-    collections.end();
-    if (importer.forgottenPending > 0) print(forgottenText(importer.forgottenPending));
+    await current.importer.end();
+    const all = [...databases.values()];
+    for (const { collections } of all) collections.end();
+    const forgotten = all.reduce((sum, { importer }) => sum + importer.forgottenPending, 0);
+    if (forgotten > 0) print(forgottenText(forgotten));
   } catch (error) {
-    await importer.abandon();
+    for (const { importer } of databases.values()) await importer.abandon();
     // The error says how many keys were set, except in a dry run, which sets none.
-    throw target.completed === undefined ? withCounts(error, counts) : error;
+    throw targetOf(0).completed === undefined ? withCounts(error, counts) : error;
   } finally {
     progress.clear();
     interruption.release();

@@ -5,10 +5,9 @@ import { ArchiveFolder } from '../../../src/cli/archive/folder.ts';
 import { ArchiveFollower, type Progress } from '../../../src/cli/archive/follower.ts';
 import type { ArchiveLimits } from '../../../src/cli/archive/upkeep.ts';
 import { type ArchiveReport, examine } from '../../../src/cli/archive/verify.ts';
-import { readSnapshotFile } from '../../../src/cli/backup/snapshot-files.ts';
+import { UNMONITORED } from '../../../src/cli/past/monitor.ts';
+import { replay } from '../../../src/cli/past/replay.ts';
 import { Client } from '../../../src/client/client.ts';
-import { StateRestorer } from '../../../src/kv/snapshot/state-restorer.ts';
-import { StateMachine } from '../../../src/kv/state-machine.ts';
 import type { LogLine } from '../../../src/platform/log.ts';
 import { SimClock } from '../../../src/sim/platform/clock.ts';
 import { SimDisk } from '../../../src/sim/platform/disk.ts';
@@ -31,21 +30,9 @@ export const folderOf = (image: ReadonlyMap<string, Uint8Array>): ArchiveFolder 
   new ArchiveFolder(SimDisk.of(image, queueMicrotask), 'archive');
 
 export async function hashAt(folder: ArchiveFolder, index: number): Promise<number> {
-  const past = new ArchivePast(folder);
-  const start = past.spans.flatMap(({ starts }) => starts).findLast((each) => each.index <= index)!;
-  const machine = new StateMachine();
-  if (start.index > 0) {
-    const restorer = new StateRestorer({ low: 0, high: 0 });
-    await readSnapshotFile(
-      { name: '', chunks: () => past.snapshot(start) },
-      { onPayload: (piece) => restorer.add(piece.slice()) },
-    );
-    let state = null;
-    while (state === null) state = restorer.finish(Number.POSITIVE_INFINITY);
-    machine.restore(state, start.index);
-  }
-  for await (const entries of past.entries(start.index, index as Index))
-    for (const entry of entries) machine.apply(entry);
+  const until = { kind: 'index', index: index as Index } as const;
+  const monitor = { ...UNMONITORED, note: (warning: string) => assert.fail(warning) };
+  const { machine } = await replay(new ArchivePast(folder), { until, monitor });
   assert.equal(machine.lastApplied, index);
   return machine.hash();
 }

@@ -67,6 +67,18 @@ describe('dkvs history', () => {
     assert.equal((await history(archive, '--prefix=')).length, 3);
   });
 
+  it('shows one database', async () => {
+    const log = new ArchivedLog('SET k 0', 'COPY k k DB 1').send('FLUSHDB', { database: 1 });
+    const archive = log.send('MOVE k 1').send('FLUSHALL').archive();
+    assert.deepEqual(await history(archive, 'k'), ['3 default set SET', '6 default del MOVE']);
+    assert.deepEqual(await history(archive, 'k', '--database=1'), [
+      '4 default set COPYTO',
+      '5 default flushall FLUSHDB',
+      '6 default set MOVE',
+      '7 default flushall FLUSHALL',
+    ]);
+  });
+
   it('searches from --since to --until, and names gaps', async () => {
     const archive = new ArchivedLog(...Array<string>(10).fill('INCR k')).archive(
       [0, 4],

@@ -4,9 +4,10 @@ import { formatAddress } from '../../../client/address.ts';
 import { CliError, ExitCode } from '../../../host/exit.ts';
 import { tlsDetail, tlsTroubleOf } from '../../../host/tls/trouble.ts';
 import type { WallClock } from '../cluster-clock.ts';
+import { type DatabaseChoice, inDatabase } from '../databases.ts';
 import type { Found, Source } from '../found.ts';
 import type { SizeLimits } from '../size-limits.ts';
-import { MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';
+import { MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { accepted, Conversation } from './conversation.ts';
 import type { ServerAddress } from './server-address.ts';
 import { ServerKeys } from './server-keys.ts';
@@ -17,7 +18,12 @@ const SILENCE_MS = 60_000;
 
 /** The keys of a running server, or of all masters of a Redis Cluster.
  *  @param now the time of the cluster that gets the keys */
-export function foundOnServer(address: ServerAddress, limits: SizeLimits, now: WallClock): Source {
+export function foundOnServer(
+  address: ServerAddress,
+  limits: SizeLimits,
+  now: WallClock,
+  { from, into }: DatabaseChoice,
+): Source {
   let socket: Socket | null = null;
   /** The survey of the server at the address that the user gave. */
   let first: Survey | undefined;
@@ -31,11 +37,13 @@ export function foundOnServer(address: ServerAddress, limits: SizeLimits, now: W
     // A replica in a Redis Cluster has only one master's keys, and may lag, so all masters are read
     // instead.
     if (isFirst && cluster?.isMaster === false) return;
-    yield* leftBehind(talk, found, one.database);
-    // A server with only one database may refuse SELECT.
-    const selected = yield* talk.ask('SELECT', String(one.database ?? 0));
-    if (one.database) accepted(selected);
-    yield* new ServerKeys(talk, found.isValkey, limits, now).found();
+    for (const database of yield* leftBehind(talk, found, from)) {
+      // A server with only one database may refuse SELECT.
+      const selected = yield* talk.ask('SELECT', String(database));
+      if (database !== 0) accepted(selected);
+      for (const each of new ServerKeys(talk, found.isValkey, limits, now).found())
+        yield each === MORE ? each : inDatabase(each, from === 'all' ? database : (into ?? 0));
+    }
     if (cluster !== null) yield* checkSlots(talk, cluster.slots);
   }
 

@@ -1,11 +1,12 @@
 import { byteString, readU32 } from '../../../base/bytes.ts';
 import { defaultLimits } from '../../../base/limits.ts';
 import { CliError, ExitCode } from '../../../host/exit.ts';
+import { inDatabase } from '../databases.ts';
 import type { Found, Refusal, Warning } from '../found.ts';
 import { longKey, type SizeLimits } from '../size-limits.ts';
 import { ByteInput, MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { foundValue } from './found-value.ts';
-import { otherDatabase, refusedFunctions } from './left-behind.ts';
+import { refusedFunctions } from './left-behind.ts';
 import { RdbReader } from './rdb-reader.ts';
 import {
   KEY_METADATA,
@@ -61,23 +62,17 @@ const ONE_SHARD: Warning = {
 export const isRdbFile = (start: Uint8Array): boolean =>
   MAGIC.test(byteString(start.subarray(0, MAGIC_BYTES)));
 
-export interface RdbOptions {
-  /** The database to read; null: the first one that has keys, and the other databases are reported. */
-  readonly database: number | null;
-  readonly limits: SizeLimits;
-}
-
 /** Finds the keys in an RDB file of Redis or Valkey.
  *  @param name of the file, for errors
  *  @throws CliError if it is corrupt */
 export async function* foundInRdb(
   chunks: AsyncIterable<Uint8Array>,
   name: string,
-  options: RdbOptions,
+  limits: SizeLimits,
 ): AsyncGenerator<Found, void> {
   const input = new ByteInput();
   try {
-    yield* input.each(new RdbFile(input, options).found(BASE_NAME.test(name)), chunks);
+    yield* input.each(new RdbFile(input, limits).found(BASE_NAME.test(name)), chunks);
   } catch (error) {
     if (!(error instanceof MalformedInput)) throw error;
     throw new CliError(
@@ -91,11 +86,6 @@ class RdbFile {
   private readonly reader: RdbReader;
   private readonly input: ByteInput;
   private readonly limits: SizeLimits;
-  private readonly isDatabaseChosen: boolean;
-  /** The database that is imported. */
-  private wanted: number | null;
-  /** The databases in which keys were found. */
-  private readonly databases = new Set<number>();
   /** The warnings and refusals that were already reported, so that each is reported only once. */
   private readonly said = new Set<Found>();
   private database = 0;
@@ -103,12 +93,10 @@ class RdbFile {
   /** The expiry time of the next key in the file; null if it has none. */
   private expiresAtMs: number | null = null;
 
-  constructor(input: ByteInput, { database, limits }: RdbOptions) {
+  constructor(input: ByteInput, limits: SizeLimits) {
     this.input = input;
     this.reader = new RdbReader(input, limits.valueBytesMax);
     this.limits = limits;
-    this.wanted = database;
-    this.isDatabaseChosen = database !== null;
   }
 
   *found(hasBaseName: boolean): ReadingEach<Found> {
@@ -126,9 +114,6 @@ class RdbFile {
       }
     }
     if (Number(magic.slice(-3)) >= VERSION_WITH_CHECKSUM) yield* this.check();
-    if (this.isDatabaseChosen && !this.databases.has(this.wanted!)) {
-      yield { warning: `database ${this.wanted} has no keys` };
-    }
     let rest = '';
     while (rest.length <= END_OF_TRANSFER_BYTES && !(yield* input.isAtEnd()))
       rest += String.fromCharCode(yield* input.byte());
@@ -146,21 +131,16 @@ class RdbFile {
   private *key(code: number): ReadingEach<Found> {
     const { reader, database, expiresAtMs, isValkey, limits } = this;
     this.expiresAtMs = null;
-    this.wanted ??= database;
-    const isWanted = database === this.wanted;
-    if (!isWanted && !this.databases.has(database)) {
-      yield otherDatabase(database, this.wanted, this.isDatabaseChosen, `--db ${database}`);
-    }
-    this.databases.add(database);
     reader.tooLongBytes = 0;
     const key = yield* reader.text(Math.max(limits.valueBytesMax, defaultLimits.valueBytesMax));
     const isRead = reader.tooLongBytes === 0;
-    if (isWanted && !isRead) {
+    if (!isRead) {
       const place = `the key before byte ${this.input.position}`;
-      yield { place, why: longKey(reader.tooLongBytes, limits), refusedKey: null };
+      yield { place, why: longKey(reader.tooLongBytes, limits), refusedKey: null, database };
     }
     for (const found of foundValue(reader, code, isValkey, { key, expiresAtMs }, limits))
-      if ((isWanted && isRead) || found === MORE) yield found;
+      if (found === MORE) yield found;
+      else if (isRead) yield inDatabase(found, database);
   }
 
   /** Reads a record that isn't a key. @returns a refusal or warning about it, if there is one */

@@ -1,9 +1,11 @@
+import { DATABASES } from '../../../base/limits.ts';
 import type { Address } from '../../../client/address.ts';
 import { CliError, ExitCode } from '../../../host/exit.ts';
+import { type DatabaseChoice, otherDatabase } from '../databases.ts';
 import type { Found } from '../found.ts';
-import type { Reading, ReadingEach } from './byte-input.ts';
+import type { MORE, Reading } from './byte-input.ts';
 import { accepted, type Conversation, fieldIn, isDenied, textIn } from './conversation.ts';
-import { otherDatabase, refusedFunctions } from './left-behind.ts';
+import { refusedFunctions } from './left-behind.ts';
 import { ServerError, type ServerReply } from './replies.ts';
 
 /*
@@ -96,14 +98,15 @@ export function* checkSlots(talk: Conversation, slots: string): Reading<void> {
 }
 
 /**
- * Reports what an import of one database leaves behind. It may switch the connection to another database.
+ * Reports what an import leaves behind. It may switch the connection to another database.
  * @param chosen the database that the user has named; null if there is none
+ * @returns the databases to import
  */
 export function* leftBehind(
   talk: Conversation,
   { information, cluster }: Survey,
-  chosen: number | null,
-): ReadingEach<Found> {
+  chosen: DatabaseChoice['from'],
+): Generator<Found | typeof MORE, readonly number[], void> {
   if (cluster === null && /^master_link_status:down/m.test(information)) {
     const why =
       'the server is a replica that is not connected to its master; import from the master';
@@ -111,13 +114,13 @@ export function* leftBehind(
   }
   const databases = yield* databasesWithKeys(talk, information);
   if (databases === null && cluster === null) {
-    yield {
-      warning: "can't tell whether other databases have keys, without INFO or SELECT and DBSIZE",
-    };
+    const why = "can't tell whether other databases have keys, without INFO or SELECT and DBSIZE";
+    yield chosen === 'all' ? { place: '--all-databases', why, refusedKey: null } : { warning: why };
   }
   const imported = chosen ?? 0;
+  const taken = imported === 'all' ? (databases ?? [0]).filter((n) => n < DATABASES) : [imported];
   for (const database of databases ?? []) {
-    if (database === imported) continue;
+    if (taken.includes(database)) continue;
     yield otherDatabase(database, imported, chosen !== null, `/${database} at the end of --from`);
   }
   const libraries = yield* talk.ask('FUNCTION', 'LIST');
@@ -126,6 +129,7 @@ export function* leftBehind(
   }
   for (const library of Array.isArray(libraries) ? libraries : [])
     yield refusedFunctions(fieldIn(library, 'library_name'));
+  return taken;
 }
 
 /** Finds the databases that have keys. @returns null if the server doesn't tell */

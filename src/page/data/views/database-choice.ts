@@ -1,7 +1,7 @@
 import { byId, element, setText } from '../../views/dom.ts';
 import { askDatabases } from '../data-server.ts';
 
-/** Offers the databases. Choosing one loads the page anew, so that nothing of the previous one remains. */
+/** Offers the databases. Choosing one loads the page anew, so nothing of the previous one remains. */
 export function showDatabases(): void {
   const choice = byId<HTMLSelectElement>('database');
   const current = Number(new URLSearchParams(location.search).get('database'));
