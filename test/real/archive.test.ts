@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { packageRoot } from '../../src/host/package-root.ts';
 import { until } from '../until.ts';
 import { Operator } from './operator.ts';
+import { shellWord } from './program.ts';
+import { buildRelease, missingRelease } from './upgrade-build.ts';
 
 test('an archive goes on after kill -9, and after the only node that it was given has left', async (t) => {
   const operator = await Operator.create();
@@ -37,4 +41,36 @@ test('an archive goes on after kill -9, and after the only node that it was give
   await until(() => caughtUpMs() > writtenMs, metrics);
   assert.equal(await follower.end('SIGTERM'), 0);
   assert.match(await operator.run('dkvs snapshot verify archive'), /^ok: /);
+  assert.match(await operator.run('dkvs export --from archive'), /"a".*\n.*"b"/);
+});
+
+test('an archive waits for an upgrade, and then has what the old version wrote', {
+  skip: missingRelease('e67294d'),
+}, async (t) => {
+  const operator = await Operator.create();
+  t.after(() => operator.close());
+  const serve = `serve --name n1 --cluster n1=${operator.address(0)} --data n1`;
+  const dkvs = (args: string) => `dkvs ${args} --connect ${operator.address(0)}`;
+  const old = await operator.serve(
+    `exec ${(await buildRelease('e67294d')).map(shellWord).join(' ')} ${serve}`,
+  );
+  await operator.run(dkvs('set a 1'));
+  const follower = operator.type(dkvs('backup --follow archive'));
+  await follower.prints(/upgrade it to version 0\.9/);
+  await old.end('SIGTERM');
+  await operator.serve(`dkvs ${serve}`);
+  await follower.prints(/is up to date/);
+  assert.match(await operator.run('dkvs export --from archive'), /"key":"a"/);
+});
+
+test("a running cluster's past begins at a snapshot, if its log does", async (t) => {
+  const operator = await Operator.create();
+  t.after(() => operator.close());
+  const node = `--name n1 --cluster n1=${operator.address(0)} --data n1`;
+  const fixture = fileURLToPath(new URL('test/cli/archive/version-1', packageRoot));
+  await operator.run(`dkvs restore ${shellWord(fixture)} --until 8 ${node}`);
+  await operator.serve(`dkvs serve ${node}`);
+  await operator.run(`dkvs del count --connect ${operator.address(0)}`);
+  const exported = await operator.run(`dkvs export --until 9 --connect ${operator.address(0)}`);
+  assert.match(exported, /"key":"count","value":"2"/);
 });

@@ -1,5 +1,4 @@
 import { resolve } from 'node:path';
-import { msOf } from '../../client/duration.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
@@ -8,6 +7,7 @@ import type { Log } from '../../platform/log.ts';
 import { withClient } from '../connect.ts';
 import type { Io } from '../output/io.ts';
 import { logger } from '../output/node-log.ts';
+import { parseAge } from '../past/times.ts';
 import { ArchiveFollower, type Progress } from './follower.ts';
 import { memberLister } from './members.ts';
 import { writeMetrics } from './metrics-file.ts';
@@ -66,8 +66,8 @@ export async function follow(path: string, settings: Settings, io: Io): Promise<
 function keepMsOf(settings: Settings): number {
   if (!settings.has('keep')) return Number.POSITIVE_INFINITY;
   const text = settings.text('keep');
-  // A bare number means milliseconds elsewhere, and "1M" a minute. Either would delete nearly everything.
-  if (/^[1-9]\d{0,5}(\.\d+)?[smhd]$/.test(text)) return msOf(text, '--keep');
+  const ms = parseAge(text);
+  if (ms !== null && ms > 0) return ms;
   throw usageError(`--keep must be a time with a unit, such as 30m, 12h or 7d, not "${text}"`);
 }
 

@@ -1,6 +1,7 @@
 import { bytesText, counted, linesText } from '../../host/texts.ts';
 import { type Io, paint } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
+import { formatTime } from '../past/times.ts';
 import { describeGap, type Gap, gapsOf, type Run, startsOf } from './catalog.ts';
 import type { ArchiveFile } from './file-names.ts';
 import { type ArchiveFolder, UnusableFile } from './folder.ts';
@@ -53,7 +54,7 @@ export async function examine(
   const catalog = folder.catalog(files);
   const gaps = gapsOf(catalog);
   const corrupt = [...folder.corrupt].map(([file, what]) => ({ file, what }));
-  const byGaps = gaps.length > 0 ? 'gap' : 'ok';
+  const byGaps = gaps.length > 0 || files.length === 0 ? 'gap' : 'ok';
   return {
     verdict: corrupt.length > 0 ? 'damaged' : byGaps,
     cluster: files[0]?.cluster ?? '',
@@ -99,6 +100,6 @@ export async function reportArchive(
 }
 
 function describeSpan({ first, last, fromMs, untilMs }: RestorableSpan): string {
-  const from = fromMs === null ? "the cluster's start" : new Date(fromMs).toISOString();
-  return `  restores entries ${first} to ${last}, from ${from} to ${new Date(untilMs).toISOString()}`;
+  const from = fromMs === null ? "the cluster's start" : formatTime(fromMs);
+  return `  restores entries ${first} to ${last}, from ${from} to ${formatTime(untilMs)}`;
 }

@@ -33,6 +33,12 @@ describe('the format of an archive', () => {
       await dkvs('snapshot', 'verify', FIXTURE),
       /^ok: .*\n {2}restores entries \d+ to \d+, from 20/,
     );
+    const lines = ['{"key":"before","value":"1"}', '{"key":"count","value":"3"}'];
+    assert.equal(await dkvs('export', '--from', FIXTURE), `${lines.join('\n')}\n`);
+  });
+
+  it('is not ok without a readable file', async () => {
+    assert.equal((await examine(folderOf(new Map()), true)).verdict, 'gap');
   });
 
   it('notices each changed byte of a log file, and each truncation', async () => {
