@@ -2,6 +2,7 @@
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Database } from '../client/database/database.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
@@ -40,6 +41,7 @@ export class NodeError extends Error {
 
 const ALONE = { n1: '127.0.0.1:7001' };
 const LEAVE_TIMEOUT = '30s';
+const READY_CHECK_MS = 50;
 const LOG_LEVELS_SHOWN: readonly string[] = ['warn', 'error'];
 
 /**
@@ -70,13 +72,13 @@ export class EmbeddedNode {
   /** Resolves with the reason if the node ends by itself, for example because its disk has failed. */
   readonly failed: Promise<NodeError>;
   private readonly child: NodeProcess;
-  private readonly ready: ReadyNode;
+  private readonly access: ReadyNode;
   private leaving: Promise<string | null> | null = null;
   private isStopping = false;
 
   constructor(child: NodeProcess, name: string, ready: ReadyNode) {
     this.child = child;
-    this.ready = ready;
+    this.access = ready;
     this.name = name;
     this.address = ready.address;
     this.failed = new Promise((resolve) => {
@@ -91,8 +93,30 @@ export class EmbeddedNode {
    * node's TLS settings unless the options have their own.
    */
   connect(options: DatabaseOptions = {}): Database {
-    const { nodes, tls } = this.ready;
+    const { nodes, tls } = this.access;
     return connect(nodes, { ...options, tls: options.tls ?? clientTls(tls) });
+  }
+
+  /** Why the cluster can't count on this node now, as a sentence; null if it has its data, a vote and a
+   *  leader. */
+  whyNotReady(): Promise<string | null> {
+    return this.child.check();
+  }
+
+  /**
+   * Resolves once this node has its data, a vote and a leader. Only then may the next instance restart.
+   * @param timeout Default: no limit.
+   * @throws NodeError with the reason if the time is over, or the node has ended
+   */
+  async ready({ timeout }: { readonly timeout?: Duration } = {}): Promise<void> {
+    const waitMs = timeout === undefined ? Number.POSITIVE_INFINITY : msOf(timeout, 'timeout');
+    const untilMs = performance.now() + waitMs;
+    for (;;) {
+      const reason = await this.whyNotReady();
+      if (reason === null) return;
+      if (this.child.hasEnded || performance.now() >= untilMs) throw new NodeError(reason);
+      await sleep(READY_CHECK_MS);
+    }
   }
 
   /** Hands the leadership over, answers what is pending, and ends the node. It stays a member. */

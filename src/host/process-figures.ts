@@ -1,6 +1,7 @@
 import { arch, release, totalmem, type } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { CpuFigures, HostFigures, MemoryFigures } from '../platform/process-figures.ts';
+import { nodeFlags } from './node-flags.ts';
 
 const MEMORY_VALID_MS = 500;
 
@@ -33,7 +34,7 @@ export class NodeHost implements HostFigures {
 /** The heap limit as `--max-old-space-size` sets it. V8's own limit also counts the young generation,
  *  which holds no long-lived objects. */
 function oldSpaceBytes(): number {
-  const flags = `${process.env['NODE_OPTIONS'] ?? ''} ${process.execArgv.join(' ')}`;
+  const flags = nodeFlags().join(' ');
   const last = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1);
   return last === undefined ? Number.POSITIVE_INFINITY : Number(last[1]) * 2 ** 20;
 }

@@ -28,6 +28,8 @@ export interface StartedServer extends RunningServer {
   /** A client transport with this node's certificate, and the login of its administrator. */
   readonly transport: Transport;
   clusterId(): string;
+  /** Why the cluster can't count on this node's vote yet; null if it can. */
+  whyNotVoting(): string | null;
 }
 
 /** Starts a node in this process, which must have no other job. */

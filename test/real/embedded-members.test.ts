@@ -83,6 +83,25 @@ async function hasVoters(node: EmbeddedNode, names: string): Promise<void> {
 }
 
 describe('a service with one list of members', () => {
+  it('learns when a node has its data and a vote', async () => {
+    await using service = new Instances(await freePorts(3));
+    const n1 = await service.start('n1', 1);
+    await visit(n1);
+    const n2 = await service.start('n2', 2);
+    await n2.ready();
+    await using db = n2.connect({ timeout: '120s' });
+    assert.deepEqual(
+      (await listMembers(db)).map(({ role }) => role),
+      ['voter', 'voter'],
+    );
+    await Promise.all([n1.stop(), n2.stop()]);
+    await assert.rejects(n2.ready(), { code: 'NODE', message: /has ended/ });
+    const alone = await service.start('n2', 2);
+    assert.match((await alone.whyNotReady())!, /leader/);
+    await assert.rejects(alone.ready({ timeout: 50 }), { code: 'NODE', message: /leader/ });
+    await Promise.all([alone.ready(), service.start('n1', 2)]);
+  });
+
   it('grows from one to three, shrinks, and grows again', async () => {
     await using service = new Instances(await freePorts(4));
     const first = await service.start('n1', 1);

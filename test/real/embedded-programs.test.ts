@@ -6,6 +6,7 @@ import { after, describe, it } from 'node:test';
 import { build, stop } from 'esbuild';
 import { freePorts } from '../cli/ports.ts';
 import { ROOT } from '../structure/sources.ts';
+import { missingTool } from '../tools.ts';
 import { until } from '../until.ts';
 import { Program } from './program.ts';
 
@@ -37,18 +38,31 @@ describe('a program with a node', () => {
     assert.equal(readFileSync(join(cwd, 'preloads'), 'utf8'), 'xx');
   });
 
-  it('takes the node with it when it is killed', async () => {
-    const text = await programWith('killed', "console.log('ready')");
-    for (let start = 0; start < 2; start++) {
-      const program = node(['--input-type=module', '-e', text]);
-      await until(
-        () => program.stdout !== '' || program.code !== null,
-        () => 'the node',
-      );
-      await program.end('SIGKILL');
-      assert.equal(program.output, 'ready\n');
-    }
+  it('may have quotes in NODE_OPTIONS', async () => {
+    const text = await programWith('quotes', 'node.stop()');
+    const NODE_OPTIONS = '--max-old-space-size="512" --title="a \\" --dns-result-order=b"';
+    const program = node(['--input-type=module', '-e', text], { NODE_OPTIONS });
+    assert.deepEqual([await program.ended(), program.output], [0, '']);
   });
+
+  for (const [name, runtime] of [
+    ['Node.js', process.execPath],
+    ['Bun', 'bun'],
+  ] as const)
+    it(`takes the node with it when it is killed, under ${name}`, {
+      skip: name === 'Bun' && missingTool('bun'),
+    }, async () => {
+      writeFileSync(join(cwd, 'killed.mjs'), await programWith(name, "console.log('ready')"));
+      for (let start = 0; start < 2; start++) {
+        const program = new Program([runtime, 'killed.mjs'], { cwd });
+        await until(
+          () => program.stdout !== '' || program.code !== null,
+          () => 'the node',
+        );
+        await program.end('SIGKILL');
+        assert.equal(program.output, 'ready\n');
+      }
+    });
 
   it('learns what to keep out of its bundle', async () => {
     const stdin = { contents: await programWith('bundled', 'node.stop()'), resolveDir: cwd };

@@ -49,6 +49,11 @@ export class HostedNode {
     this.stops.resolve('the program has asked for it');
   }
 
+  check(): void {
+    const reason = this.server === null ? 'The node is starting.' : this.server.whyNotVoting();
+    this.tell({ kind: 'checked', reason });
+  }
+
   async leave(timeoutMs: number): Promise<void> {
     const { serve, server } = this;
     try {

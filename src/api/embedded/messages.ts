@@ -13,6 +13,7 @@ export type NodeSettings = Readonly<Record<string, string>>;
 export type ToNode =
   | { readonly kind: 'start'; readonly settings: NodeSettings }
   | { readonly kind: 'leave'; readonly timeoutMs: number }
+  | { readonly kind: 'check' }
   | { readonly kind: 'stop' };
 
 /** How clients reach a node that is ready, and its cluster. */
@@ -33,6 +34,8 @@ export interface ReadyNode {
 export type FromNode =
   | { readonly kind: 'log'; readonly line: NodeLogLine }
   | { readonly kind: 'ready'; readonly node: ReadyNode }
+  /** The answer to `check`: why the cluster can't count on the node's vote; null if it can. */
+  | { readonly kind: 'checked'; readonly reason: string | null }
   /** The node was asked to leave, but is still a member and keeps running. */
   | { readonly kind: 'stays'; readonly reason: string }
   /** The last message is either `stopped`, which follows a request to stop or to leave, or a report of

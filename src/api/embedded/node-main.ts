@@ -18,10 +18,13 @@ const WATCHDOG = `
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'] as const)
   process.on(signal, () => {});
 new Worker(WATCHDOG, { eval: true });
+// Under Bun, that thread never sees the end of the input.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 
 const node = new HostedNode((message, sent) => process.send!(message, sent));
 process.on('message', (message: ToNode) => {
   if (message.kind === 'stop') node.stop();
+  else if (message.kind === 'check') node.check();
   else if (message.kind === 'leave') void node.leave(message.timeoutMs);
   else void node.run(message.settings).then(() => process.exit());
 });

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { settlable } from '../../base/settlable.ts';
+import { nodeFlags } from '../../host/node-flags.ts';
 import type { FromNode, NodeLogLine, NodeSettings, ReadyNode, ToNode } from './messages.ts';
 
 /** How much of the child's standard error is kept: enough for what Node.js prints when it crashes. */
@@ -21,6 +22,8 @@ const BUNDLED =
   "startNode can't find the file that runs the node, because dkvs was bundled into this program. Keep " +
   'the package "dkvs" external (for esbuild: --external:dkvs), and install it beside the bundle';
 
+const HAS_ENDED = 'The node has ended.';
+
 /** How the process of a node has ended. */
 export type Ending = Extract<FromNode, { readonly kind: 'stopped' | 'failed' }>;
 
@@ -35,14 +38,17 @@ export class NodeProcess {
   readonly ended: Promise<Ending>;
   private readonly child: ChildProcess;
   private stays = settlable<string>();
+  /** The calls of `check` that await their answers, in order. */
+  private readonly checks: ((reason: string | null) => void)[] = [];
+  /** Whether the process is gone. */
+  hasEnded = false;
 
   /** @throws Error if the child process can't be started */
   constructor(settings: NodeSettings, log: (line: NodeLogLine) => void) {
-    const { env, execArgv } = process;
-    const flags = [...(env['NODE_OPTIONS']?.split(/\s+/) ?? []), ...execArgv];
+    const { env } = process;
     // Standard input stays open and unused. Its end tells the node that the program is gone.
     const child = fork(mainScript(), [], {
-      execArgv: flags.filter((flag) => SHARED_FLAGS.some((shared) => shared.test(flag))),
+      execArgv: nodeFlags().filter((flag) => SHARED_FLAGS.some((shared) => shared.test(flag))),
       env: Object.fromEntries(Object.entries(env).filter(([name]) => !PROGRAM_VARIABLE.test(name))),
       stdio: ['pipe', 'ignore', 'pipe', 'ipc'],
     });
@@ -56,6 +62,7 @@ export class NodeProcess {
       if (message.kind === 'log') log(message.line);
       else if (message.kind === 'ready') ready.resolve(message.node);
       else if (message.kind === 'stays') this.stays.resolve(message.reason);
+      else if (message.kind === 'checked') this.checks.shift()?.(message.reason);
       else ending = message;
     });
     child.stderr?.on('data', (chunk: Buffer) => {
@@ -68,7 +75,18 @@ export class NodeProcess {
       const reason = `the process of the node has ended with ${signal ?? `code ${code}`}\n${printed}`;
       ended.resolve(ending ?? { kind: 'failed', reason: reason.trim() });
     });
+    void this.ended.then(() => {
+      this.hasEnded = true;
+      for (const answer of this.checks.splice(0)) answer(HAS_ENDED);
+    });
     this.send({ kind: 'start', settings });
+  }
+
+  /** Asks why the cluster can't count on the node's vote. @returns null if it can */
+  check(): Promise<string | null> {
+    if (this.hasEnded) return Promise.resolve(HAS_ENDED);
+    this.send({ kind: 'check' });
+    return new Promise((resolve) => this.checks.push(resolve));
   }
 
   stop(): Promise<Ending> {
