@@ -60,6 +60,7 @@ describe('a cluster for tests', () => {
   it('makes an unknown outcome on demand', async () => {
     await using cluster = await testCluster();
     const db = cluster.connect({ timeout: '1s' });
+    cluster.connect().close();
     await assert.rejects(
       cluster.loseReply(() => db.increment('n')),
       UnknownOutcomeError,
@@ -122,6 +123,18 @@ describe('a cluster for tests', () => {
       assert.equal(message, 'hello');
       break;
     }
+  });
+
+  it('lets time pass until a candidate follows a leader whose client is closed', {
+    skip: slow,
+  }, async () => {
+    await using cluster = await testCluster({ nodes: 1 });
+    const first = cluster.connect();
+    await new Promise<void>((leads) => first.elect('chief', () => leads()));
+    const second = cluster.connect().elect('chief', () => {});
+    first.close();
+    await manyTurns();
+    assert.equal(second.isLeader, true);
   });
 
   it('has all commands at once, even if a node fails first', async () => {

@@ -92,9 +92,9 @@ export class Election {
       const wanted = { name, key, ttlMs, waitMs, signal: leaving, onAttempt };
       let setbacks = 0;
       while (!leaving.aborted) {
-        const holding = await acquire(caller, wanted).catch((error: unknown) =>
-          this.refused(error),
-        );
+        const holding = await caller
+          .whileWaiting(() => acquire(caller, wanted))
+          .catch((error: unknown) => this.refused(error));
         if (holding === null) continue;
         const sinceMs = caller.nowMs;
         const isSetback = await caller.activity.during('lock', () => this.hold(holding, lead));

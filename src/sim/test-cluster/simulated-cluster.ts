@@ -242,7 +242,8 @@ export class SimulatedCluster {
    *     await assert.rejects(cluster.loseReply(() => db.increment('n')), UnknownOutcomeError);
    */
   async loseReply<T>(write: () => Promise<T>): Promise<T> {
-    await Promise.all(this.databases.map((database) => database.ready()));
+    // Some clients may be closed.
+    await Promise.allSettled(this.databases.map((database) => database.ready()));
     const written = () => Math.max(...this.nodes.map(({ lastIndex }) => lastIndex));
     const before = written();
     this.afterEvent = () => {
