@@ -32,6 +32,10 @@ export function errorCode(text: string): string {
 export const NOTHING_APPLIED = '; nothing was applied';
 const MAY_BE_APPLIED = '; it may or may not be applied, now or later';
 
+/** The refusal of a retry without its promise, which doesn't hold for an earlier try. */
+export const withoutPromise = (text: string): string =>
+  text.replace(/[;:] nothing was applied( again)?/g, '');
+
 /** The text of an error without its code and without `NOTHING_APPLIED`, for use in another sentence. */
 export function reasonIn(text: string): string {
   const reason = text.replace(/^[A-Z]+ /, '');

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Argument, Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
-import { GRACE, Lease, type LeaseClock, RENEW } from '../../client/lock/lease.ts';
+import { GRACE, Lease, type LeaseClock } from '../../client/lock/lease.ts';
 import { LockKey } from '../../client/lock/lock-key.ts';
+import { type Failure, type Taken, takeLock } from '../../client/lock/take.ts';
 import { quoteStart } from '../../host/quoting.ts';
 import { uniqueName } from '../../host/unique-name.ts';
 import { isNotSupportedYet, isUnknownCommand } from '../../protocol/errors.ts';
@@ -14,10 +15,7 @@ import type { LockLog } from './lock-log.ts';
 export const NOT_ACQUIRED = 124;
 export const LOST = 125;
 
-/** The bounds of the random pause between two attempts to take a lock. The pause doesn't grow with the
- *  waiting time, so all waiting clients have the same chance. */
-const RETRY_MIN_MS = 250;
-const RETRY_MAX_MS = 750;
+const PAUSE_MS = [250, 750] as const;
 /** How often the lease is checked. If it has expired while this process was suspended, the command runs
  *  for at most this long afterwards. */
 const CHECK_MS = 100;
@@ -63,12 +61,6 @@ export async function runLocked(
   return exitCode;
 }
 
-interface Taken {
-  readonly token: number;
-  /** When the command that took the lock was sent. */
-  readonly atMs: number;
-}
-
 /** Waits for the lock. @returns null if it wasn't acquired in time, or can't be. */
 async function take(
   key: LockKey,
@@ -78,39 +70,41 @@ async function take(
   interrupted: AbortSignal,
 ): Promise<Taken | null> {
   const startMs = clock.now();
-  for (;;) {
-    const atMs = clock.now();
-    let reason: string;
-    let isRefused = false;
-    try {
-      const holder = await key.take();
-      const token = holder === null ? await key.revision() : null;
-      const isFresh = clock.now() - atMs < ttlMs * RENEW;
-      if (token !== null && isFresh && !interrupted.aborted) {
-        log.report({ kind: 'acquired', token, waitedMs: Math.round(atMs - startMs) });
-        return { token, atMs };
-      }
-      reason = holder === null ? 'the cluster is too slow' : `held by ${shown(holder)}`;
-    } catch (error) {
-      reason = (error as Error).message;
-      isRefused = error instanceof ReplyError;
-      if (isRefused) reason = withHint(reason);
+  let reason = '';
+  try {
+    const result = await takeLock(key, {
+      clock,
+      ttlMs,
+      untilMs: startMs + waitMs,
+      signal: interrupted,
+      pauseMs: PAUSE_MS,
+      random: Math.random,
+      wait: (ms, failure) => {
+        log.report({ kind: 'waiting', reason: reasonOf(failure) });
+        return sleep(ms, undefined, { signal: interrupted });
+      },
+    });
+    if ('kind' in result) reason = reasonOf(result);
+    else if (!interrupted.aborted) {
+      log.report({
+        kind: 'acquired',
+        token: result.token,
+        waitedMs: Math.round(result.atMs - startMs),
+      });
+      return result;
     }
-    if (interrupted.aborted) reason = 'interrupted';
-    if (interrupted.aborted || isRefused || atMs - startMs >= waitMs) {
-      // The lock is released anyway, because an attempt may have taken it without getting its reply or
-      // token.
-      await release(key, log);
-      log.report({ kind: 'not-acquired', reason });
-      return null;
-    }
-    log.report({ kind: 'waiting', reason });
-    const pauseMs = RETRY_MIN_MS + Math.random() * (RETRY_MAX_MS - RETRY_MIN_MS);
-    const leftMs = startMs + waitMs - clock.now();
-    await sleep(Math.max(0, Math.min(pauseMs, leftMs)), null, { signal: interrupted }).catch(
-      () => {},
-    );
+  } catch (error) {
+    reason = error instanceof ReplyError ? withHint(error.message) : (error as Error).message;
   }
+  // An attempt may have taken the lock without getting its reply or token.
+  await release(key, log);
+  log.report({ kind: 'not-acquired', reason: interrupted.aborted ? 'interrupted' : reason });
+  return null;
+}
+
+function reasonOf(failure: Failure): string {
+  if (failure.kind === 'locked') return `held by ${shown(failure.holder)}`;
+  return failure.kind === 'late' ? 'the cluster is too slow' : failure.error.message;
 }
 
 /** Adds a hint to the error of a node below feature level 2, which has neither TTLs nor GETREV. Newer

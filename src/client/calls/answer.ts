@@ -1,5 +1,6 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { utf8Decode } from '../../base/utf8.ts';
+import { withoutPromise } from '../../protocol/errors.ts';
 import { type Address, formatAddress } from '../address.ts';
 import { type DkvsError, ReplyError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import type { Outcome, Recipient } from '../outcome.ts';
@@ -136,7 +137,7 @@ function errorOf(outcome: Failure, place: Place | null): DkvsError {
       return Object.defineProperty(error, 'nodes', { value: outcome.nodes });
     }
     case 'unknown': {
-      const { reason } = outcome;
+      const reason = withoutPromise(outcome.reason);
       const isNamed = node === undefined || reason.includes(node);
       const why = isNamed ? reason : `${node}: ${reason}`;
       return new UnknownOutcomeError(place === null ? reason : `${subject}: ${why}`);

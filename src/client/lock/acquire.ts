@@ -1,3 +1,5 @@
+import { withoutPromise } from '../../protocol/errors.ts';
+import { nameOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { isOutage } from '../context/outage.ts';
 import {
@@ -10,13 +12,12 @@ import {
 import type { CommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { CancelSignal } from '../transport.ts';
-import { briefly, Holding, type Taken } from './holding.ts';
-import { RENEW } from './lease.ts';
+import { briefly, Holding } from './holding.ts';
 import { LockKey } from './lock-key.ts';
+import { LockQueue, type Place } from './lock-queue.ts';
+import { type Failure, type Taken, takeLock } from './take.ts';
 
-/** The pause between two attempts is random, so that all waiting clients have the same chance. */
-const RETRY_MIN_MS = 50;
-const RETRY_MAX_MS = 250;
+const PAUSE_MS = [50, 250] as const;
 /** The shortest timeout of a command, however little of the time to wait for the lock is left. */
 const COMMAND_MS_MIN = 1000;
 /** A wait ends if the client has got the lock too late this often, and for a whole timeout in all. The
@@ -35,10 +36,6 @@ export interface Wanted {
    *  it, the wait goes on even if the cluster is too slow for the TTL. */
   readonly onAttempt?: (outage: Error | null) => void;
 }
-
-/** Why an attempt didn't get the lock. `locked`: another client has it. `late`: this client got it, but
- *  too late to rely on it. */
-type Failure = 'locked' | 'late' | Error;
 
 /**
  * Tries to take a lock until it succeeds or the time is over.
@@ -70,11 +67,16 @@ class Acquisition {
 
   async run(): Promise<Holding> {
     const { caller, key, wanted } = this;
+    const place = { signal: wanted.signal, untilMs: this.untilMs };
+    const queue = LockQueue.join(caller, nameOf(wanted.key), place);
     try {
-      const taken = await this.take();
+      if (queue.isBusy && wanted.waitMs > 0) await queue.turn(place);
+      const taken = await this.take(queue, place);
       if (wanted.signal.aborted) throw wanted.signal.reason;
       this.isWaiting = false;
-      return new Holding(caller, wanted, key, taken);
+      const holding = new Holding(caller, wanted, key, taken);
+      queue.held(taken.atMs, holding.ended);
+      return holding;
     } catch (error) {
       // An attempt may have taken the lock although its reply is missing.
       this.isWaiting = false;
@@ -91,58 +93,45 @@ class Acquisition {
       throw mayBeTaken && !isProgramsOwn && isOutage(thrown)
         ? inDoubt(wanted.name, thrown)
         : thrown;
+    } finally {
+      queue.leave(place);
     }
   }
 
-  private async take(): Promise<Taken> {
-    const { name, onAttempt, signal } = this.wanted;
-    const { client, timeoutMs, timers } = this.caller;
+  private async take(queue: LockQueue, place: Place): Promise<Taken> {
+    const { name, onAttempt, signal, ttlMs } = this.wanted;
+    const { client, host, timeoutMs } = this.caller;
     let isChecked = false;
-    let [lateRounds, lateMs] = [0, 0];
-    for (;;) {
-      if (signal.aborted) throw signal.reason;
-      const startMs = this.nowMs;
-      let outcome = await this.attempt();
-      // The attempt took too long, as in a failover. The next one is likely to be fast, so it follows at
-      // once.
-      if (outcome === 'late') outcome = await this.attempt();
-      if (typeof outcome === 'object' && 'token' in outcome) return outcome;
-      if (signal.aborted) throw signal.reason;
-      const isHopeless =
-        outcome === 'late' && ++lateRounds >= LATE_ROUNDS_MIN && lateMs >= timeoutMs;
-      if (this.nowMs >= this.untilMs || (isHopeless && !onAttempt)) throw this.errorOf(outcome);
-      onAttempt?.(outcome === 'locked' ? null : this.errorOf(outcome));
-      if (outcome === 'locked' && !isChecked) {
+    let [lateRounds, lateMs, roundStartMs] = [0, 0, this.nowMs];
+    const wait = async (ms: number, failure: Failure) => {
+      const { kind } = failure;
+      const isHopeless = kind === 'late' && ++lateRounds >= LATE_ROUNDS_MIN && lateMs >= timeoutMs;
+      if (isHopeless && !onAttempt) throw this.errorOf(failure);
+      onAttempt?.(kind === 'locked' ? null : this.errorOf(failure));
+      if (kind === 'locked' && !isChecked) {
         isChecked = true;
         if (await this.key.isForever().catch(() => false)) {
           const message = `the key ${name} has a value, so it can't be a lock: choose another name`;
           throw withKey(name, new UsageError(message));
         }
       }
-      const pauseMs = RETRY_MIN_MS + client.transport.random() * (RETRY_MAX_MS - RETRY_MIN_MS);
-      await timers.pause(Math.min(pauseMs, Math.max(0, this.untilMs - this.nowMs)), signal);
-      if (outcome === 'late') lateMs += this.nowMs - startMs;
-    }
-  }
-
-  private async attempt(): Promise<Taken | Failure> {
-    const atMs = this.nowMs;
-    try {
-      if ((await this.key.take()) !== null) return 'locked';
-      const token = await this.key.revision();
-      const isFresh = this.nowMs - atMs < this.wanted.ttlMs * RENEW;
-      return token !== null && isFresh ? { token, atMs } : 'late';
-    } catch (error) {
-      if (isOutage(error)) return error;
-      throw error;
-    }
+      await queue.rest(place, ms);
+      if (kind === 'late') lateMs += this.nowMs - roundStartMs;
+      roundStartMs = this.nowMs;
+    };
+    if (signal.aborted) throw signal.reason;
+    const random = () => client.transport.random();
+    const waiter = { ...place, clock: host.leaseClock, ttlMs, pauseMs: PAUSE_MS, random, wait };
+    const result = await takeLock(this.key, waiter);
+    if ('token' in result) return result;
+    throw this.errorOf(result);
   }
 
   private errorOf(failure: Failure): Error {
     const { name, ttlMs } = this.wanted;
-    if (failure === 'locked')
+    if (failure.kind === 'locked')
       return withKey(name, new LockedError(`${name} is locked by another client`));
-    if (failure !== 'late') return failure;
+    if (failure.kind === 'outage') return failure.error;
     const message = `${name}: the cluster answers too slowly for the TTL of this lock (${ttlMs} ms)`;
     this.tooSlow = withKey(name, new UnavailableError(message));
     return this.tooSlow;
@@ -166,6 +155,6 @@ class Acquisition {
 /** The error of a wait that has ended while an attempt may have taken the lock. */
 function inDoubt(name: string, error: UnavailableError | UnknownOutcomeError): Error {
   if (error instanceof UnknownOutcomeError) return error;
-  const message = `${error.message}; an earlier attempt may have taken the lock ${name}`;
+  const message = `${withoutPromise(error.message)}; an earlier attempt may have taken the lock ${name}`;
   return withKey(name, new UnknownOutcomeError(message, { cause: error }));
 }

@@ -4,18 +4,12 @@ import { Cancellation } from '../context/cancellation.ts';
 import { LockLostError } from '../errors.ts';
 import { Lease, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
+import type { Taken } from './take.ts';
 
 /** After a suspension of the machine, the holder learns of its loss within this time. */
 const CHECK_MS = 100;
 /** How long a caller that has given up waits for the release of its lock. */
 const BRIEF_MS = 500;
-
-/** The attempt that has taken a lock. */
-export interface Taken {
-  readonly token: number;
-  /** When the command that took the lock was sent, by the lease clock. */
-  readonly atMs: number;
-}
 
 /**
  * A lock or job while this process holds it: renews it, and aborts `signal` before another client can
@@ -32,6 +26,10 @@ export class Holding<Key extends Renewable = LockKey> {
   /** A signal that is aborted together with the holder's `signal`, but doesn't check the lease when it is
    *  read. */
   readonly stopped: Cancellation = new Cancellation();
+  /** Aborted when the lock is lost or given up, or its release has been answered. */
+  readonly ended: Cancellation = new Cancellation();
+  /** The ends of the open transactions that require this lock. */
+  readonly requiredUntil: Set<Promise<void>> = new Set();
   /** Why the lock was lost while it was held; null: it wasn't. */
   loss: LockLostError | null = null;
   /** Called if `end` has waited in vain for the release. */
@@ -83,6 +81,11 @@ export class Holding<Key extends Renewable = LockKey> {
 
   /** Tells the holder to stop, and ends the renewals at once. */
   abandon(reason: unknown): void {
+    this.endRenewals(reason);
+    this.ended.cancel(null);
+  }
+
+  private endRenewals(reason: unknown): void {
     const { activity } = this.caller;
     if (this.timer === null) return;
     this.timer.cancel();
@@ -95,8 +98,8 @@ export class Holding<Key extends Renewable = LockKey> {
   /** Releases the lock. @returns false if it was already lost */
   release(this: Holding): Promise<boolean> {
     return this.caller.activity.during('lock', () => {
-      this.abandon(new LockLostError('the lock was released'));
-      return this.caller.releases.release(this.key);
+      this.endRenewals(new LockLostError('the lock was released'));
+      return this.caller.releases.release(this.key).finally(() => this.ended.cancel(null));
     });
   }
 
@@ -143,9 +146,13 @@ function checkedOnUse(signal: HostSignal, check: () => void): HostSignal {
 
 /** Waits briefly for a release. If the cluster is unreachable, the release continues in the
  *  background. */
-export async function briefly(caller: Caller, released: Promise<unknown>): Promise<void> {
+export async function briefly(
+  caller: Caller,
+  released: Promise<unknown>,
+  mostMs: number = BRIEF_MS,
+): Promise<void> {
   const done = new Cancellation();
   const end = () => done.cancel(null);
   released.then(end, end);
-  await caller.timers.pause(BRIEF_MS, done);
+  await caller.timers.pause(mostMs, done);
 }

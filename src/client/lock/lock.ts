@@ -46,8 +46,15 @@ const holdings = new WeakMap<object, Holding>();
  *  a guard on the revision would fail after each renewal. */
 const REQUIRE = new Script(['lock'], `if call('GET', lock) ~= ARGV[1] then ${REFUSE} end`);
 
-/** The command that fails unless the lock is still held. @throws UsageError if it is no lock */
-export function requirementOf(held: Held): {
+/**
+ * The command that fails unless the lock is still held.
+ * @param ended the end of the transaction, until which `withLock` keeps the lock
+ * @throws UsageError if it is no lock
+ */
+export function requirementOf(
+  held: Held,
+  ended: Promise<void>,
+): {
   readonly name: string;
   readonly command: readonly Argument[];
 } {
@@ -57,6 +64,8 @@ export function requirementOf(held: Held): {
       'tx.require needs a lock, as db.lock, db.withLock and db.elect provide it',
     );
   }
+  holding.requiredUntil.add(ended);
+  void ended.then(() => holding.requiredUntil.delete(ended));
   const { key, value } = holding.key.holder;
   return { name: holding.name, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
 }
@@ -111,7 +120,14 @@ export function withLock<R>(
     try {
       return await caller.activity.during('holder', async () => await run(new Lock(holding)));
     } finally {
-      await releaseAndWarn(caller, name, holding);
+      const release = () => releaseAndWarn(caller, name, holding);
+      if (holding.requiredUntil.size === 0) await release();
+      else {
+        // A transaction around this call can only commit after it. The time limit ends a deadlock, as
+        // when that transaction goes on to wait for the same lock.
+        const ended = briefly(caller, Promise.all(holding.requiredUntil), caller.timeoutMs);
+        void caller.activity.during('lock', () => ended.then(release));
+      }
     }
   });
 }

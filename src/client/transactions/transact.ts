@@ -44,7 +44,9 @@ export function transact<T>(caller: Caller, transaction: Transaction<T>): Promis
       );
     if (transaction.keys !== undefined) return await inTurn(transaction.keys, null);
     const run = new TransactionRun(caller);
-    const result = await finish(transaction, run, transaction.body(run), () => {});
+    const result = await finish(transaction, run, transaction.body(run), () => {}).finally(
+      run.ended.resolve,
+    );
     if (result !== null) return result.value;
     transaction.onConflict?.();
     return await inTurn(run.keys, run);
@@ -78,7 +80,7 @@ async function retry<T>(
       readAhead = readAtOnce(caller, run.keys);
       // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
       readAhead.catch(() => {});
-    });
+    }).finally(run.ended.resolve);
     if (result !== null) return result.value;
     transaction.onConflict?.();
     last = run;

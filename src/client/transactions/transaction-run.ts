@@ -1,3 +1,4 @@
+import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { nameOf } from '../context/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
@@ -30,6 +31,8 @@ const TOO_LATE =
 /** One run of the function of a transaction or update: what it has read, and what it wants to write. */
 export class TransactionRun {
   readonly caller: Caller;
+  /** `transact` resolves it when this run has committed, conflicted or failed. */
+  readonly ended: Settlable<void> = settlable();
   private readonly prefetched: KeysAtOnce;
   /** The reads by key name. Two concurrent reads of one key have to return the same value. */
   private readonly reads = new Map<string, Promise<Found>>();

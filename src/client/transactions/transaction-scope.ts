@@ -102,7 +102,7 @@ export class TransactionScope {
    * Otherwise it throws `LockLostError`, and its function isn't called again.
    */
   require(lock: Held): void {
-    const { name, command } = requirementOf(lock);
+    const { name, command } = requirementOf(lock, this.run.ended.promise);
     const lost = () => new LockLostError(`${name} is no longer held, so nothing was written`);
     this.run.require(command, lost);
   }

@@ -55,6 +55,21 @@ describe('an attempt to take a lock that gets no reply', () => {
   });
 });
 
+it("an unknown outcome doesn't repeat that a later try applied nothing", {
+  skip: slow,
+}, async () => {
+  const { cluster } = await start();
+  const db = cluster.connect({ timeout: '8s' });
+  await db.set('warm', 1);
+  for (let i = 0; i < 2; i++) cluster.kill('follower');
+  const calls = [watch(db.increment('n')), watch(db.lock('L', { wait: '15s' }))];
+  await cluster.advance('20s');
+  for (const { error } of calls) {
+    assert.ok(error instanceof UnknownOutcomeError);
+    assert.doesNotMatch(error.message, /nothing was applied/);
+  }
+});
+
 describe('a release that fails in an outage', () => {
   it('is repeated when the cluster answers again', async () => {
     const world = await start();
