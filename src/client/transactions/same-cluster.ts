@@ -1,9 +1,7 @@
 import type { Caller } from '../context/caller.ts';
 import { withoutDoubt } from '../context/outage.ts';
 import { ReplyError, UsageError } from '../errors.ts';
-
-/** The id of a node begins with that of its cluster, which is all zeros until the first election. */
-const CLUSTER_ID = /^(?!0{32})[\da-f]{32}/;
+import { clusterIdIn } from '../nodes/node-state.ts';
 
 const clusterIds = new WeakMap<Caller, string | null>();
 
@@ -25,7 +23,7 @@ export async function checkSameCluster(own: Caller, other: Caller): Promise<void
 async function clusterIdOf(caller: Caller): Promise<string | null> {
   if (!clusterIds.has(caller)) {
     try {
-      const id = CLUSTER_ID.exec(await caller.call<string>(['CLUSTER', 'MYID']))?.[0] ?? null;
+      const id = clusterIdIn(await caller.command(['CLUSTER', 'MYID']));
       if (id !== null) clusterIds.set(caller, id);
     } catch (error) {
       if (!(error instanceof ReplyError || caller.activity.ending.aborted))
