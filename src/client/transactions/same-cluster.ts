@@ -3,6 +3,9 @@ import { withoutDoubt } from '../context/outage.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import { clusterIdIn } from '../nodes/node-state.ts';
 
+/** The pause before a node of a new cluster, which has no id at first, is asked again. */
+const PAUSE_MS = 50;
+
 const clusterIds = new WeakMap<Caller, string | null>();
 
 /**
@@ -19,12 +22,14 @@ export async function checkSameCluster(own: Caller, other: Caller): Promise<void
   );
 }
 
-/** @returns null if the client is closed or has no permission to ask, or the cluster has no id yet */
+/** @returns null if the client is closed or has no permission to ask, or gets no id in time */
 async function clusterIdOf(caller: Caller): Promise<string | null> {
-  if (!clusterIds.has(caller)) {
+  const untilMs = caller.nowMs + caller.timeoutMs;
+  while (!clusterIds.has(caller)) {
     try {
       const id = clusterIdIn(await caller.command(['CLUSTER', 'MYID']));
-      if (id !== null) clusterIds.set(caller, id);
+      if (id !== null || caller.nowMs >= untilMs) clusterIds.set(caller, id);
+      else await caller.timers.pause(PAUSE_MS);
     } catch (error) {
       if (!(error instanceof ReplyError || caller.activity.ending.aborted))
         throw withoutDoubt(error);

@@ -9,11 +9,15 @@ const node = new OneNode();
 describe('tx.in', { skip: slow }, () => {
   const second = new OneNode();
 
-  it('tells the queue of another cluster from that of another client', async () => {
+  it('tells the queue of another cluster from that of another client', async (t) => {
     const [db, closed] = [node.connect(), node.connect()];
     closed.close();
     const add = (owner: typeof db) => db.transaction((tx) => tx.in(owner.queue('in')).add(1));
-    await assert.rejects(add(second.connect()), /another cluster/);
+    const other = second.connect();
+    // A new node serves before it has stored its cluster's id.
+    const noId = async () => ({ kind: 'bulk', bytes: Buffer.from('1'.padStart(40, '0')) }) as const;
+    t.mock.method(other['caller'], 'command', noId, { times: 1 });
+    await assert.rejects(add(other), /another cluster/);
     await Promise.all([add(node.connect()), add(closed)]);
     assert.equal((await db.queue('in').counts()).waiting, 2);
   });
