@@ -35,6 +35,13 @@ describe('a wait for a lock', { skip: slow }, () => {
     assert.deepEqual([commands.length, order], [1200, numbers]);
   });
 
+  it('gets a free lock after its gap, also if time passes only on request', async () => {
+    const { cluster } = await start({ nodes: 1, autoAdvance: false });
+    const db = cluster.connect();
+    await db.withLock('L', () => cluster.advance('1s'));
+    await db.lock('L');
+  });
+
   it('keeps its time limit and its signal while it is not the first', async () => {
     const { cluster } = await start({ nodes: 1 });
     const db = cluster.connect();
