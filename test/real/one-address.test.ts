@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createConnection, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { connect } from '../../src/api/index.ts';
 import { until } from '../until.ts';
@@ -13,9 +16,21 @@ describe('a cluster whose members have addresses that lead elsewhere from here',
   const dkvs = (words: string, n = 2) =>
     operator.run(`dkvs ${words} --timeout 20s --connect ${door(n)}`);
 
+  const port = (n: number) => Number(operator.address(n).split(':')[1]);
+  /** At the leader's address, followers find the leader, and DKVS's own clients find another cluster. */
+  const junction = createServer((socket) => {
+    socket.on('error', () => {});
+    socket.once('data', (greeting) => {
+      const target = createConnection(port(greeting.includes('ordered') ? 10 : 4), '127.0.0.1');
+      target.write(greeting);
+      pipeline(socket, target, socket, () => {});
+    });
+  });
+
   before(async () => {
     operator = await Operator.create();
-    const peerPort = (n: number) => operator.address(n + 6).split(':')[1];
+    await once(junction.listen(port(1), '127.0.0.1'), 'listening');
+    const peerPort = (n: number) => port(n + 6);
     const list = [1, 2, 3].map((n) => `n${n}=${operator.address(n)}@${peerPort(n)}`).join(',');
     const members = ['--prefer-leader', '--follower proxy', ''].map((flag, i) => {
       const place = `--listen ${door(i + 1)}@${peerPort(i + 1)}`;
@@ -25,14 +40,21 @@ describe('a cluster whose members have addresses that lead elsewhere from here',
       );
     });
     await Promise.all(members);
-    // Another cluster has the address of the leader.
-    await operator.serve(`dkvs serve --name n1 --data other --cluster n1=${operator.address(1)}`);
+    await operator.serve(`dkvs serve --name n1 --data other --cluster n1=${operator.address(10)}`);
     await until(
       async () => /^n1 .* leader /m.test(await dkvs('status', 1)),
       () => 'n1 to lead',
     );
+    const db = connect(door(2));
+    await until(
+      async () => !/^0{32}/.test(await db.call<string>('CLUSTER', 'MYID')),
+      () => 'n2 to know the id of its cluster',
+    ).finally(() => db.close());
   });
-  after(() => operator.close());
+  after(async () => {
+    await operator.close();
+    await once(junction.close(), 'close');
+  });
 
   it('serves the library and the command line through a follower', async (t) => {
     const db = connect(door(2));
