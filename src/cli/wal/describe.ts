@@ -28,6 +28,7 @@ import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
 import type { StateImage } from '../../storage/state/hard-state.ts';
 import { jsonText } from '../output/reply-format.ts';
 import { formatTime } from '../past/times.ts';
+import { commandName, shownFields } from './command-name.ts';
 
 const KEY_CHARS_MAX = 40;
 const VALUE_CHARS_MAX = 32;
@@ -166,7 +167,7 @@ export function describeCommand(command: Command): string {
     case 'incrby':
       return `INCRBY ${showKey(command.key)} ${command.delta}`;
     default:
-      return [command.kind.toUpperCase(), ...fieldsOf(command).flatMap(describeField)].join(' ');
+      return [commandName(command), ...shownFields(command).flatMap(describeField)].join(' ');
   }
 }
 

@@ -43,6 +43,29 @@ describe('dkvs history', () => {
     ]);
   });
 
+  it('tells apart the commands that share an operation in the log', async () => {
+    const lines = [
+      'RPUSH k a b c',
+      'LPUSH k d',
+      'RPOP k',
+      'BRPOP k 0',
+      'ZADD z 1 a 2 b 3 c 4 d 5 e',
+      'ZDIFFSTORE k 1 z',
+      'ZINTERSTORE k 1 z',
+      'ZPOPMAX k',
+      'BZPOPMAX k 0',
+      'ZREMRANGEBYRANK k 0 0',
+      'ZREMRANGEBYLEX k - +',
+      'HSET k a 1',
+    ];
+    const archive = new ArchivedLog(...lines).archive();
+    assert.deepEqual(
+      (await history(archive, '--prefix=')).map((change) => change.split(' ').at(-1)),
+      lines.map((line) => line.split(' ')[0]),
+    );
+    assert.match((await dkvs('history', 'k', '--from', archive)).out, /RPUSH "k" "a" "b" "c"$/m);
+  });
+
   it('blames no user for an expiry', async () => {
     const log = new ArchivedLog(
       'SET k 1 PX 5',
