@@ -34,12 +34,8 @@ describe('dkvs explain', () => {
 
   beforeEach(async () => {
     reply = bulk(JSON.stringify(explanation));
-    server = await FakeServer.listen(([name = '']) => {
-      if (name === 'PING') return '+PONG\r\n';
-      if (name !== 'CLUSTER') return reply;
-      const other = 'id2 127.0.0.1:1@2 slave id1 0 0 1 connected\n';
-      return bulk(`${other}id1 ${server.address}@2 myself,master - 0 0 1 connected 0-16383\n`);
-    });
+    server = await FakeServer.listen(([name]) => (name === 'PING' ? '+PONG\r\n' : reply));
+    server.members = ['127.0.0.1:1', server.address];
   });
   afterEach(() => server.close());
 

@@ -14,7 +14,7 @@ export class FakeServer {
   readonly port: number;
   /** All commands received, in order, except the client's questions about the cluster. */
   readonly received: string[][] = [];
-  /** What it answers to CLUSTER NODES, as `host:port`. Empty: it doesn't know the command. */
+  /** What it answers to CLUSTER NODES, as `host:port`; the last one leads. Empty: an error. */
   members: readonly string[] = [];
   membersAsked = 0;
   /** The last SELECT on the connection of the command that is being answered. */
@@ -89,7 +89,8 @@ export class FakeServer {
 
 function nodesOf(members: readonly string[]): string {
   if (members.length === 0) return '-ERR unknown command\r\n';
-  return bulk(members.map((address) => `id ${address}@1 slave\n`).join(''));
+  const roleOf = (address: string) => (address === members.at(-1) ? 'master' : 'slave');
+  return bulk(members.map((address) => `id ${address}@1 ${roleOf(address)}\n`).join(''));
 }
 
 function takeCommand(text: string): { args: string[]; length: number } | null {
