@@ -64,6 +64,17 @@ describe('dkvs explain', () => {
     assert.deepEqual(sent, [['EXPLAIN', 'set', 'k', 'v']]);
   });
 
+  it("sends nothing to another cluster at the leader's address", async (t) => {
+    const other = await FakeServer.listen(() => reply);
+    t.after(() => other.close());
+    other.id = 'b'.repeat(40);
+    // On a distant link, the client's own probe is answered too late to protect the command.
+    Object.assign(server, { id: 'a'.repeat(40), members: [other.address], membersAskedMax: 1 });
+    const { io } = await explain('set', 'k', 'v');
+    assert.ok(!other.received.some(([name]) => name === 'EXPLAIN'));
+    assert.match(io.stderr.text, /belongs to another cluster/);
+  });
+
   it('fits a narrow terminal', async () => {
     const io = new FakeIo();
     io.stdout.columns = 66;

@@ -17,6 +17,10 @@ export class FakeServer {
   /** What it answers to CLUSTER NODES, as `host:port`; the last one leads. Empty: an error. */
   members: readonly string[] = [];
   membersAsked = 0;
+  /** What it answers to CLUSTER MYID; null: an error. */
+  id: string | null = null;
+  /** After this many requests for the members, it names none. */
+  membersAskedMax = Number.POSITIVE_INFINITY;
   /** The last SELECT on the connection of the command that is being answered. */
   database = 0;
   private readonly server: Server;
@@ -45,7 +49,9 @@ export class FakeServer {
             if (/^CLUSTER (MYID|NODES|INFO)$/.test(taken.args.join(' '))) {
               const asksMembers = taken.args[1] === 'NODES';
               if (asksMembers) fake.membersAsked++;
-              socket.write(nodesOf(asksMembers ? fake.members : []));
+              const names = asksMembers && fake.membersAsked <= fake.membersAskedMax;
+              if (taken.args[1] === 'MYID' && fake.id !== null) socket.write(bulk(fake.id));
+              else socket.write(nodesOf(names ? fake.members : []));
               continue;
             }
             if (taken.args[0] === 'SELECT') database = Number(taken.args[1]);

@@ -1,6 +1,7 @@
 import type { Argument, Client, RespValue } from '../../api/client.ts';
 import { ReplyError, UnavailableError } from '../../api/client.ts';
 import { byteString } from '../../base/bytes.ts';
+import { parseAddress } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { isUnknownCommand } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
@@ -62,7 +63,9 @@ async function findLeader(client: Client): Promise<string | null> {
   const lines = textOf(await client.command(['CLUSTER', 'NODES'])).split('\n');
   const nodes = lines.map((line) => line.split(' '));
   const leader = nodes.find(([, , flags = '']) => flags.split(',').includes('master'));
-  return leader?.[1]?.replace(/@.*/, '') ?? null;
+  const address = parseAddress(leader?.[1]?.replace(/@.*/, '') ?? '');
+  // As a discovered node, it has to show the id of this cluster.
+  return address && (client.nodes.discover(address)?.name ?? null);
 }
 
 /** Measures the median latency of several PINGs, each with a reply about as long as that of EXPLAIN. The
