@@ -3,13 +3,15 @@ import { spawnSync } from 'node:child_process';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { connect as connectClient } from '../../src/api/client.ts';
 import { connect } from '../../src/api/index.ts';
+import { Session } from '../../src/cli/prompt/session.ts';
+import { show } from '../replica/world.ts';
 import { Cluster } from './cluster.ts';
 import { DKVS } from './program.ts';
 
 describe('a database is chosen', () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({});
+    cluster = await Cluster.start({ flags: () => ['--allow-flushdb=4'] });
     for (const database of [0, 1, 2, 3]) {
       const client = connectClient(cluster.addresses, { database, deadlineMs: 30_000 });
       await client.command(['SET', 'where', `${database}`]).finally(() => client.close());
@@ -44,6 +46,19 @@ describe('a database is chosen', () => {
   it('by SELECT at the prompt', () => {
     const lines = 'GET where\nSELECT 2\nGET where\nselect 0\nGET where\nSELECT 16\n';
     assert.match(dkvs('prompt', '/1', {}, lines), /^1\nOK\n2\nOK\n0\n.*out of range/);
+  });
+
+  it('not by a refused SELECT, after which the prompt refuses FLUSHDB', () => {
+    const lines = 'SET k kept\nSELECT 16\nFLUSHDB\nGET k\nSELECT 4\nFLUSHDB\nDBSIZE\n';
+    assert.match(dkvs('prompt', '/4', {}, lines), /^OK\nkept\nOK\nOK\n0\n.*SELECT before it/s);
+  });
+
+  it('also by a SELECT that got no reply', async (t) => {
+    const session = new Session(cluster.addresses, 30_000, 'raw');
+    t.after(() => session.close());
+    const words = (line: string) => line.split(' ').map((word) => Buffer.from(word));
+    await assert.rejects(session.run(words('SELECT 2'), AbortSignal.abort()));
+    assert.equal(show(await session.run(words('GET where'))), '$2');
   });
 
   it('by connect(), for good', async (t) => {

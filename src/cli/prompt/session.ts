@@ -7,6 +7,7 @@ import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { isUnknownCommand, notAnInteger } from '../../protocol/errors.ts';
 import { parseReadLevel, type ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { flushAfterRefusedSelect } from '../../service/clients/rejected-modes.ts';
 import { argumentText } from '../arguments/arguments.ts';
 import { asCliError } from '../client-errors.ts';
 import { commandHint } from '../command-hint.ts';
@@ -26,6 +27,8 @@ export class Session {
   reads: ReadLevel | undefined;
   private transaction = new TypedTransaction();
   isTimed = false;
+  /** The last SELECT was refused, so FLUSHDB would empty a database that the user didn't mean. */
+  private isSelectRefused = false;
 
   /** Creates the client of the prompt. @throws UsageError unless `nodes` are all `host:port`. */
   constructor(
@@ -69,6 +72,9 @@ export class Session {
     const request: readonly Argument[] = [name, ...words.slice(1)];
     try {
       const options = signal === undefined ? {} : { signal };
+      if (name.toLowerCase() === 'select') this.isSelectRefused = true; // until `select` knows better
+      if (name.toLowerCase() === 'flushdb' && this.isSelectRefused)
+        this.transaction.refuse(flushAfterRefusedSelect.text);
       const answer = await this.transaction.take(this.client, request, options);
       if (answer !== null) return answer;
       const isLogin = name.toLowerCase() === 'auth' && [2, 3].includes(request.length);
@@ -110,9 +116,18 @@ export class Session {
   }
 
   /** Handles `SELECT index`. All later connections select this database. */
-  private select(word: string, options: CommandOptions): Promise<RespValue> {
+  private async select(word: string, options: CommandOptions): Promise<RespValue> {
     if (!/^-?\d{1,9}$/.test(word)) throw new ReplyError(notAnInteger.text);
-    return this.reconnect(this.security, Number(word), ['SELECT', `${Number(word)}`], options);
+    const database = Number(word);
+    this.isSelectRefused = false;
+    try {
+      return await this.reconnect(this.security, database, ['SELECT', `${database}`], options);
+    } catch (error) {
+      if (error instanceof ReplyError) this.isSelectRefused = true;
+      // The next lines of a pipe run even after a timeout, and must not change the previous database.
+      else this.replaceClient(this.connected(this.nodes, this.security, database));
+      throw error;
+    }
   }
 
   /** Changes to a new client, if `request` succeeds there. The client sets its connections up by itself,

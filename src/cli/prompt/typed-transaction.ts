@@ -92,8 +92,9 @@ export class TypedTransaction {
     return items === null ? { kind: 'null' } : { kind: 'array', items };
   }
 
-  private refuse(text: string): never {
-    this.isAborted = true;
+  /** Refuses a command, and makes the EXEC of a transaction that has begun fail. */
+  refuse(text: string): never {
+    this.isAborted = this.queue !== null || this.guards.length > 0;
     throw new ReplyError(text);
   }
 

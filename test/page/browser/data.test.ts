@@ -71,7 +71,6 @@ describe('the data page in a browser', { skip: missingTool('chromium') }, () => 
     await site.click('Edit');
     await site.send({ Value: 'changed' });
     await site.shows('pre', ['changed']);
-    await site.page.screenshot({ path: '/tmp/sentinel/p.png' });
     assert.equal(await run('GET k'), 'zero');
     await site.open();
   });
