@@ -78,6 +78,7 @@ const dataModules = [
   'data/main',
   'data/poller',
   'data/views/collection-view',
+  'data/views/database-choice',
   'data/views/editor',
   'data/views/groups-view',
   'data/views/key-view',
