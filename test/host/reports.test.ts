@@ -43,7 +43,7 @@ it('commands, connections and the leader are reported, without keys and values',
       ['dkvs:leader', { node: address }],
       ['dkvs:connection', { node: address, state: 'open', reason: '' }],
       ['dkvs:connection', { node: address, state: 'closed', reason: 'the client was closed' }],
-      ['dkvs:connection', { node: address, state: 'closed', reason: 'no longer needed' }],
+      ['dkvs:connection', { node: address, state: 'closed', reason: 'the client was closed' }],
     ],
   );
   assert.doesNotMatch(JSON.stringify(found), /secret/);
