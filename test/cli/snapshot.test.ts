@@ -21,7 +21,9 @@ import {
   SNAPSHOT_FOOTER_BYTES,
 } from '../../src/storage/snapshot/snapshot-file.ts';
 import { slow } from '../amount.ts';
-import { backupOf } from './backup-file.ts';
+import { machineOfLevel } from '../kv/snapshots.ts';
+import { TestMachine } from '../kv/test-machine.ts';
+import { backupOf, backupOfMachine } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-snapshot-'));
@@ -84,6 +86,16 @@ describe('dkvs snapshot', () => {
       human.out,
       /entry {4}40 \(term 3\)\n {2}state {4}40 keys.*, revision 40\n {2}level {4}feature level 1\n/,
     );
+  });
+
+  it('inspects a snapshot whose recent changes are longer than one read', {
+    skip: slow,
+  }, async () => {
+    const kv = new TestMachine({}, machineOfLevel(8));
+    kv.run(`SET large ${'x'.repeat(1_100_000)}`);
+    const { code, out } = await dkvs('snapshot', 'inspect', fileOf(backupOfMachine(kv.machine)));
+    assert.match(out, /state +1 key/);
+    assert.equal(code, 0);
   });
 
   it('verifies every byte, and names the first corrupt block and its offset', {

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, readdirSync, readSync, statSync } from 'node:fs';
+import { closeSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { concatBytes, hex } from '../../base/bytes.ts';
 import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
@@ -16,7 +16,14 @@ import {
 import { peekSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
 import { CorruptGzip, compressorOf, decompressed } from '../arguments/compressed-input.ts';
 import { openToRead } from '../wal/directory.ts';
-import { type BackupInput, chunksOf, openFile, READ_BYTES, unreadable } from './backup-input.ts';
+import {
+  type BackupInput,
+  chunksOf,
+  openFile,
+  READ_BYTES,
+  readRange,
+  unreadable,
+} from './backup-input.ts';
 import {
   CorruptSnapshot,
   type SnapshotListener,
@@ -97,15 +104,13 @@ export interface SnapshotOutline {
 }
 
 /**
- * Reads only the header, the first block and the footer, unless the file is compressed.
+ * Reads only the header, the blocks before the keys and the footer, unless the file is compressed.
  * @throws CorruptSnapshot if one of them is corrupt; CliError if the file can't be read.
  */
 export async function outlineOf(path: string): Promise<SnapshotOutline> {
   const descriptor = await openFile(path);
   try {
-    const start = new Uint8Array(READ_BYTES);
-    const length = readSync(descriptor, start, 0, READ_BYTES, 0);
-    if (compressorOf(start) !== null) {
+    if (compressorOf(await readRange(descriptor, 0, READ_BYTES)) !== null) {
       const { blocks, snapshot, state } = await readSnapshotFile(path);
       const { revision, count: keys, featureLevel } = state;
       return { snapshot, blocks, keys, revision, featureLevel, ...configurationOf(snapshot) };
@@ -116,8 +121,10 @@ export async function outlineOf(path: string): Promise<SnapshotOutline> {
       throw new CorruptSnapshot('a newer version of DKVS wrote it', 0, null);
     }
     const stream = new SnapshotStream();
-    stream.take(start.subarray(0, length));
-    if (stream.state === null) throw new CorruptSnapshot('it is truncated', stream.offset, null);
+    while (stream.state === null) {
+      const taken = stream.take(await readRange(descriptor, stream.offset, READ_BYTES));
+      if (taken === 0) throw new CorruptSnapshot('it is truncated', stream.offset, null);
+    }
     const { revision, count: keys, featureLevel } = stream.state;
     const { headerBytes, blockBytes, bytes } = read.shape;
     const blocks = Math.ceil(
