@@ -10,3 +10,7 @@ export function isKnown(clusterId: Uint8Array): boolean {
 export function clusterIdIn(configuration: Uint8Array): Uint8Array {
   return configuration.subarray(1, 1 + CLUSTER_ID_BYTES);
 }
+
+/** The cluster's id within a node's, as CLUSTER MYID returns it; null until the first election. */
+export const clusterIdOf = (nodeId: string): string | null =>
+  /^(?!0{32})([\da-f]{32})[\da-f]{8}$/.exec(nodeId)?.[1] ?? null;

@@ -27,7 +27,8 @@ import { Request } from '../../src/service/requests/request.ts';
 import { SessionSlot } from '../../src/service/requests/session-slot.ts';
 import type { ServiceContext } from '../../src/service/service-context.ts';
 
-const GREETED = '%1\r\n+proto\r\n:3\r\n+OK\r\n+OK\r\n';
+const CLUSTER_ID = 'a'.repeat(32);
+const GREETED = `%1\r\n+proto\r\n:3\r\n+OK\r\n$40\r\n${CLUSTER_ID}00000001\r\n+OK\r\n`;
 const member = (id: number): Member => {
   const name = `n${id}`;
   return { id: nodeId(id), name, host: name, port: 7001, peerPort: 17001 };
@@ -52,6 +53,7 @@ class Stage {
     const self = this;
     const view = {
       self: member(2),
+      clusterId: CLUSTER_ID,
       elections: { campaigns: 0, won: 0, leaders: 1 },
       get leader() {
         return self.leader;

@@ -6,14 +6,17 @@ import type { Clock } from '../../src/platform/clock.ts';
 import type { Network, Stream } from '../../src/platform/network.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
+import type { NodeView } from '../../src/replica/node-view.ts';
 import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
 import type { NodeOptions } from '../../src/service/options.ts';
 import type { Forwarder } from '../../src/service/requests/forwarder.ts';
 import { LeaderConnection } from '../../src/service/requests/leader-connection.ts';
 import { Request } from '../../src/service/requests/request.ts';
 
+const CLUSTER_ID = 'a'.repeat(32);
+const NODE_ID = `$40\r\n${CLUSTER_ID}00000001\r\n`;
 /** The replies of a leader to the greeting. */
-const GREETED = '%1\r\n+proto\r\n:3\r\n+OK\r\n+OK\r\n';
+const GREETED = `%1\r\n+proto\r\n:3\r\n+OK\r\n${NODE_ID}+OK\r\n`;
 
 /** A connection on a network and a clock that do nothing by themselves. */
 function connect(): {
@@ -56,7 +59,8 @@ function connect(): {
   };
   const some: Partial<NodeOptions> = { network, clock, name: 'n2', raftTiming: defaultTiming };
   const options = some as NodeOptions;
-  const connection = new LeaderConnection(options, leader, forwarder as Forwarder);
+  const view = { clusterLevel: 1, clusterId: CLUSTER_ID } as NodeView;
+  const connection = new LeaderConnection({ options, view }, leader, forwarder as Forwarder);
   return {
     connection,
     written,
@@ -84,7 +88,7 @@ describe('the connection of a follower to the leader', () => {
     const { connection, written, events, says } = connect();
     connection.onOpen();
     assert.deepEqual(written.join('').match(/CAPA\r\n\$8\r\nredirect/)?.length, 1);
-    says('-NOPROTO unsupported protocol version\r\n+OK\r\n');
+    says(`-NOPROTO unsupported protocol version\r\n+OK\r\n${NODE_ID}`);
     assert.equal(connection.isOpen, false);
     says('+OK\r\n');
     assert.equal(connection.isOpen, true);
@@ -94,7 +98,14 @@ describe('the connection of a follower to the leader', () => {
   test('ends if the other node would not redirect', () => {
     const { connection, events, says } = connect();
     connection.onOpen();
-    says('%1\r\n+proto\r\n:3\r\n+OK\r\n-ERR unknown command\r\n');
+    says(`%1\r\n+proto\r\n:3\r\n+OK\r\n${NODE_ID}-ERR unknown command\r\n`);
+    assert.deepEqual(events, ['destroyed', 'lost /']);
+  });
+
+  test("ends if the leader's address leads to another cluster", () => {
+    const { connection, events, says } = connect();
+    connection.onOpen();
+    says(GREETED.replace(CLUSTER_ID, 'b'.repeat(32)));
     assert.deepEqual(events, ['destroyed', 'lost /']);
   });
 

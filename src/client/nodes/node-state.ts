@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { clusterIdOf } from '../../base/cluster-id.ts';
 import { errorCode } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
@@ -69,10 +70,6 @@ export function stateIn(health: RespValue, members: RespValue | null): NodeState
 
 /** Parses the reply to `ASK_ID`. @returns null if the node didn't say, or its cluster has no id yet */
 export const clusterIdIn = (reply: RespValue): string | null => clusterIdOf(textOf(reply));
-
-/** The id of a node begins with that of its cluster, which is all zeros until the first election. */
-const clusterIdOf = (nodeId: string): string | null =>
-  /^(?!0{32})([\da-f]{32})[\da-f]{8}$/.exec(nodeId)?.[1] ?? null;
 
 const textOf = (reply: RespValue | null): string =>
   reply?.kind === 'bulk' ? byteString(reply.bytes) : '';

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { majorityOf } from '../../base/majority.ts';
 import { unpack } from '../../base/packed-reply.ts';
@@ -116,8 +115,7 @@ class QuestionConnection extends MemberConnection<Question> {
   private readonly onEnded: () => void;
 
   constructor(context: ServiceContext, member: Member, onEnded: () => void) {
-    const hasUsers = context.view.clusterLevel >= LEVEL_WITH.users;
-    super(context.options, member, hasUsers, ['redirect', 'local']);
+    super(context, member, ['redirect', 'local']);
     this.context = context;
     this.onEnded = onEnded;
   }

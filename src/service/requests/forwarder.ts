@@ -227,12 +227,7 @@ export class Forwarder {
       return this.proposals.propose(request);
     }
     if (!this.held.isEmpty || this.retryAtMs !== null) return false;
-    this.link ??= new LeaderConnection(
-      this.options,
-      leader,
-      this,
-      this.view.clusterLevel >= LEVEL_WITH.users,
-    );
+    this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
     if (!this.link.isOpen || !this.fits(this.link, request)) return false;
     if (this.needsSlot(request) && !this.sessions.place(request)) return false;
     this.link.send(request);

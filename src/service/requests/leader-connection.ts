@@ -2,9 +2,8 @@ import { concatBytes } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { ConnectionTrouble } from '../../protocol/resp/command-connection.ts';
 import type { Member } from '../../raft/configuration.ts';
-import type { NodeOptions } from '../options.ts';
 import type { Forwarder } from './forwarder.ts';
-import { MemberConnection } from './member-connection.ts';
+import { MemberConnection, type MemberContext } from './member-connection.ts';
 import type { Request } from './request.ts';
 
 /**
@@ -24,10 +23,8 @@ export class LeaderConnection extends MemberConnection<Request> {
   partAtMs = Number.NEGATIVE_INFINITY;
   private readonly forwarder: Forwarder;
 
-  /** @param hasUsers whether the cluster can have users. If so, this node proves to the leader that it is
-   *  a member. */
-  constructor(options: NodeOptions, member: Member, forwarder: Forwarder, hasUsers = false) {
-    super(options, member, hasUsers, ['redirect', 'pairs', 'nowait', 'results']);
+  constructor(context: MemberContext, member: Member, forwarder: Forwarder) {
+    super(context, member, ['redirect', 'pairs', 'nowait', 'results']);
     this.forwarder = forwarder;
   }
 

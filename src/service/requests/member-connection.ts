@@ -1,4 +1,6 @@
 import { bytesOf } from '../../base/bytes.ts';
+import { clusterIdOf } from '../../base/cluster-id.ts';
+import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
 import { forwardProofs } from '../../protocol/forwarding.ts';
 import {
@@ -8,12 +10,20 @@ import {
 import { ForwardedReplyReader } from '../../protocol/resp/forwarded-reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Member } from '../../raft/configuration.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import { connectMsOf } from '../../replica/peers/connect-time.ts';
+import { nodeName } from '../admin/cluster-details.ts';
 import type { NodeOptions } from '../options.ts';
+
+export interface MemberContext {
+  readonly options: NodeOptions;
+  readonly view: NodeView;
+}
 
 /**
  * A connection of this node to the client port of another member. If the cluster can have users, this
- * node first proves that it is a member (protocol/forwarding.ts). Then it sets the connection up.
+ * node first proves that it is a member (protocol/forwarding.ts). Then it sets the connection up, and
+ * checks that the member's address doesn't lead to another cluster.
  */
 export abstract class MemberConnection<Command extends PipelinedCommand> extends CommandConnection<
   Command,
@@ -29,15 +39,12 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
    */
   private nonce: Uint8Array | null;
   private readonly options: NodeOptions;
+  private readonly clusterId: string | null;
   private readonly settings: readonly Uint8Array[];
 
   /** @param capabilities the arguments of CLIENT CAPA */
-  constructor(
-    options: NodeOptions,
-    member: Member,
-    hasUsers: boolean,
-    capabilities: readonly string[],
-  ) {
+  constructor({ options, view }: MemberContext, member: Member, capabilities: readonly string[]) {
+    const hasUsers = view.clusterLevel >= LEVEL_WITH.users;
     const nonce = (hasUsers && options.peerAuth?.nonce()) || null;
     const { clock, name, network } = options;
     const settings = settingsOf(name, capabilities);
@@ -47,6 +54,7 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
     super(network, clock, address, () => greeting, connectMsOf(options.raftTiming), replies);
     this.nonce = nonce;
     this.options = options;
+    this.clusterId = clusterIdOf(nodeName(view, member));
     this.settings = settings;
     this.member = member;
     this.dialedAtMs = clock.now();
@@ -74,12 +82,19 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
   protected override greeted(reply: Reply, isLast: boolean): boolean {
     const { nonce, options } = this;
     this.steppedAtMs = this.clock.now();
-    if (nonce === null) return !isLast || reply.kind === 'simple';
+    if (nonce === null) return isLast ? reply.kind === 'simple' : !this.namesOtherCluster(reply);
     this.nonce = null;
     if (reply.kind !== 'bulk') return false;
     const proofs = forwardProofs(options.peerAuth!, nonce, bytesOf(reply.bytes), this.member.name);
     this.greetAlso([encodeRequest(['FORWARD', nonce, ...proofs]), ...this.settings]);
     return true;
+  }
+
+  /** Among the settings, only CLUSTER MYID is answered with a bulk string. */
+  private namesOtherCluster(reply: Reply): boolean {
+    if (reply.kind !== 'bulk' || this.clusterId === null) return false;
+    const clusterId = clusterIdOf(reply.bytes);
+    return clusterId !== null && clusterId !== this.clusterId;
   }
 }
 
@@ -90,5 +105,6 @@ const settingsOf = (name: string, capabilities: readonly string[]): readonly Uin
   encodeRequest(['HELLO', '3']),
   // The library name identifies this connection in CLIENT LIST on the other member.
   encodeRequest(['CLIENT', 'SETINFO', 'LIB-NAME', libraryNameOf(name)]),
+  encodeRequest(['CLUSTER', 'MYID']),
   encodeRequest(['CLIENT', 'CAPA', ...capabilities]),
 ];
