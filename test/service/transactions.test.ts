@@ -39,6 +39,23 @@ describe('MULTI and EXEC', () => {
       ['+OK', '+QUEUED', '+QUEUED', '+QUEUED', '+QUEUED', '[+OK :2 +PONG $2]', '$2'],
     );
   });
+
+  test('check a key in the database where it was watched', () => {
+    const { world, leader } = started(1);
+    const execAfter = (...lines: string[]) =>
+      pipeline(
+        world,
+        world.client(leader),
+        'SET a 0',
+        'WATCH a',
+        ...lines,
+        'MULTI',
+        'SET b 1',
+        'EXEC',
+      ).at(-1);
+    assert.equal(execAfter('SELECT 1', 'SET a 1'), '[+OK]');
+    assert.equal(execAfter('SET a 1', 'SELECT 1'), '(nil)');
+  });
 });
 
 const ABORTED = '-EXECABORT Transaction discarded because of previous errors.';

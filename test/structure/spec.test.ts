@@ -32,9 +32,9 @@ describe('SPEC.md', () => {
     const all = [
       ...numbers('S', 25),
       ...numbers('E', 7),
-      ...numbers('D', 7),
-      ...numbers('R', 16),
-      ...numbers('L', 15),
+      ...numbers('D', 8),
+      ...numbers('R', 17),
+      ...numbers('L', 17),
       'LIN',
     ];
     for (const id of all) {
