@@ -48,6 +48,11 @@ export function databaseOf(settings: Settings): number | undefined {
   return settings.isTyped(name) ? given : (parseTarget(settings.text('connect')).database ?? given);
 }
 
+/** The one database that an export or import is about; null if none is named. Many URLs end with /0 by
+ *  habit, which is no choice. @throws CliError */
+export const chosenDatabase = (settings: Settings): number | null =>
+  databaseOf(settings) || (settings.isTyped(databaseOption.name) ? 0 : null);
+
 /** Options of every command that sends commands to the cluster and prints the replies. */
 export const connectOptions: readonly OptionSpec[] = [
   ...nodeOptions,

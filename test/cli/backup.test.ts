@@ -292,7 +292,7 @@ describe('dkvs backup', () => {
     assert.match(err, /dkvs: No leader: 1 of 3 nodes reachable, 2 needed\.\n/);
     const nowhere = await backup(newPath(), '--timeout=100ms', '--connect=127.0.0.1:1');
     assert.equal(nowhere.code, 5);
-    assert.match(nowhere.err, /dkvs: No node reachable\.\n/);
+    assert.match(nowhere.err, /dkvs: No node reachable \(\S+: connection refused\)\.\n/);
     assert.deepEqual(leftovers(), []);
   });
 });

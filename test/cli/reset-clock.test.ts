@@ -137,7 +137,7 @@ describe('dkvs restore --reset-clock', { skip: slow }, () => {
   it('makes the same cluster on all hosts with one time, and another with any other', async () => {
     const old = inFuture('SET a 1 EX 9', 'HSETEX h EX 9 FIELDS 1 a 1');
     const first = await restore(old, RESET);
-    const second = await restore(old, RESET, '--name=n2');
+    const second = await restore(old, '--reset-clock=2024-05-01 12:00 +02:00', '--name=n2');
     const later = await restore(old, '--reset-clock=2024-05-01T10:00:01Z');
     const without = await restore(old);
     assert.deepEqual(readFileSync(first.file), readFileSync(second.file));

@@ -254,7 +254,10 @@ describe('--data', () => {
     await refused(/are both data directories of n1/, n1!, twin!);
     await refused(/belong to different clusters/, n1!, other.saveBelow(newParent(), 'n2'));
     await refused(/no entries in the log/, new MemberDirectory(1).saveBelow(newParent(), 'n1'));
-    await refused(/is not the data directory of a node/, mkdtempSync(join(root, 'empty-')));
+    await refused(
+      /is not the data directory of a node.*it is empty/,
+      mkdtempSync(join(root, 'empty-')),
+    );
     await refused(/nowhere doesn.t exist/, join(root, 'nowhere'));
     assert.equal((await exported(n1!, n1!)).state, 'a=x');
   });

@@ -39,8 +39,13 @@ it('export and import keep the databases of files apart', async () => {
     const [ab, xy] = ['"list":["a","b"]', '"list":["x","y"]'];
     assert.deepEqual(await copy(pieces), [0, [line(15, xy), line(0, ab)], '2 keys set\n']);
     assert.equal((await dkvs('export', ...connect, '--database=15')).out, `${line(15, xy)}\n`);
+    const byUrl = await dkvs('export', `${connect[0]!.replace('=', '=redis://')}/15`, connect[1]!);
+    assert.equal(byUrl.out, `${line(15, xy)}\n`);
+    assert.match(byUrl.err, /only database 15/);
     assert.deepEqual((await copy(pieces, '--db=15', '--database=2'))[1], [line(2, xy)]);
-    assert.deepEqual((await copy(pieces, '--database=2')).slice(0, 2), [1, []]);
+    const both = `${value(0, 'zero')}\n${value(1, 'one')}`;
+    assert.deepEqual((await copy(both, '--database=1')).slice(0, 2), [0, [value(1, 'one')]]);
+    assert.deepEqual((await copy(both, '--database=2')).slice(0, 2), [1, []]);
     assert.deepEqual((await copy(pieces.replace('"x"', '1'), '--skip'))[1], [line(0, ab)]);
     assert.match((await copy(value(16, 'v')))[2], /database must be a number from 0 to 15/);
 
@@ -50,6 +55,14 @@ it('export and import keep the databases of files apart', async () => {
     assert.match(err, /left out: database 20: DKVS has databases 0 to 15/);
     assert.deepEqual((await copy(rdb, '--db=20', '--database=1'))[1], [value(1, '20')]);
     assert.equal((await copy(rdb, '--all-databases', '--db=3'))[0], 2);
+  });
+});
+
+it('history needs no permission for SELECT', async () => {
+  await withCopy(async (copy, connect) => {
+    await copy(value(2, 'v'));
+    assert.equal((await dkvs('acl', ...connect, '--', 'setuser', 'default', '-select')).code, 0);
+    assert.match((await dkvs('history', 'k', '--database=2', ...connect)).out, / set {2}"k"/);
   });
 });
 

@@ -8,8 +8,8 @@ import {
   type MemberReport,
   reachedAt,
   refusalIn,
-  whyNoLeader,
   whyNoMember,
+  whyUnavailable,
 } from '../monitor/node-status.ts';
 import type { Member } from './node-log.ts';
 
@@ -41,7 +41,7 @@ export function memberLister(client: Client, settings: Settings): () => Promise<
     const seeds = [...new Set([...nodesOf(settings), ...known])];
     const reports = await askAll(client, seeds, settings.duration('timeout', 1));
     if (reports.every(({ status }) => status.role === 'unreachable')) {
-      throw refusalIn(reports) ?? new NodeFailed(whyNoLeader(reports));
+      throw refusalIn(reports) ?? new NodeFailed(whyUnavailable(reports));
     }
     known = reports.flatMap(({ status }) => (status.name === null ? [] : reachedAt(status)));
     return membersIn(client, reports, settings);

@@ -12,7 +12,7 @@ import {
   type MemberStatus,
   reachedAt,
   refusalIn,
-  whyNoLeader,
+  whyUnavailable,
 } from '../monitor/node-status.ts';
 import { remoteLeader } from '../monitor/remote-leader.ts';
 
@@ -47,7 +47,7 @@ export async function acknowledgedPoint(
       throw new CliError(
         ExitCode.Unavailable,
         leader === null
-          ? whyNoLeader(reports)
+          ? whyUnavailable(reports)
           : `The leader, ${leader.name ?? leader.address}, doesn't answer.`,
         `${START_NODES} To read the data of stopped members, use --data.`,
       );

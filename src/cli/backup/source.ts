@@ -85,6 +85,18 @@ export async function readPast<T>(
   return { result, node: choice.member.state.name, isComplete: choice.isComplete };
 }
 
+/** Unlike `databaseOption`, it selects no database at the nodes, so it needs no permission for that. */
+export const databaseFilter: OptionSpec = option(
+  'database NUMBER',
+  'only the keys of this database',
+);
+
+/** A line to print after a search that has found nothing, if the prefix looks like a pattern. */
+export const patternHint = (settings: Settings): string =>
+  settings.has('prefix') && settings.text('prefix').includes('*')
+    ? 'hint: --prefix is the start of a key, not a pattern; leave out the *\n'
+    : '';
+
 /** @throws CliError */
 export function checkOneSource(settings: Settings): void {
   if (settings.has('from') && settings.has('data'))

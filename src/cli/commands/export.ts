@@ -1,5 +1,4 @@
 import { formatDouble } from '../../base/double.ts';
-import { DATABASES } from '../../base/limits.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { option } from '../../host/settings/options.ts';
@@ -19,7 +18,9 @@ import { type Element, Pieces } from '../backup/pieces.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import {
   checkOneSource,
+  databaseFilter,
   needsArchive,
+  patternHint,
   prefixOption,
   readState,
   sourceOptions,
@@ -27,6 +28,7 @@ import {
 import { StreamCommands } from '../backup/stream-commands.ts';
 import type { Target } from '../backup/target.ts';
 import type { CliCommand } from '../command.ts';
+import { chosenDatabase } from '../connect.ts';
 import { untilOption } from '../past/point.ts';
 import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
@@ -69,7 +71,7 @@ export const command: CliCommand = {
     option('from FILE', 'read a backup or an archive instead of a cluster; - is standard input'),
     untilOption,
     prefixOption,
-    { ...option('database NUMBER', 'only the keys of this database'), flagOnly: true },
+    databaseFilter,
     ...sourceOptions,
     forceOption,
   ],
@@ -77,6 +79,9 @@ export const command: CliCommand = {
     const [file = '-', ...more] = positionals;
     if (more.length > 0) throw usageError('name one file', 'usage: dkvs export FILE');
     checkOneSource(settings);
+    const database = chosenDatabase(settings);
+    if (database !== null && !settings.isTyped('database'))
+      io.stderr.write(`exporting only database ${database}, which the URL or the settings name\n`);
     installNodeNative();
     const options = { force: settings.flag('force'), isBinary: false, inputs: settings.paths() };
     const target = await openTarget(file, options, io);
@@ -84,7 +89,7 @@ export const command: CliCommand = {
       const lines = new LineSink(
         target,
         Buffer.from(settings.has('prefix') ? settings.text('prefix') : ''),
-        settings.has('database') ? settings.count('database', 0, DATABASES - 1) : null,
+        database,
       );
       if (settings.has('from') && !needsArchive(settings.text('from'), settings)) {
         await withBackup(settings.text('from'), io, (backup) => readFrom(backup, lines));
@@ -94,6 +99,7 @@ export const command: CliCommand = {
       if (!isStandardOutput(file)) {
         io.stderr.write(`${target.name}: ${counted(lines.count, 'key')}\n`);
       }
+      if (lines.count === 0) io.stderr.write(patternHint(settings));
       return ExitCode.Ok;
     } finally {
       target.discard();

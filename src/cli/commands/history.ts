@@ -4,12 +4,19 @@ import { installNodeNative } from '../../host/native.ts';
 import { harmless, quote } from '../../host/quoting.ts';
 import { counted } from '../../host/texts.ts';
 import type { Command } from '../../kv/commands/command.ts';
-import { archiveOption, prefixOption, readPast, sourceOptions } from '../backup/source.ts';
+import {
+  archiveOption,
+  databaseFilter,
+  patternHint,
+  prefixOption,
+  readPast,
+  sourceOptions,
+} from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
-import { databaseOf, databaseOption } from '../connect.ts';
+import { databaseOf } from '../connect.ts';
 import { jsonOption, jsonText } from '../output/reply-format.ts';
 import { type KeyChange, searchHistory } from '../past/key-history.ts';
-import { pointOf, pointOption } from '../past/point.ts';
+import { isAfter, pointOf, pointOption } from '../past/point.ts';
 import { formatTime } from '../past/times.ts';
 import { describeCommand } from '../wal/describe.ts';
 
@@ -35,7 +42,7 @@ export const command: CliCommand = {
   ],
   options: [
     prefixOption,
-    databaseOption,
+    databaseFilter,
     archiveOption,
     pointOption('since', 'begin at this point'),
     pointOption('until', 'end at this point'),
@@ -61,6 +68,8 @@ export const command: CliCommand = {
       since,
       until: pointOf(settings, 'until', io),
     };
+    if (since !== null && isAfter(since, query.until))
+      throw usageError('--since is later than --until');
     const lineOf = settings.flag('json') ? jsonLine : textLine;
     installNodeNative();
     await readPast(settings, io, async (past, monitor) => {
@@ -74,6 +83,7 @@ export const command: CliCommand = {
           ? 'it has no entries in this range'
           : `searched ${ranges.join('; and ')}`;
       monitor.note(`${counted(count, 'change')} in ${past.name}: ${searched}`);
+      if (count === 0) io.stderr.write(patternHint(settings));
     });
     return ExitCode.Ok;
   },

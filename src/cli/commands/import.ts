@@ -9,7 +9,7 @@ import { systemText } from '../../host/system-error.ts';
 import { counted } from '../../host/texts.ts';
 import type { CliCommand } from '../command.ts';
 import {
-  databaseOf,
+  chosenDatabase,
   databaseOption,
   nodeOptions,
   nodesOf,
@@ -164,8 +164,7 @@ async function openSource(
 
 /** @param from the database that the user has named in the source @throws CliError */
 function choiceOf(settings: Settings, from: number | null): DatabaseChoice {
-  // Many URLs end with /0 by habit, which is no choice.
-  const into = databaseOf(settings) || (settings.isTyped('database') ? 0 : null);
+  const into = chosenDatabase(settings);
   if (!settings.flag('all-databases')) return { from, into };
   if (from === null && into === null) return { from: 'all', into };
   throw usageError(

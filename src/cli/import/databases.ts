@@ -47,7 +47,7 @@ export async function* chosenOf(
   const seen = new Set<number>();
   let wanted = from;
   for await (const found of all) {
-    const database = 'key' in found ? (found.key.database ?? 0) : (found as Refusal).database;
+    const database = databaseIn(found);
     if (database === undefined) {
       yield found;
       continue;
@@ -62,3 +62,29 @@ export async function* chosenOf(
   if (typeof from === 'number' && !seen.has(from))
     yield { warning: `database ${from} has no keys` };
 }
+
+/** The keys of an export go back into their databases, unless the user names the one to take them from.
+ *  The target alone moves no key, because it may come from a URL or a variable. */
+export async function* chosenOfExport(
+  all: AsyncGenerator<Found, void>,
+  { from, into }: DatabaseChoice,
+): AsyncGenerator<Found, void> {
+  if (from !== null) return yield* chosenOf(all, { from, into });
+  if (into === null) return yield* all;
+  const others = new Set<number>();
+  let hasOwn = false;
+  for await (const found of all) {
+    const database = databaseIn(found);
+    hasOwn ||= database === into;
+    if (database === undefined || database === into) yield found;
+    else others.add(database);
+  }
+  for (const database of others) {
+    const place = `database ${database}`;
+    const why = `this import takes only database ${into}; --db ${database} would put these keys there`;
+    yield hasOwn ? { warning: `${place}: ${why}` } : { place, why, refusedKey: null };
+  }
+}
+
+const databaseIn = (found: Found): number | undefined =>
+  'key' in found ? (found.key.database ?? 0) : (found as Refusal).database;

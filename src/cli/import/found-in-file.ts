@@ -3,7 +3,7 @@ import { usageError } from '../../host/exit.ts';
 import { shellWord } from '../../host/quoting.ts';
 import { decompressed, peek } from '../arguments/compressed-input.ts';
 import { decodeLine, type ExportedKey, linesOf, ownerOfLine } from '../backup/json-lines.ts';
-import { chosenOf, type DatabaseChoice } from './databases.ts';
+import { chosenOf, chosenOfExport, type DatabaseChoice } from './databases.ts';
 import type { Found } from './found.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES } from './redis/rdb-file.ts';
 import type { SizeLimits } from './size-limits.ts';
@@ -52,9 +52,7 @@ export async function* foundInFile(
     if (!pattern.test(byteString(start))) continue;
     throw usageError(`${name} is ${what}`, hint(name === STANDARD_INPUT ? '-' : shellWord(name)));
   }
-  // Unless the user has chosen a database, the keys of an export go back to where they were.
-  const isChosen = choice.from !== null || choice.into !== null;
-  yield* isChosen ? chosenOf(foundInLines(all), choice) : foundInLines(all);
+  yield* chosenOfExport(foundInLines(all), choice);
 }
 
 async function* foundInLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Found, void> {

@@ -259,6 +259,13 @@ export function whyNoLeader(reports: readonly MemberReport[]): string {
     : `No leader: none has been elected yet (${seen}).`;
 }
 
+/** Like `whyNoLeader`, for commands that print no table: if no node has answered, it says why. */
+export function whyUnavailable(reports: readonly MemberReport[]): string {
+  if (reports.some(({ status }) => status.role !== 'unreachable')) return whyNoLeader(reports);
+  const causes = reports.map(({ status, trouble }) => `${status.address}: ${trouble}`);
+  return `No node reachable (${causes.join('; ')}).`;
+}
+
 const isSuspect = ({ status }: MemberReport): boolean => status.suspect === true;
 
 /** Whether corrupt logs keep the members that answer from electing a leader. Only a leader can repair

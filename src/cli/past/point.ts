@@ -13,6 +13,12 @@ export type Point =
 
 export const END: Point = { kind: 'end' };
 
+/** Whether a point is later than another. An index and a time can't be compared. */
+export function isAfter(a: Point, b: Point): boolean {
+  if (a.kind === 'index') return b.kind === 'index' && a.index > b.index;
+  return a.kind === 'time' && b.kind === 'time' && a.timeMs > b.timeMs;
+}
+
 export const pointOption = (name: string, summary: string): OptionSpec => ({
   ...option(`${name} POINT`, `${summary}: a log index, a time, or an age such as 10m`),
   flagOnly: true,

@@ -42,7 +42,7 @@ export interface ParsedTime {
 
 /** Parses a time of day, with or without a day and a zone. @returns null if the text is none */
 export function parseTime(text: string, nowMs: number): ParsedTime | null {
-  const match = TIME.exec(text.toLowerCase());
+  const match = TIME.exec(with24Hours(text.toLowerCase()));
   if (match === null) return null;
   const [, day = 'today', hours, minutes, seconds = '0', fraction = '', utc, sign, ...offset] =
     match;
@@ -57,6 +57,14 @@ export function parseTime(text: string, nowMs: number): ParsedTime | null {
   const candidates = new Set([-DAY_MS, DAY_MS].map((ms) => wallMs - offsetAt(wallMs + ms)));
   return { instants: [...candidates].filter((ms) => ms + offsetAt(ms) === wallMs), isLocal };
 }
+
+/** Turns `7:15 pm` into `19:15`. */
+const with24Hours = (text: string): string =>
+  text.replace(
+    /(?<![\d:])(0?[1-9]|1[0-2])(:[\d:.,]+)\s*([ap])m\b/,
+    (_, hours: string, rest: string, half: string) =>
+      `${(Number(hours) % 12) + (half === 'p' ? 12 : 0)}${rest}`,
+  );
 
 const durationMs = (hours = '0', minutes = '0'): number =>
   (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;

@@ -60,7 +60,7 @@ function noDataDirectory(directory: string): CliError {
   const [first] = memberDirectoriesBelow(directory);
   if (first !== undefined) return usageError(message, `did you mean ${first}?`);
   return usageError(
-    message,
+    namesIn(directory).length === 0 ? `${message} or an archive: it is empty` : message,
     'name the directory that the node was started with: dkvs serve --data DIR',
   );
 }

@@ -114,7 +114,11 @@ describe('dkvs history', () => {
     assert.equal(await indexes('--since=4', '--until=10'), '4 5 6 10');
     assert.equal(await indexes('--since', timeAt(4), '--until', timeAt(5)), '4 5');
     assert.equal(await indexes('--since=12'), '12');
-    assert.equal(await indexes('--since=12', '--until=4'), '');
+    assert.equal(await indexes('--since=12', '--until', timeAt(4)), '');
+    await assert.rejects(indexes('--since=12', '--until=4'), /--since is later than --until/);
+    await assert.rejects(indexes('--since=5m', '--until=10m'), /--since is later than --until/);
+    for (const command of ['history', 'export'])
+      assert.match((await dkvs(command, '--prefix=k*', '--from', archive)).err, /not a pattern/);
     assert.match((await dkvs('history', 'k', '--from', archive)).err, /has a gap after entry 6/);
     assert.match(
       (await dkvs('history', 'k', '--from', archive, '--until=7')).err,

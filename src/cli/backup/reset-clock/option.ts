@@ -2,6 +2,7 @@ import { usageError } from '../../../host/exit.ts';
 import { type OptionSpec, option } from '../../../host/settings/options.ts';
 import type { Settings } from '../../../host/settings/settings.ts';
 import { approximately, WRONG_CLOCK_MS } from '../../../protocol/cluster-time.ts';
+import { parseTime } from '../../past/times.ts';
 
 export const resetClockOption: OptionSpec = {
   ...option(
@@ -10,8 +11,6 @@ export const resetClockOption: OptionSpec = {
   ),
   kind: 'mode',
 };
-
-const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 /**
  * The time at which the restored cluster begins, in ms since 1970; null if it keeps that of the backup.
@@ -30,8 +29,9 @@ export function resetTimeOf(settings: Settings, hasOtherHosts: boolean): number 
       `use ${example} on every host`,
     );
   }
-  const timeMs = ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
-  if (!(timeMs > 0)) {
+  const time = parseTime(text, nowMs);
+  const timeMs = time === null || time.isLocal ? 0 : time.instants[0]!;
+  if (timeMs <= 0) {
     throw usageError(
       `--reset-clock needs a time with its zone, not ${JSON.stringify(text)}`,
       `for example ${example}`,
