@@ -20,6 +20,7 @@ const spansOf = ({ runs }: Catalog): readonly Span[] =>
 export class ArchivePast implements Past {
   readonly name: string;
   readonly spans: readonly Span[];
+  readonly last: Index;
   private readonly folder: ArchiveFolder;
   private readonly catalog: Catalog;
 
@@ -30,6 +31,7 @@ export class ArchivePast implements Past {
     this.catalog = folder.catalog();
     this.spans = spansOf(this.catalog);
     if (this.spans.length === 0) throw this.unreadable('it has no snapshot before its entries');
+    this.last = this.catalog.runs.at(-1)!.last;
   }
 
   async *snapshot({ index }: Start): AsyncGenerator<Uint8Array> {

@@ -47,6 +47,14 @@ export async function notCovered(past: Past, point: Point): Promise<CliError> {
   return new CliError(ExitCode.Other, `${past.name} doesn't cover ${what}: it has ${spans}`);
 }
 
+/** The error for a source whose newest entries lie behind a gap after its last span. */
+export const endNotReached = (past: Past, { last }: Span): CliError =>
+  new CliError(
+    ExitCode.Other,
+    `${past.name} goes on to entry ${past.last}, but entry ${last + 1} is missing, and no snapshot follows`,
+    `take the missing files from a copy, or accept the older data with --until ${last}`,
+  );
+
 /** Describes each span, as in "entries 1 to 5011, TIME to TIME". */
 export async function describeSpans(past: Past): Promise<string[]> {
   const lines: string[] = [];

@@ -12,6 +12,8 @@ export interface Past {
   readonly name: string;
   /** Oldest first, and at least one. Entries are missing between two spans. */
   readonly spans: readonly Span[];
+  /** The newest entry of the source. It lies beyond all spans if a gap without a snapshot precedes it. */
+  readonly last?: Index;
   /** The bytes of the snapshot file of a start other than `EMPTY_START`. The reader verifies them. */
   snapshot(start: Start): Chunks;
   /**

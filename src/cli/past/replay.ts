@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { type Entry, EntryType } from '../../base/entry.ts';
-import { entryTime, notCovered, startBefore } from './coverage.ts';
+import { endNotReached, entryTime, notCovered, startBefore } from './coverage.ts';
 import { EntryApplier } from './entry-applier.ts';
 import { type LoadOptions, loadStart, type PastState } from './load-start.ts';
 import { type Monitor, UNMONITORED } from './monitor.ts';
@@ -40,6 +40,7 @@ export async function locate(
   const span = past.spans.find(({ starts }) => starts.some((each) => each === start));
   if (span === undefined || (point.kind === 'index' && point.index > span.last))
     throw await notCovered(past, point);
+  if (point.kind === 'end' && (past.last ?? 0) > span.last) throw endNotReached(past, span);
   return { span, starts: span.starts.filter((each) => each.index <= start!.index).reverse() };
 }
 

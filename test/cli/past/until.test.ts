@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, truncateSync } from 'node:fs';
+import { readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
@@ -31,6 +31,21 @@ describe('--until', () => {
       for (const until of [`${n}`, timeAt(n), timeAt(n + 0.5)]) await check(until, entry);
     }
     for (const seconds of [2.999, 8.501, 11.999, 18.501]) await check(timeAt(seconds), null);
+  });
+
+  it('is needed if a gap keeps a replay from the end of the archive', async () => {
+    const archive = counting().archive([0, 8], [12, 20]);
+    rmSync(join(archive, readdirSync(archive).find((name) => name.endsWith('snapshot'))!));
+    for (const args of [
+      ['export', '--from', archive],
+      ['history', 'n', '--from', archive],
+      ['restore', archive, '--data', join(newFolder(), 'restored')],
+    ]) {
+      const { code, err } = await dkvs(...args);
+      assert.equal(code, 1, args[0]);
+      assert.match(err, /goes on to entry 20, but entry 9 is missing.*--until 8/s);
+    }
+    assert.equal((await dkvs('export', '--from', archive, '--until=8')).out, line(8));
   });
 
   it('falls back to an older snapshot', async () => {
