@@ -69,6 +69,13 @@ describe('dkvs recover', () => {
     new MemberDirectory(id).write(log, committed).saveBelow(parent, `${++files}-n${id}`);
   const five = clusterOf(5);
 
+  it('takes all members in the folder of a local cluster', async () => {
+    const cluster = mkdtempSync(join(parent, 'local-'));
+    for (const [i, words] of ['1:a=x', '1:a=x 1:b=y'].entries())
+      new MemberDirectory(i + 1).write(logOf(five, words), 1).saveBelow(cluster, `n${i + 1}`);
+    assert.equal((await rescued(cluster)).state, 'a=x b=y');
+  });
+
   it('keeps what is known to be committed, even if another log has a higher term', async () => {
     const lone = member(1, logOf(five, '1:a=x 2:b=lost'));
     const { state, out } = await rescued(lone, member(2, logOf(five, '1:a=x 1:b=y'), 3));
@@ -150,7 +157,7 @@ describe('dkvs recover', () => {
       [[directory], 2, /--to is missing/],
       [[directory, '--to', directory], 2, /n3 is a directory/],
       [[join(parent, 'absent'), '--to', to], 2, /absent doesn't exist/],
-      [[parent, '--to', to], 2, /is not the data directory of a node/],
+      [[import.meta.dirname, '--to', to], 2, /is not the data directory of a node/],
       [[directory, '--to', join(to, 'file')], 1, /^dkvs: can't write .*never\/file: no such file/],
     ];
     for (const [argv, expectedCode, expected] of wrong) {

@@ -80,6 +80,6 @@ function unwritable(path: string, error: unknown): unknown {
   return new CliError(
     ExitCode.Other,
     `the disk of the archive ${path} is full; its files are intact`,
-    'make room or shorten --keep, then run this command again',
+    'make room, or shorten --keep if it has several snapshots; then run this command again',
   );
 }

@@ -15,9 +15,9 @@ import { parseIndex } from '../past/point.ts';
 import { replayWithout, type SkipReport } from '../past/skip.ts';
 import { writeBackup } from '../past/state-backup.ts';
 import type { Choice } from '../stopped/choose.ts';
+import { memberDirectoriesAt } from '../stopped/directories.ts';
 import type { MemberData } from '../stopped/member-data.ts';
 import { readStoppedCluster } from '../stopped/read.ts';
-import { openToRead } from '../wal/directory.ts';
 import { forceOption } from './backup.ts';
 
 const RISK = [
@@ -80,7 +80,7 @@ export const command: CliCommand = {
     const options = { force: settings.flag('force'), isBinary: true, inputs };
     const target = await openTarget(path, options, io);
     try {
-      const directories = positionals.map((path) => resolve(path));
+      const directories = positionals.flatMap((path) => memberDirectoriesAt(resolve(path)));
       for (const directory of directories) await checkIsFree(directory);
       const { choice, members, result } = await withMonitor(io, (monitor) =>
         readStoppedCluster(directories, 'recover', monitor, (past) =>
@@ -143,7 +143,6 @@ function skippedIndex(text: string): Index {
 }
 
 async function checkIsFree(directory: string): Promise<void> {
-  openToRead(directory).close();
   const pid = await lockHolder(directory);
   if (pid === null) return;
   throw new CliError(ExitCode.Other, `process ${pid} uses ${directory}`, 'stop the node first');

@@ -29,7 +29,7 @@ export async function readStoppedMembers(
   pause: () => Promise<void>,
 ): Promise<StoppedMembers> {
   const directories = new Map<string, string>();
-  for (const directory of named.flatMap(expand))
+  for (const directory of named.flatMap(memberDirectoriesAt))
     directories.set(realpathSync(directory), directory);
   for (const directory of directories.values()) await checkIsStopped(directory);
   const read: MemberData[] = [];
@@ -91,7 +91,8 @@ export async function checkIsStopped(directory: string): Promise<void> {
   );
 }
 
-function expand(directory: string): readonly string[] {
+/** This data directory, or those of a local cluster below it. @throws CliError if there is none */
+export function memberDirectoriesAt(directory: string): readonly string[] {
   const below = memberDirectoriesBelow(directory);
   if (below.length > 0) return below;
   openToRead(directory).close();
