@@ -6,7 +6,8 @@ import { Cluster } from '../../cluster.ts';
 import { type Command, Program } from '../../program.ts';
 import { hasDone, missingPackage, PHP, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
 
-// The files of docs/from-redis/frameworks.md. The programs catch no errors, and retry nothing themselves.
+// The files of docs/from-redis/frameworks.md. The programs catch no errors, and retry nothing themselves,
+// except that `resume` does what the page says about a leader that hangs.
 
 const skip =
   missingPackage('php-laravel-framework') ||
@@ -23,6 +24,20 @@ const PHPREDIS: Command = [PHP, source('laravel.php'), 'phpredis'];
 const RAILS: Command = [RUBY, source('rails.rb')];
 const DJANGO: Command = [PYTHON, source('python.py'), 'django'];
 const CELERY: Command = [PYTHON, source('python.py'), 'celery'];
+const WORKER: Command = [
+  PYTHON,
+  '-m',
+  'celery',
+  '-A',
+  'tasks',
+  'worker',
+  '--pool=solo',
+  '--without-mingle',
+];
+const PAGE = 'docs/from-redis/frameworks.md';
+
+/** Lengthens the page's timeouts for a busy machine. */
+const patient = (text: string) => text.replace(/(timeout\W+)\d+/gi, (_, name) => `${name}120`);
 
 async function allDo(programs: readonly Program[], ...lines: readonly string[]): Promise<void> {
   for (const line of lines) await Promise.all(programs.map((program) => hasDone(program, line)));
@@ -46,8 +61,8 @@ describe('Laravel, Rails, Django and Celery with their usual databases', { skip 
     // phpredis stays with n3, which doesn't fail.
     cluster = await Cluster.start({ flags: () => ['--follower=sentinel', '--allow-flushdb=1'] });
     await cluster.makeLeader('n1');
-    cwd = writeFilesOf('docs/from-redis/frameworks.md', cluster);
-    start([PYTHON, '-m', 'celery', '-A', 'tasks', 'worker', '--pool=solo', '--without-mingle']);
+    cwd = writeFilesOf(PAGE, cluster, patient);
+    start(WORKER);
     queues = [PREDIS, PHPREDIS].map(start);
     caches = [...queues, start(RAILS), start(DJANGO)];
     all = [...caches, start(CELERY)];
@@ -88,5 +103,22 @@ describe('Laravel, Rails, Django and Celery with their usual databases', { skip 
     const rails = start(RAILS);
     await allDo([start(PREDIS), start(DJANGO), rails], 'store last', 'find last');
     await allDo([rails], 'replica last');
+  });
+
+  it('leave a frozen leader that is listed first, with the timeouts of the page', async () => {
+    await Promise.all(started.splice(0).map((program) => program.end('SIGKILL')));
+    cluster.reconnect('n1');
+    await cluster.caughtUp();
+    await cluster.makeLeader('n1');
+    cwd = writeFilesOf(PAGE, cluster);
+    start([...WORKER, '--without-gossip', '--without-heartbeat']);
+    // Without a timeout of its own, Predis must not get that of PHP.
+    const predis = start([PHP, '-d', 'default_socket_timeout=-1', ...PREDIS.slice(1)]);
+    const pythons = [DJANGO, CELERY].map(start);
+    await allDo([predis, ...pythons], 'store before');
+    cluster.freeze('n1');
+    await cluster.leader(['n2', 'n3']);
+    await Promise.all([allDo([predis], 'store after'), allDo(pythons, 'resume after')]);
+    await allDo([predis, ...pythons], 'find before', 'find after');
   });
 });
