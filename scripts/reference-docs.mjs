@@ -85,7 +85,11 @@ const FIXED_LIMITS = {
   USERS_MAX: 'Users of a cluster.',
   USER_BYTES_MAX: 'The rules of one user.',
   BACKUPS_MAX: 'Backups that one node serves at a time.',
+  SLOWLOG_ENTRIES_MAX: 'Entries of `SLOWLOG`. A larger `slowlog-max-len` counts as this.',
 };
+
+/** Numbers among the limits that stand for something else. */
+const NOT_LIMITS = ['flushableDatabases'];
 
 const WITH_VALUES = 'grows with `--value-bytes-max`';
 const SETTING_OF_LIMIT = {
@@ -112,7 +116,7 @@ async function limitsPage() {
   const { earlier, sessions } = defaultLimits;
   const rows = (file, type, values) =>
     fieldsOf(file, type)
-      .filter(({ name }) => typeof values[name] === 'number')
+      .filter(({ name }) => typeof values[name] === 'number' && !NOT_LIMITS.includes(name))
       .map(({ name, comment }) => [
         comment,
         amount(name, values[name]),

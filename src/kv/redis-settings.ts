@@ -101,8 +101,13 @@ export const decodeSettings = (bytes: Uint8Array): ChangedSettings =>
     }),
   );
 
-/** The names and values that `CONFIG GET` shows, also under their earlier names. */
+/** Each entry keeps a whole key. CONFIG SET accepts more, as Redis and released versions do. */
+const SLOWLOG_ENTRIES_MAX = 1024;
+
+/** The values in effect, which `CONFIG GET` shows, also under their earlier names. */
 export function shownSettings(changed: ChangedSettings): readonly (readonly [string, string])[] {
   const all = new Map([...WITHOUT_EFFECT, ...FIXED, ...changed]);
+  const entries = Number.parseInt(all.get('slowlog-max-len')!, 10);
+  all.set('slowlog-max-len', `${Math.max(0, Math.min(entries, SLOWLOG_ENTRIES_MAX))}`);
   return [...all, ...Array.from(EARLIER, ([name, now]) => [name, all.get(now)!] as const)];
 }

@@ -130,10 +130,12 @@ describe('every command of the table', () => {
   it('with subcommands is a command of dkvs', async () => {
     for (const { name } of commands.filter((spec) => spec.name.includes('|'))) {
       const [container] = name.split('|');
-      const isStored = commands.some(
-        (spec) => spec.name.startsWith(`${container}|`) && spec.where === 'replicated',
+      const isForUsers = commands.some(
+        (spec) =>
+          spec.name.startsWith(`${container}|`) &&
+          (spec.where === 'replicated' || spec.examples.length > 0),
       );
-      assert.ok(!isStored || dataCommands.some((command) => command.name === container), name);
+      assert.ok(!isForUsers || dataCommands.some((command) => command.name === container), name);
     }
     const server = await FakeServer.listen(() => '+OK\r\n');
     const { code, err } = await run(new FakeIo(), server, 'xgroup', 'create', 's', 'g', '$');

@@ -156,6 +156,10 @@ describe('SLOWLOG', () => {
     ] as const) {
       assert.deepEqual(askAll(client, `CONFIG SET ${setting}`, 'SLOWLOG LEN'), ['+OK', length]);
     }
+    assert.deepEqual(
+      askAll(client, 'CONFIG SET slowlog-max-len 5000', 'CONFIG GET slowlog-max-len'),
+      ['+OK', '[$slowlog-max-len $1024]'],
+    );
   });
 
   it('refuses a wrong count, and a user who is no administrator', () => {

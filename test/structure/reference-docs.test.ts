@@ -18,7 +18,9 @@ test('the references are up to date: `npm run docs` generates them', async () =>
 test('the reference of limits describes every limit of a node, without its name in the code', () => {
   const { text } = page('docs/reference/limits.md');
   const source = page('src/base/limits.ts').text.replaceAll(/\s*\n\s*(\*(?!\/)\s*)?/g, ' ');
-  for (const [name, value] of Object.entries({ ...defaultLimits, ...defaultLimits.sessions })) {
+  const { flushableDatabases: _bitMask, ...limits } = defaultLimits;
+  assert.doesNotMatch(text, /FLUSHDB/);
+  for (const [name, value] of Object.entries({ ...limits, ...defaultLimits.sessions })) {
     if (typeof value !== 'number') continue;
     const comment = new RegExp(`/\\*\\* ([^(*]+)[^*]*\\*/ readonly ${name}:`).exec(source)?.[1];
     assert.ok(comment !== undefined && text.includes(`| ${comment.trim()}`), name);

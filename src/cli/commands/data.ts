@@ -54,6 +54,7 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
   { name: 'object', summary: 'Shows how a key is stored: ENCODING, REFCOUNT.' },
   { name: 'pubsub', summary: 'Shows channels with subscribers on a node: CHANNELS, NUMSUB.' },
   { name: 'script', summary: 'Manages the scripts for EVALSHA: LOAD, EXISTS, FLUSH.' },
+  { name: 'slowlog', summary: 'Shows the commands that were slow on a node: GET, LEN, RESET.' },
   { name: 'xgroup', summary: 'Manages the consumer groups of a stream: CREATE, SETID, DESTROY.' },
   { name: 'xinfo', summary: 'Describes a stream: STREAM, GROUPS, CONSUMERS.' },
 ];

@@ -9,9 +9,6 @@ import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Origin, Request } from '../requests/request.ts';
 
-/** The most entries, whatever `slowlog-max-len` says, because each keeps a whole key. */
-const ENTRIES_MAX = 1024;
-
 /** A command that was slow to apply. It has no argument but a key, so no value and no password. */
 export interface SlowLogEntry {
   readonly id: number;
@@ -87,7 +84,7 @@ export class SlowLog {
     const numberOf = (name: string) => Number.parseInt(all.get(name)!, 10);
     const thresholdUs = numberOf('slowlog-log-slower-than');
     this.thresholdMs = thresholdUs < 0 ? Number.POSITIVE_INFINITY : thresholdUs / 1000;
-    this.lengthMax = Math.max(0, Math.min(numberOf('slowlog-max-len'), ENTRIES_MAX));
+    this.lengthMax = numberOf('slowlog-max-len');
     this.entries.splice(this.lengthMax);
   }
 }
