@@ -2,7 +2,7 @@ import { ReplyError, UnavailableError, UnknownOutcomeError, UsageError } from '.
 import type { Finding } from '../client/nodes/findings.ts';
 import { CliError, ExitCode } from '../host/exit.ts';
 import { missingRightIn } from '../kv/access/refusal.ts';
-import { flushNotAllowed } from '../kv/commands/errors.ts';
+import { isFlushNotAllowed } from '../kv/commands/errors.ts';
 import { errorCode, isUsageError, reasonIn } from '../protocol/errors.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
@@ -63,7 +63,7 @@ export const unknownOutcome = ({ message }: UnknownOutcomeError, hint: string): 
 
 /** The hint for an error reply about a login or permission; empty for any other reply. */
 export const accessHint = (text: string): string =>
-  text === flushNotAllowed.text ? '' : (ACCESS_HINTS.get(errorCode(text)) ?? '');
+  isFlushNotAllowed(text) ? '' : (ACCESS_HINTS.get(errorCode(text)) ?? '');
 
 /** Rewords an error reply about a missing permission, as in `Not allowed: app lacks the right to STATUS.`
  *  Other replies are returned unchanged. */

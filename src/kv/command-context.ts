@@ -65,8 +65,8 @@ export class CommandContext extends ReplicatedState {
   /** Whether a limit that the current command reaches undoes a transaction. */
   runsTransaction = false;
   readonly lookups: Lookups = new Lookups();
-  /** `CommandScope.flushable` of the current entry. */
-  flushable = 0;
+  /** The `CommandScope` of the current entry, for its scripts. */
+  scope = { flushable: 0, isSelectRefused: false };
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;

@@ -429,8 +429,9 @@ export class StateMachine {
   /** Runs the command of a record in its database. @param at the offset of the operation code */
   private execute(record: Uint8Array, at: number): Reply {
     const { state } = this;
-    const { database, flushable } = scopeOf(record, ENTRY_HEADER_BYTES);
-    state.flushable = flushable;
+    const scope = scopeOf(record, ENTRY_HEADER_BYTES);
+    const { database } = scope;
+    state.scope = scope;
     if (database === 0) return this.decodeAndRun(record, at);
     const refusal = databaseRefusal(state, database);
     if (refusal !== null) return asResult(refusal);

@@ -37,7 +37,11 @@ export function entryOf(at: number, command: Command): Entry {
 
 /** An entry of feature level 2, with the leader's time. */
 export function entryAt(at: number, command: Command, timeMs: number, database = 0): Entry {
-  const record = encodeCommand(command, undefined, 2, null, null, { database, flushable: 0 });
+  const record = encodeCommand(command, undefined, 2, null, null, {
+    database,
+    flushable: 0,
+    isSelectRefused: false,
+  });
   stampTime(record, timeMs);
   return sealEntry(record, EntryType.Command, term(1), index(at));
 }

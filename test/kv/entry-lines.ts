@@ -31,6 +31,7 @@ export function nextEntry(machine: StateMachine, line: string, envelope: Envelop
   const record = encodeCommand(command, undefined, FEATURE_LEVEL, session, envelope.user, {
     database: envelope.database ?? 0,
     flushable: 0,
+    isSelectRefused: false,
   });
   stampTime(record, timeMs);
   writeCeiling(record, ENTRY_HEADER_BYTES, ceilingBytes);

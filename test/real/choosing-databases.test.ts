@@ -49,8 +49,13 @@ describe('a database is chosen', () => {
   });
 
   it('not by a refused SELECT, after which the prompt refuses FLUSHDB', () => {
-    const lines = 'SET k kept\nSELECT 16\nFLUSHDB\nGET k\nSELECT 4\nFLUSHDB\nDBSIZE\n';
+    const flushes = `FLUSHDB\nEVAL "redis.call('flushdb')" 0\nTRANSACTION 1 FLUSHDB`;
+    const lines = `SET k kept\nSELECT 16\n${flushes}\nGET k\nSELECT 4\nFLUSHDB\nDBSIZE\n`;
     assert.match(dkvs('prompt', '/4', {}, lines), /^OK\nkept\nOK\nOK\n0\n.*SELECT before it/s);
+  });
+
+  it('for `dkvs flushdb`, whose refusal names the flag, and no other user', () => {
+    assert.match(dkvs('flushdb', '/1'), /--allow-flushdb 1\n$/);
   });
 
   it('also by a SELECT that got no reply', async (t) => {
@@ -63,7 +68,7 @@ describe('a database is chosen', () => {
 
   it('by connect(), for good', async (t) => {
     const [one, two] = [open(t, '/2', { database: 1 }), open(t, '/2')];
-    await assert.rejects(one.call('SELECT', 0), /SELECT is not allowed/);
+    await assert.rejects(one.call('SELECT', 0), /SELECT is not allowed.*option `database`/);
     assert.deepEqual([await one.get('where'), await two.get('where')], ['1', '2']);
     const mixed = one.transaction(async (tx) => void tx.in(two.map('m')));
     await assert.rejects(mixed, /another database/);

@@ -130,6 +130,44 @@ describe('a database', { skip: slow }, () => {
     assert.equal(talk('GET job; CONFIG GET allow-flushdb'), '$1 [$allow-flushdb $9]');
     assert.deepEqual(notices(follower), ['allowFlushdb', 'allowFlushall', 'databaseIndex']);
   });
+
+  for (const [database, limits] of [
+    [0, { allowFlushall: true }],
+    [9, { flushableDatabases: 1 << 9 }],
+  ] as const) {
+    it(`can't be flushed in any way after a refused SELECT, in database ${database}`, () => {
+      const { follower, talk, world } = started(limits);
+      const source = "redis.call('FLUSHDB')";
+      const script = `EVAL ${source} 0`;
+      const sha = talk(`SCRIPT LOAD ${source}`).slice(1);
+      talk('ACL SETUSER u on nopass ~* +@all');
+      world.run(200);
+      const select = `SELECT ${database}`;
+      const refused = [
+        ...['FLUSHDB', script, `EVALSHA ${sha} 0`].flatMap((flush) => [
+          `SELECT 16; ${flush}`,
+          `AUTH u x; SELECT 16; ${flush}`,
+          `SELECT 16; MULTI; ${flush}; ${select}; EXEC`,
+          `MULTI; SELECT 16; ${flush}; EXEC`,
+          `MULTI; SELECT 16; EXEC; ${flush}`,
+          `SELECT 16; TRANSACTION ${flush.split(' ').length} ${flush}`,
+        ]),
+        'SELECT 16; EXPLAIN FLUSHDB',
+      ];
+      const allowed = [
+        script, // also on the follower's connection to the leader, which all its clients share
+        `SELECT 16; ${select}; ${script}`,
+        `SELECT 16; MULTI; ${select}; ${script}; EXEC`,
+        `MULTI; ${script}; SELECT 16; EXEC`,
+        `SELECT 16; EVAL redis.call(${database === 0 ? "'FLUSHALL'" : "'DEL','k'"}) 0`,
+      ];
+      for (const node of [world.leader!, follower]) {
+        const run = (way: string) => talk(`${select}; SET k v; ${way}; DBSIZE`, world.client(node));
+        for (const way of refused) assert.match(`${way}: ${run(way)}`, /SELECT before it.*:1$/);
+        for (const way of allowed) assert.match(`${way}: ${run(way)}`, /:0$/);
+      }
+    });
+  }
 });
 
 describe('the number of databases', { skip: slow }, () => {

@@ -1,13 +1,14 @@
+import { byteString } from '../../base/bytes.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import type { Argument, Client, CommandOptions } from '../../client/client.ts';
 import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { flushAfterRefusedSelect } from '../../kv/commands/errors.ts';
 import { isUnknownCommand, notAnInteger } from '../../protocol/errors.ts';
 import { parseReadLevel, type ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { flushAfterRefusedSelect } from '../../service/clients/rejected-modes.ts';
 import { argumentText } from '../arguments/arguments.ts';
 import { asCliError } from '../client-errors.ts';
 import { commandHint } from '../command-hint.ts';
@@ -73,7 +74,7 @@ export class Session {
     try {
       const options = signal === undefined ? {} : { signal };
       if (name.toLowerCase() === 'select') this.isSelectRefused = true; // until `select` knows better
-      if (name.toLowerCase() === 'flushdb' && this.isSelectRefused)
+      if (this.isSelectRefused && mayFlush(words.map((word) => byteString(word))))
         this.transaction.refuse(flushAfterRefusedSelect.text);
       const answer = await this.transaction.take(this.client, request, options);
       if (answer !== null) return answer;
@@ -171,6 +172,12 @@ export class Session {
     this.client.close();
   }
 }
+
+/** Whether a command names FLUSHDB, or a stored script that might. The node can't refuse it, because the
+ *  prompt tries each SELECT on a new connection. */
+const mayFlush = (words: readonly string[]): boolean =>
+  /^(?:flushdb|eval|evalsha|explain|once|transaction)$/i.test(words[0]!) &&
+  words.some((word) => /\bflushdb\b|^evalsha$/i.test(word));
 
 /** Like `asCliError`, with a hint if the command doesn't exist. */
 export function withSuggestion(error: unknown, name: string): unknown {

@@ -1,5 +1,4 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
-import { otherDatabase } from '../../protocol/errors.ts';
 import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
 import { UsageError } from '../errors.ts';
@@ -65,6 +64,9 @@ export function nameOf(args: readonly Argument[]): string {
   throw new UsageError(`${words.toUpperCase()} would change a connection that all commands share`);
 }
 
+const OTHER_DATABASE =
+  'ERR SELECT is not allowed on a shared connection: use the option `database`';
+
 /** The error reply to a command that is never sent, because it would change a shared connection;
  *  null if there is none. */
 export function refusalOf(
@@ -74,7 +76,7 @@ export function refusalOf(
 ): string | null {
   if (name === 'select') {
     const wanted = typeof args[1] === 'string' ? args[1] : byteString(args[1] ?? EMPTY_BYTES);
-    return args.length === 2 && wanted !== `${database}` ? otherDatabase.text : null;
+    return args.length === 2 && wanted !== `${database}` ? OTHER_DATABASE : null;
   }
   return connectionBoundRefusal(name, args.length - 1);
 }

@@ -31,8 +31,8 @@ export type { Command, SetCommand } from './definitions.ts';
  *     version 1   1 u8 · operation u8 · fields
  *     version 2   2 u8 · flags u8 (1: session) · time u64 · session, if any · operation u8 · fields
  *     version 5   5 u8 · as version 2 up to the session · user · operation u8 · fields
- *     version 9   9 u8 · flags u8 (1: session, 2: user) · time u64 · session and user, if any ·
- *                 database u8 · flushable u16 · operation u8 · fields
+ *     version 9   9 u8 · flags u8 (1: session, 2: user, 4: SELECT was refused) · time u64 ·
+ *                 session and user, if any · database u8 · flushable u16 · operation u8 · fields
  *     session     id, 16 bytes · sequence u64 · acknowledged u64
  *     user        version u64 · length of the name u8 · name
  *     time        from level 8, its highest bits may hold a ceiling on the data (base/command-time.ts)
@@ -44,6 +44,7 @@ export type { Command, SetCommand } from './definitions.ts';
  */
 const FLAG_SESSION = 1;
 const FLAG_USER = 2;
+const FLAG_SELECT_REFUSED = 4;
 const FLAGS_AT = 1;
 const SESSION_AT = 10;
 const SESSION_ID_BYTES = 16;
@@ -64,9 +65,11 @@ export interface CommandScope {
   readonly database: number;
   /** The leader's `CommandLimits.flushableDatabases`, if the command can run a script; otherwise 0. */
   readonly flushable: number;
+  /** The command can run a script, and its client meant another database: the script can't use FLUSHDB. */
+  readonly isSelectRefused: boolean;
 }
 
-export const USUAL_SCOPE: CommandScope = { database: 0, flushable: 0 };
+export const USUAL_SCOPE: CommandScope = { database: 0, flushable: 0, isSelectRefused: false };
 const SCOPE_BYTES = 3;
 
 /**
@@ -103,7 +106,7 @@ export function encodeCommand(
   scope: CommandScope = USUAL_SCOPE,
 ): Uint8Array {
   const { opcode, encoding } = definitionOf(command);
-  const hasScope = scope.database !== 0 || scope.flushable !== 0;
+  const hasScope = scope.database !== 0 || scope.flushable !== 0 || scope.isSelectRefused;
   const scopeAt = ENTRY_HEADER_BYTES + envelopeBytes(level, session, user);
   const operationAt = hasScope ? scopeAt + SCOPE_BYTES : scopeAt;
   const length = operationAt + 1 + encoding.bytes(command);
@@ -133,7 +136,9 @@ function writeEnvelope(
 }
 
 /** Turns the envelope of a record into version 9. */
-function addScope(record: Uint8Array, at: number, { database, flushable }: CommandScope): void {
+function addScope(record: Uint8Array, at: number, scope: CommandScope): void {
+  const { database, flushable, isSelectRefused } = scope;
+  if (isSelectRefused) record[ENTRY_HEADER_BYTES + FLAGS_AT]! |= FLAG_SELECT_REFUSED;
   if (hasUser(record, ENTRY_HEADER_BYTES)) record[ENTRY_HEADER_BYTES + FLAGS_AT]! |= FLAG_USER;
   record[ENTRY_HEADER_BYTES] = VERSION_WITH_SCOPE;
   record[at] = database;
@@ -196,7 +201,7 @@ function findInEnvelope(bytes: Uint8Array, at: number): number | CommandDefect {
   const version = bytes[at];
   const hasScope = version === VERSION_WITH_SCOPE;
   if (version !== VERSION_WITH_TIME && version !== VERSION_WITH_USER && !hasScope) return 'unknown';
-  const flagsMax = hasScope ? FLAG_SESSION | FLAG_USER : FLAG_SESSION;
+  const flagsMax = hasScope ? FLAG_SESSION | FLAG_USER | FLAG_SELECT_REFUSED : FLAG_SESSION;
   let end = userAt(bytes, at) - at;
   if (hasUser(bytes, at)) {
     if (left <= end + USER_BYTES || !isSafeU64(bytes, at + end)) return 'malformed';
@@ -244,7 +249,11 @@ export function scopeOf(bytes: Uint8Array, at: number): CommandScope {
   if (bytes[at] !== VERSION_WITH_SCOPE) return USUAL_SCOPE;
   let from = userAt(bytes, at);
   if (hasUser(bytes, at)) from += USER_BYTES + bytes[from + 8]!;
-  return { database: bytes[from]!, flushable: bytes[from + 1]! | (bytes[from + 2]! << 8) };
+  return {
+    database: bytes[from]!,
+    flushable: bytes[from + 1]! | (bytes[from + 2]! << 8),
+    isSelectRefused: (bytes[at + FLAGS_AT]! & FLAG_SELECT_REFUSED) !== 0,
+  };
 }
 
 /** Whether the record is that of a PUBLISH or SPUBLISH without a session. */

@@ -105,11 +105,13 @@ export interface Alias<K extends string, T> extends CommandInfo {
 
 /** Turns a request with the right number of arguments into a command, or explains what is wrong.
  *  Everything that depends on this node's limits is decided here.
- *  @param database where the command will run; 0 by default */
+ *  @param database where the command will run; 0 by default
+ *  @param isSelectRefused the client meant another database */
 export type Parse<C> = (
   args: readonly Uint8Array[],
   limits: CommandLimits,
   database?: number,
+  isSelectRefused?: boolean,
 ) => C | ErrorReply;
 
 /** A parsed command. It may be of another kind than the request: DELEX may become a DEL, and SET with a

@@ -41,6 +41,13 @@ export const flushdbNotAllowed = (database: number): ErrorReply =>
       `start it with --allow-flushdb ${database}`,
   );
 
+/** Whether this is one of the two errors above, which no user's permissions can change. */
+export const isFlushNotAllowed = (text: string): boolean => text.startsWith('NOPERM FLUSH');
+
+export const flushAfterRefusedSelect = refusal(
+  'ERR not run, because the SELECT before it was rejected: select a database that exists first',
+);
+
 /** The error for a wrong number of arguments. @param name in lower case, a subcommand as "client|capa" */
 export const wrongArity = (name: string): ErrorReply =>
   error(`ERR wrong number of arguments for '${name}' command`);

@@ -168,7 +168,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   needsMemory: false,
   opcode: 70,
   encoding,
-  parse(args, limits, selected = 0) {
+  parse(args, limits, selected = 0, isSelectRefused = false) {
     let database = selected;
     const guards: Guard[] = [];
     const operations: Uint8Array[] = [];
@@ -202,7 +202,12 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       const count = parseRevision(args[at]!);
       if (count === null) return notAnInteger;
       if (count === 0 || at + count >= args.length) return syntaxError;
-      const command = parseInner(args.slice(at + 1, at + 1 + count), limits, database);
+      const command = parseInner(
+        args.slice(at + 1, at + 1 + count),
+        limits,
+        database,
+        isSelectRefused,
+      );
       if (isError(command)) {
         const place = operations.length - elementGuards + 1;
         return error(`${command.text} (in command ${place} of the transaction)`);
@@ -282,6 +287,7 @@ function parseInner(
   args: readonly Uint8Array[],
   limits: CommandLimits,
   database: number,
+  isSelectRefused: boolean,
 ): AnyCommand | ErrorReply {
   const name = byteString(args[0]!).toLowerCase();
   if (name === 'select' && rulesAt(limits.level).databases) return parseSelect(args, limits);
@@ -290,7 +296,9 @@ function parseInner(
   if (isUnknown || name === 'transaction') {
     return error(`ERR a transaction can't contain '${name.slice(0, 128).replace(/[\r\n]/g, ' ')}'`);
   }
-  return arityFits(spec, args.length) ? spec.parse(args, limits, database) : wrongArity(name);
+  return arityFits(spec, args.length)
+    ? spec.parse(args, limits, database, isSelectRefused)
+    : wrongArity(name);
 }
 
 /** The command that `encodeOperation` has encoded; null if the bytes are malformed. */

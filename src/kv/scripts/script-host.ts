@@ -142,7 +142,7 @@ export class ScriptHost implements ScriptEngine {
     const level = state.featureLevel;
     this.limits = {
       allowFlushall,
-      flushableDatabases: state.flushable,
+      flushableDatabases: state.scope.flushable,
       keyBytesMax,
       valueBytesMax,
       entryBytesMax,
@@ -252,7 +252,8 @@ export class ScriptHost implements ScriptEngine {
     if (!isLimited && spec.flags.includes('write')) this.lacksMemory = false;
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
     const oversized = state.rules.limitOnScriptCommands ? oversizedError(args, this.limits!) : null;
-    const command = oversized ?? spec.parse(args, this.limits!, state.database);
+    const command =
+      oversized ?? spec.parse(args, this.limits!, state.database, state.scope.isSelectRefused);
     if (isError(command)) return command;
     const definition = operationsByKind.get(command.kind)!;
     // Nodes of an older build don't know the command, and all have to come to the same result.

@@ -69,7 +69,8 @@ export const sessionCommands = defineConnectionCommands([
     summary: 'Runs one command in another database.',
     syntax: 'INDB index command [arg ...]',
     remark:
-      'Not in Redis. Sent by followers that forward commands. A blocking command does not wait.',
+      'Not in Redis. Sent by followers that forward commands. A blocking command does not wait. ' +
+      'With `?` after the index, the command runs as after a refused SELECT.',
   },
   {
     ...session,

@@ -216,7 +216,7 @@ export class Clients implements NodeParts {
   /** Ends the connections whose SELECT was refused, once the cluster has got its databases. Otherwise a
    *  program would use database 0 on its old connections, and another on new ones. */
   databasesAdded(): void {
-    this.endConnections(({ rejectedModes }) => rejectedModes.lacksDatabase);
+    this.endConnections(({ rejectedModes }) => rejectedModes.isSelectRefused);
   }
 
   private endConnections(mustEnd: (connection: ClientConnection) => boolean): void {

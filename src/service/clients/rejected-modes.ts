@@ -3,8 +3,6 @@ import { isExecOnce } from '../../protocol/commands/once.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { type ErrorReply, errorCode, notRun, transactionAborted } from '../../protocol/errors.ts';
 
-export const flushAfterRefusedSelect = notRun('SELECT', 'select a database that exists first');
-
 /**
  * Some commands change what later ones mean: MULTI queues them, CLIENT CACHING YES asks to be told
  * when the keys change that the next one reads. Clients send those later commands without waiting for
@@ -12,8 +10,8 @@ export const flushAfterRefusedSelect = notRun('SELECT', 'select a database that 
  * are rejected too.
  *
  * SELECT is different. Some clients go on after its error, and keep their data in database 0 of a cluster
- * that has no other. Only FLUSHDB is rejected after it: it would empty a database that the client didn't
- * mean.
+ * that has no other. So later commands run, and only the parser of FLUSHDB acts on `isSelectRefused`.
+ * For scripts, the log entry carries it (`CommandScope`).
  *
  * The queue of an accepted MULTI is in transaction.ts.
  */
@@ -24,7 +22,7 @@ export class RejectedModes {
   /** The error for the commands between a rejected MULTI and its EXEC or DISCARD; null at other times. */
   private transaction: ErrorReply | null = null;
   /** True from a rejected SELECT until one succeeds. */
-  private database = false;
+  isSelectRefused = false;
   /** The next command is the one that a rejected CLIENT CACHING YES was meant for. */
   private caching = false;
 
@@ -33,30 +31,20 @@ export class RejectedModes {
     return this.transaction !== null;
   }
 
-  get lacksDatabase(): boolean {
-    return this.database;
-  }
-
   /** Takes note of a rejected command, on which later ones may depend. */
   add(args: readonly Uint8Array[], why: ErrorReply): void {
     const [name, subcommand, argument] = args as [Uint8Array, Uint8Array?, Uint8Array?];
     if (isWord(name, 'multi')) this.transaction = answerAfter(why);
-    else if (isWord(name, 'select')) this.database = true;
+    else if (isWord(name, 'select')) this.isSelectRefused = true;
     else if (subcommand !== undefined && argument !== undefined && isWord(name, 'client')) {
       this.caching = isWord(subcommand, 'caching') && isWord(argument, 'yes');
     }
     this.update();
   }
 
-  /** Called when a SELECT has succeeded. */
-  databaseSelected(): void {
-    this.database = false;
-    this.update();
-  }
-
   clear(): void {
     this.transaction = null;
-    this.database = false;
+    this.isSelectRefused = false;
     this.caching = false;
     this.isActive = false;
   }
@@ -74,8 +62,7 @@ export class RejectedModes {
       this.add(args, why);
       return why;
     }
-    if (!this.database || !isWord(name, 'flushdb')) return null;
-    return flushAfterRefusedSelect;
+    return null;
   }
 
   private answerInTransaction(args: readonly Uint8Array[], why: ErrorReply): Reply {
@@ -92,7 +79,7 @@ export class RejectedModes {
   }
 
   private update(): void {
-    this.isActive = this.transaction !== null || this.database || this.caching;
+    this.isActive = this.transaction !== null || this.caching;
   }
 }
 

@@ -18,6 +18,7 @@ import type {
   Services,
 } from '../clients/client.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
+import { SELECT_REFUSED_MARK } from '../requests/route.ts';
 
 /**
  * Whether the cluster may have databases that this node hasn't heard of, because it has just started or
@@ -44,7 +45,7 @@ export const select: ConnectionHandler<'sentinel', ConnectedClient> = (client, s
   const database = chosenDatabase(services, args[1]!);
   if (typeof database === 'number') {
     client.profile.database = database;
-    client.rejectedModes.databaseSelected();
+    client.rejectedModes.isSelectRefused = false;
     return OK;
   }
   if (database === notAnInteger || !mayLackDatabases(services)) return database;
@@ -55,10 +56,12 @@ export const select: ConnectionHandler<'sentinel', ConnectedClient> = (client, s
 const WRAPPERS: ReadonlySet<string> = new Set(['as', 'explain', 'once', 'reads']);
 const onlyData = error('ERR INDB can only run a command about data');
 
-/** INDB index command …: the state machine checks that the user may use the database. */
+/** INDB index[?] command …: the state machine checks that the user may use the database. */
 export const indb: RequestHandler = (client, { limits, view }, args) => {
-  const { capabilities, dispatcher, identity, profile } = client;
-  const database = parseDatabase(args[1]!, limits);
+  const { capabilities, dispatcher, identity, profile, rejectedModes } = client;
+  const index = args[1]!;
+  const isMarked = index.at(-1) === SELECT_REFUSED_MARK.charCodeAt(0);
+  const database = parseDatabase(isMarked ? index.subarray(0, -1) : index, limits);
   if (typeof database !== 'number') return database;
   if (view.clusterLevel < LEVEL_WITH.databases)
     return needsUpgrade('indb', LEVEL_WITH.databases, view);
@@ -69,6 +72,8 @@ export const indb: RequestHandler = (client, { limits, view }, args) => {
   if (forbidden !== null) return forbidden;
   const selected = profile.database;
   const { nowait } = capabilities;
+  const { isSelectRefused } = rejectedModes;
+  rejectedModes.isSelectRefused = isMarked;
   profile.database = database;
   capabilities.nowait = true; // a command that waits would continue in the selected database
   try {
@@ -78,6 +83,7 @@ export const indb: RequestHandler = (client, { limits, view }, args) => {
     return null;
   } finally {
     profile.database = selected;
+    rejectedModes.isSelectRefused = isSelectRefused;
     capabilities.nowait = nowait;
   }
 };

@@ -40,11 +40,13 @@ export function newRequest(
   requester: Requester = connection,
 ): Request | ErrorReply {
   const { capabilities, profile } = connection;
-  let command = spec.parse(args, services.limits, profile.database);
+  const { isSelectRefused } = connection.rejectedModes;
+  let command = spec.parse(args, services.limits, profile.database, isSelectRefused);
   if (command.kind === 'error') {
     const { fullLimits, limits, view } = services;
     const fitsLater =
-      limits !== fullLimits && spec.parse(args, fullLimits, profile.database).kind !== 'error';
+      limits !== fullLimits &&
+      spec.parse(args, fullLimits, profile.database, isSelectRefused).kind !== 'error';
     return fitsLater ? needsLargerLimits(command, view) : command;
   }
   const level = services.view.clusterLevel;
@@ -59,13 +61,14 @@ export function newRequest(
   }
   const session = outer === null ? null : outer.session;
   const route = routeOf(connection, services, () => outer === null && !hasKey(spec, args));
+  const record = recordOf(connection, services, command, session, isSelectRefused);
   const request = new Request(
     requester,
-    recordOf(connection, services, command, session),
+    record,
     spec.isRead,
     inline || capabilities.redirect ? 'redirect' : 'moved',
     services.now(),
-    routingOf(route, connection, () => outer?.args ?? args),
+    routingOf(route, connection, record, () => outer?.args ?? args),
   );
   if (outer !== null) request.mayUseSession = false;
   if (needsEntry) return request;
@@ -82,15 +85,21 @@ export function recordOf(
   { limits, records, view: { clusterLevel } }: Services<'records'>,
   command: Command,
   session: CommandSession | null,
+  followsRefusedSelect: boolean,
 ): Uint8Array {
-  const { flushableDatabases } = limits;
   const isCarried =
-    flushableDatabases !== 0 &&
+    (limits.flushableDatabases !== 0 || followsRefusedSelect) &&
     clusterLevel >= LEVEL_WITH.databases &&
     MAY_RUN_SCRIPTS.has(command.kind);
-  const flushable = isCarried ? flushableDatabases : 0;
-  const scope = database === 0 && !isCarried ? USUAL_SCOPE : { database, flushable };
+  const flushable = isCarried ? limits.flushableDatabases : 0;
+  const isSelectRefused = isCarried && followsRefusedSelect;
+  const scope =
+    database === 0 && !isCarried ? USUAL_SCOPE : { database, flushable, isSelectRefused };
   return encodeCommand(command, records, clusterLevel, session, identity.forEntry, scope);
 }
 
-const MAY_RUN_SCRIPTS: ReadonlySet<Command['kind']> = new Set(['eval', 'evalsha', 'transaction']);
+export const MAY_RUN_SCRIPTS: ReadonlySet<Command['kind']> = new Set([
+  'eval',
+  'evalsha',
+  'transaction',
+]);

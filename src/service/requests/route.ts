@@ -1,5 +1,7 @@
 import { Arena } from '../../base/arena.ts';
 import { bytesOf } from '../../base/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { scopeOf } from '../../kv/commands/command.ts';
 import { encodeRequestIn, type RequestWords } from '../../protocol/resp/request-writer.ts';
 import type { Client, Services } from '../clients/client.ts';
 import { REDIRECTED, type Route, type Routing } from './request.ts';
@@ -24,18 +26,25 @@ export function routeOf(
   return view.role !== 'leader' && isKeyless() ? 'keyless' : 'redirect';
 }
 
+/** Follows the index of INDB for `CommandScope.isSelectRefused`. */
+export const SELECT_REFUSED_MARK = '?';
+
 /**
  * Adds the encoded command to a route that forwards it.
+ * @param record has the scope that the leader must give the command
  * @param words returns the command for the leader. It is only called if the command may be forwarded.
  */
 export function routingOf(
   route: Route,
-  { identity, profile }: Client,
+  { identity }: Client,
+  record: Uint8Array,
   words: () => RequestWords,
 ): Routing {
   if (route === 'redirect') return REDIRECTED;
   const user = identity.forEntry;
   let sent = user === null ? words() : ['AS', bytesOf(user.name), ...words()];
-  if (profile.database !== 0) sent = ['INDB', `${profile.database}`, ...sent];
+  const { database, isSelectRefused } = scopeOf(record, ENTRY_HEADER_BYTES);
+  if (database !== 0 || isSelectRefused)
+    sent = ['INDB', `${database}${isSelectRefused ? SELECT_REFUSED_MARK : ''}`, ...sent];
   return { route, forwardedBytes: encodeRequestIn(forwarded, sent) };
 }

@@ -20,6 +20,7 @@ import {
   transactionAborted,
   transactionRefused,
 } from '../../protocol/errors.ts';
+import type { RequestWords } from '../../protocol/resp/request-writer.ts';
 import type {
   Client,
   ConnectionHandler,
@@ -32,7 +33,7 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { HEAP } from '../clients/heap-use.ts';
 import { recordOf } from '../requests/new-request.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
-import { type RedirectForm, Request, type Routing } from '../requests/request.ts';
+import { type RedirectForm, Request, type Route } from '../requests/request.ts';
 import { routeOf, routingOf } from '../requests/route.ts';
 import { LocalCommands } from './local-commands.ts';
 import type { Queued } from './transaction.ts';
@@ -54,16 +55,20 @@ function convertedRequest(
   services: Services<RequestParts>,
   command: Command,
   session: CommandSession | null,
-  routing: Routing,
+  route: Route,
+  words: () => RequestWords,
   convert: (reply: Reply) => Reply,
   form: RedirectForm = connection.capabilities.redirect ? 'redirect' : 'moved',
+  followsRefusedSelect = false,
 ): Request {
   const record = recordOf(
     connection,
     services,
     formAt(services.view.clusterLevel, command),
     session,
+    followsRefusedSelect,
   );
+  const routing = routingOf(route, connection, record, words);
   const isRead = command.kind === 'keyrev';
   const request = new Request(connection, record, isRead, form, services.now(), routing);
   request.convert = convert;
@@ -83,6 +88,7 @@ export const multi: ConnectionHandler<'router'> = (connection, services) => {
   }
   transaction.isQueueing = true;
   transaction.database = connection.profile.database;
+  transaction.isSelectRefused = connection.rejectedModes.isSelectRefused;
   transaction.checkedAt = services.machine.users.changes;
   return OK;
 };
@@ -140,7 +146,8 @@ export const watch: RequestHandler = (connection, services, args) => {
     services,
     looking,
     null,
-    routingOf(routeOf(connection, services), connection, () => ['KEYREV', ...keys]),
+    routeOf(connection, services),
+    () => ['KEYREV', ...keys],
     (reply) => {
       const isCurrent = transaction.guards === guards; // the client no longer watches otherwise
       if (reply.kind !== 'array') {
@@ -196,7 +203,7 @@ export function execute(
     transaction.end();
     return transactionRefused(forbidden);
   }
-  const { heapBytes, queue } = transaction;
+  const { hasScriptAfterRefusal, heapBytes, queue } = transaction;
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
   const guards = transaction.guardsFrom(connection.profile.database);
   transaction.end();
@@ -226,10 +233,12 @@ export function execute(
     services,
     { kind: 'transaction', ...fields },
     session,
-    routingOf(route, connection, words),
+    route,
+    words,
     (reply) => resultOf(reply, hasLocal ? null : queue, guards.length > 0),
     // A transaction with watched keys never gets MOVED: the client would retry it without them.
     guards.length > 0 ? 'redirect' : undefined,
+    hasScriptAfterRefusal,
   );
   request.hashSlot = slot ?? 0;
   if (!hasLocal) {
@@ -254,7 +263,8 @@ function askForOutcome(
     services,
     { kind: 'outcome' },
     session,
-    routingOf(routeOf(connection, services), connection, () => args.slice(0, -1)),
+    routeOf(connection, services),
+    () => args.slice(0, -1),
     (reply) => resultOf(reply, null, false),
   );
   connection.dispatcher.submit(request, outcome, args);

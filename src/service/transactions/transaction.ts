@@ -18,8 +18,8 @@ import { type ErrorReply, tooManyArguments, transactionRefused } from '../../pro
 import type { Identity } from '../access/identity.ts';
 import type { Services } from '../clients/client.ts';
 import { HEAP } from '../clients/heap-use.ts';
-import { flushAfterRefusedSelect } from '../clients/rejected-modes.ts';
 import { chosenDatabase, mayLackDatabases } from '../databases/select.ts';
+import { MAY_RUN_SCRIPTS } from '../requests/new-request.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 
 const QUEUED = simple('QUEUED');
@@ -85,8 +85,10 @@ export class Transaction {
   database = 0;
   /** The number of arguments that the TRANSACTION command for this queue would have. */
   private queuedArguments = 0;
-  /** The last queued SELECT will fail. */
-  private lacksDatabase = false;
+  /** The last SELECT, queued or before MULTI, is refused. MULTI sets it. */
+  isSelectRefused = false;
+  /** A queued script follows a refused SELECT. Then no script of the transaction can use FLUSHDB. */
+  hasScriptAfterRefusal = false;
   /** A command was rejected while queueing. */
   isAborted = false;
   /** The value of `Users.changes` when MULTI arrived, to detect later changes of permissions. */
@@ -111,7 +113,7 @@ export class Transaction {
     this.isQueueing = false;
     this.isAborted = false;
     this.elsewhere = null;
-    this.lacksDatabase = false;
+    this.hasScriptAfterRefusal = false;
     this.queue = [];
     this.queuedBytes = 0;
     this.queuedArguments = 0;
@@ -194,8 +196,7 @@ export class Transaction {
       this.queue.push({ spec, args: kept });
       return QUEUED;
     }
-    if (spec.name === 'flushdb' && this.lacksDatabase) return this.refuse(flushAfterRefusedSelect);
-    const command = spec.parse(kept, limits, this.database);
+    const command = spec.parse(kept, limits, this.database, this.isSelectRefused);
     if (command.kind === 'error') {
       if (command.isRefusal) return this.refuse(command);
       this.queue.push(command);
@@ -205,13 +206,14 @@ export class Transaction {
     if (featureLevel > services.view.clusterLevel) {
       return this.refuse(needsUpgrade(spec.name, featureLevel, services.view));
     }
+    this.hasScriptAfterRefusal ||= this.isSelectRefused && MAY_RUN_SCRIPTS.has(command.kind);
     this.queue.push({ operation: encodeOperation(command), args: kept });
     return QUEUED;
   }
 
   private addSelect(local: LocalCommand, services: Services<'sentinel'>): Reply {
     const database = chosenDatabase(services, local.args[1]!);
-    this.lacksDatabase = typeof database !== 'number';
+    this.isSelectRefused = typeof database !== 'number';
     if (typeof database !== 'number') {
       if (mayLackDatabases(services)) return this.refuse(catchingUp(services.view));
       this.queue.push({ ...local, refusal: database });

@@ -56,6 +56,7 @@ export class LogWriter {
     const record = build.encodeCommand(command, undefined, level, session, null, {
       database,
       flushable: 0,
+      isSelectRefused: false,
     });
     build.stampTime(record, this.clockMs);
     return record;

@@ -53,7 +53,8 @@ export const configSet = defineCommand({
   group: 'server',
   keys: NO_KEYS,
   remark:
-    'Sets `maxmemory`, `notify-keyspace-events`, `script-steps-max` and `databases`, for the whole cluster. Settings of how Redis stores ' +
+    'Sets `maxmemory`, `notify-keyspace-events`, `script-steps-max`, `databases`, ' +
+    '`slowlog-log-slower-than` and `slowlog-max-len`, for the whole cluster. Settings of how Redis stores ' +
     'data and does its work, such as `hash-max-listpack-entries` and `hz`, are accepted without effect. ' +
     '`appendonly`, `save` and `maxmemory-policy` can only have the value that DKVS always has. The size of the data counts ' +
     'the lengths of keys and values and 64 bytes per key. Above `maxmemory`, as in 2gb, commands that ' +

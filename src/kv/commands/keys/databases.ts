@@ -10,6 +10,7 @@ import { defineAlias, defineCommand, defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import {
   databaseOutOfRange,
+  flushAfterRefusedSelect,
   flushdbNotAllowed,
   flushNotAllowed,
   intOutOfRange,
@@ -119,7 +120,8 @@ export const flushdb = defineAlias(flushall, {
   remark:
     'Needs --allow-flushdb for this database, or --allow-flushall. SYNC and ASYNC do the same.',
   notes: ['Exits with 7 unless --allow-flushdb or --allow-flushall of the node allows it.'],
-  parse(args, limits, database = 0) {
+  parse(args, limits, database = 0, isSelectRefused = false) {
+    if (isSelectRefused) return flushAfterRefusedSelect;
     if (!limits.allowFlushall && (limits.flushableDatabases & (1 << database)) === 0)
       return database === 0 && limits.flushableDatabases === 0
         ? flushNotAllowed
