@@ -41,11 +41,18 @@ function runAll(
     const place = replies.length + 1;
     const reply = run(operationsByKind.get(command.kind)!, state, command, replyRoom - bytes);
     if (state.isUndoTooLarge) return outOfMemory;
-    if (reply.kind === 'error' && reply.limit !== undefined) return limitReached(place, reply);
+    if (reply.kind === 'error' && reply.limit !== undefined) return atLimit(commands, place, reply);
     if (reply.kind === 'error' && isAtomic) return commandFailed(place, reply);
     bytes += replyBytes(reply, work);
-    if (bytes > replyRoom) return limitReached(place, replyTooLong(limits.replyBytesMax));
+    if (bytes > replyRoom) return atLimit(commands, place, replyTooLong(limits.replyBytesMax));
     replies.add(reply, bytes);
   }
   return null;
+}
+
+/** The client library reads a page as a transaction of KEYREV and one command. Released versions ask
+ *  for a shorter page only after that command's own error. */
+function atLimit(commands: readonly AnyCommand[], place: number, cause: ErrorReply): ErrorReply {
+  const isPage = commands.length === 2 && commands.some(({ kind }) => kind === 'keyrev');
+  return isPage ? cause : limitReached(place, cause);
 }
