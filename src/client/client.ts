@@ -247,6 +247,11 @@ export class Client {
     return this.closed;
   }
 
+  /** Ends the waits of blocking commands. A pop that is just taking an element still returns it. */
+  endWaits(): void {
+    this.blocking.endWaits('the client is closed');
+  }
+
   /** Ends all pending commands, as unavailable or unknown, and closes the connections. */
   close(): void {
     if (this.closed) return;

@@ -57,6 +57,11 @@ export class BlockingCalls {
     return call;
   }
 
+  /** Ends all waits. An attempt finishes first, because it may have taken an element. */
+  endWaits(reason: string): void {
+    for (const call of this.pending) call.endWait(reason);
+  }
+
   close(reason: string): void {
     for (const call of this.pending) call.giveUp(reason);
   }
@@ -70,6 +75,9 @@ class BlockingCall implements PendingCall {
   private readonly recipient: Recipient;
   /** The current step, or the last one. */
   private step: PendingCall | null = null;
+  private isAttempting = false;
+  /** Why no wait may follow the current attempt; null if one may. */
+  private endReason: string | null = null;
 
   constructor(
     all: BlockingCalls,
@@ -92,6 +100,11 @@ class BlockingCall implements PendingCall {
     if (this.all.pending.has(this)) this.step!.giveUp(reason);
   }
 
+  endWait(reason: string): void {
+    if (this.isAttempting) this.endReason = reason;
+    else this.giveUp(reason);
+  }
+
   sendAsGiven(): void {
     const { all, deadlineAtMs, options, request } = this;
     this.step = all.lines.begin(request, options, deadlineAtMs, (outcome) => this.end(outcome));
@@ -100,8 +113,11 @@ class BlockingCall implements PendingCall {
   attempt(sessions: Sessions): void {
     const { all, deadlineAtMs, options, request } = this;
     const isFirst = this.step === null;
+    this.isAttempting = true;
     const ended = (outcome: Outcome) => {
+      this.isAttempting = false;
       if (outcome.kind !== 'reply' || outcome.value.kind !== 'null') this.end(outcome);
+      else if (this.endReason !== null) this.end({ kind: 'unavailable', reason: this.endReason });
       else if (isFirst) this.wait(sessions, outcome);
       else this.pause(() => this.wait(sessions, outcome));
     };

@@ -9,7 +9,6 @@ import { SetOf } from '../collections/set.ts';
 import { SortedSet } from '../collections/sorted-set.ts';
 import { argumentOf, checkFunction, listOf, type Plain, textOf } from '../context/arguments.ts';
 import { Caller, CLOSED, type DatabaseHost } from '../context/caller.ts';
-import { Cancellation } from '../context/cancellation.ts';
 import { asBytes, asText } from '../context/codec.ts';
 import type { OptionRules } from '../context/option-check.ts';
 import { type PlainReply, plainReply } from '../context/plain-reply.ts';
@@ -106,15 +105,10 @@ export class Database extends Values<string> {
     const { caller } = this;
     const checked = caller.options.check('command', options, COMMAND_OPTIONS);
     const name = String(given[0]).toLowerCase();
-    if (BlockingRequest.of(name, given, this.client.transport.clock) === null) {
-      return await caller.command(given, checked);
-    }
-    const signal = new Cancellation(checked.signal, caller.activity.ending);
-    try {
-      return await caller.command(given, { ...checked, signal });
-    } finally {
-      signal.detach();
-    }
+    const { aborted, reason } = caller.activity.ending;
+    if (aborted && BlockingRequest.of(name, given, this.client.transport.clock) !== null)
+      throw reason;
+    return await caller.command(given, checked);
   }
 
   /**
@@ -297,6 +291,7 @@ export class Database extends Values<string> {
 
   private endWaits(): void {
     this.caller.activity.ending.cancel(new UnavailableError(CLOSED));
+    this.client.endWaits();
     this.hub.close();
   }
 

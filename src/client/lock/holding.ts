@@ -30,6 +30,8 @@ export class Holding<Key extends Renewable = LockKey> {
   readonly ended: Cancellation = new Cancellation();
   /** The ends of the open transactions that require this lock. */
   readonly requiredUntil: Set<Promise<void>> = new Set();
+  /** Whether `withLock` has given up waiting for those transactions. */
+  wasKeptInVain = false;
   /** Why the lock was lost while it was held; null: it wasn't. */
   loss: LockLostError | null = null;
   /** Called if `end` has waited in vain for the release. */

@@ -4,7 +4,7 @@ import { Cancellation } from '../context/cancellation.ts';
 import { duration, durationOrZero, type OptionRules } from '../context/option-check.ts';
 import { REFUSE, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { UsageError } from '../errors.ts';
+import { LockLostError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
@@ -46,6 +46,10 @@ const holdings = new WeakMap<object, Holding>();
  *  a guard on the revision would fail after each renewal. */
 const REQUIRE = new Script(['lock'], `if call('GET', lock) ~= ARGV[1] then ${REFUSE} end`);
 
+const KEPT_IN_VAIN =
+  ': withLock keeps a required lock until the commit, for one timeout at most, so a transaction ' +
+  "can't take it twice";
+
 /**
  * The command that fails unless the lock is still held.
  * @param ended the end of the transaction, until which `withLock` keeps the lock
@@ -55,7 +59,7 @@ export function requirementOf(
   held: Held,
   ended: Promise<void>,
 ): {
-  readonly name: string;
+  readonly lost: () => LockLostError;
   readonly command: readonly Argument[];
 } {
   const holding = holdings.get(held?.signal);
@@ -67,7 +71,11 @@ export function requirementOf(
   holding.requiredUntil.add(ended);
   void ended.then(() => holding.requiredUntil.delete(ended));
   const { key, value } = holding.key.holder;
-  return { name: holding.name, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
+  const lost = () =>
+    new LockLostError(
+      `${holding.name} is no longer held, so nothing was written${holding.wasKeptInVain ? KEPT_IN_VAIN : ''}`,
+    );
+  return { lost, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
 }
 
 /** A lock that this process holds, and renews by itself. */
@@ -126,7 +134,11 @@ export function withLock<R>(
         // A transaction around this call can only commit after it. The time limit ends a deadlock, as
         // when that transaction goes on to wait for the same lock.
         const ended = briefly(caller, Promise.all(holding.requiredUntil), caller.timeoutMs);
-        void caller.activity.during('lock', () => ended.then(release));
+        void caller.activity.during('lock', async () => {
+          await ended;
+          holding.wasKeptInVain = holding.requiredUntil.size > 0;
+          await release();
+        });
       }
     }
   });

@@ -2,7 +2,7 @@ import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { argumentOf, keyOf, nameOf, type Plain } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { LockLostError, UsageError } from '../errors.ts';
+import { UsageError } from '../errors.ts';
 import { type Held, requirementOf } from '../lock/lock.ts';
 import { type SetOptions, wordsOf } from '../values/values.ts';
 import { checkSameCluster } from './same-cluster.ts';
@@ -102,8 +102,7 @@ export class TransactionScope {
    * Otherwise it throws `LockLostError`, and its function isn't called again.
    */
   require(lock: Held): void {
-    const { name, command } = requirementOf(lock, this.run.ended.promise);
-    const lost = () => new LockLostError(`${name} is no longer held, so nothing was written`);
+    const { command, lost } = requirementOf(lock, this.run.ended.promise);
     this.run.require(command, lost);
   }
 

@@ -90,6 +90,7 @@ describe('a lock that a transaction around withLock requires', { skip: slow }, (
       for (let i = 0; i < 2; i++) await db.withLock('L', { ttl: '1h' }, (lock) => tx.require(lock));
     });
     await assert.rejects(done, LockLostError);
+    await assert.rejects(done, /can't take it twice/);
     assert.equal(await db.get('L'), null);
   });
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { UnknownOutcomeError } from '../../../src/client/errors.ts';
+import { UnavailableError, UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { slow } from '../../amount.ts';
 import { show } from '../../replica/world.ts';
 import { watch } from '../test-world.ts';
@@ -37,6 +37,23 @@ describe('a blocking pop', { skip: slow }, () => {
       assert.equal(world.leader!.machine.revision, revision, 'nothing else was taken');
     });
   }
+
+  it('loses no element when its client ends', async () => {
+    const scene = new Scene();
+    const other = scene.connect();
+    for (const elements of [['a'], []]) {
+      if (elements.length > 0) await scene.finish(other.call('RPUSH', 'k', ...elements));
+      const db = scene.connect();
+      await scene.finish(db.set('session', 'open'));
+      const { view } = scene.world.leader!.replica!;
+      const { lastIndex } = view;
+      const popped = watch(db.call<string[]>('BLPOP', 'k', 0));
+      assert.ok(await scene.pass(100, () => view.lastIndex > lastIndex));
+      await scene.finish(db.end(), 100);
+      if (elements.length > 0) assert.deepEqual(popped.value, ['k', 'a']);
+      else assert.ok(popped.error instanceof UnavailableError, `${popped.error}`);
+    }
+  });
 
   it('causes no log entries while it waits, and ends on time', async () => {
     const scene = new Scene();
