@@ -3,7 +3,13 @@ import type { Finding } from '../client/nodes/findings.ts';
 import { CliError, ExitCode } from '../host/exit.ts';
 import { missingRightIn } from '../kv/access/refusal.ts';
 import { isFlushNotAllowed } from '../kv/commands/errors.ts';
-import { errorCode, isUsageError, reasonIn } from '../protocol/errors.ts';
+import {
+  errorCode,
+  isUsageError,
+  onlyDatabase,
+  otherDatabase,
+  reasonIn,
+} from '../protocol/errors.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
 /** Hints for errors about a missing login or permission, by the error code of the reply. */
@@ -45,10 +51,15 @@ export function asCliError(error: unknown): unknown {
   }
   if (error instanceof UnknownOutcomeError) return unknownOutcome(error, READ_FIRST);
   if (error instanceof ReplyError) {
-    return new CliError(replyExitCode(error), error.message, accessHint(error.message));
+    return new CliError(replyExitCode(error), error.message, replyHint(error.message));
   }
   return error;
 }
+
+const replyHint = (text: string): string =>
+  [onlyDatabase, otherDatabase].some((refusal) => text.includes(refusal.text))
+    ? 'Once all members run version 0.9, "dkvs config set databases 16" adds the other databases.'
+    : accessHint(text);
 
 function hintFor({ nodes = [] }: UnavailableError): string {
   const states = nodes.map(({ state }) => state);

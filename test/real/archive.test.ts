@@ -55,8 +55,13 @@ test('an archive waits for an upgrade, and then has what the old version wrote',
     `exec ${(await buildRelease('e67294d')).map(shellWord).join(' ')} ${serve}`,
   );
   await operator.run(dkvs('set a 1'));
-  const follower = operator.type(dkvs('backup --follow archive'));
+  const follower = operator.type(dkvs('backup --follow archive --metrics-file archive.prom'));
   await follower.prints(/upgrade it to version 0\.9/);
+  assert.match(
+    readFileSync(join(operator.directory, 'archive.prom'), 'utf8'),
+    /_seconds\{.*\} 0$/m,
+  );
+  assert.match(await operator.run('dkvs snapshot verify archive'), /it is empty/);
   await old.end('SIGTERM');
   await operator.serve(`dkvs ${serve}`);
   await follower.prints(/is up to date/);

@@ -45,6 +45,7 @@ it('export and import keep the databases of files apart', async () => {
     assert.deepEqual((await copy(pieces, '--db=15', '--database=2'))[1], [line(2, xy)]);
     const both = `${value(0, 'zero')}\n${value(1, 'one')}`;
     assert.deepEqual((await copy(both, '--database=1')).slice(0, 2), [0, [value(1, 'one')]]);
+    assert.deepEqual((await copy(both, '--db=1')).slice(0, 2), [0, [value(1, 'one')]]);
     assert.deepEqual((await copy(both, '--database=2')).slice(0, 2), [1, []]);
     assert.deepEqual((await copy(pieces.replace('"x"', '1'), '--skip'))[1], [line(0, ab)]);
     assert.match((await copy(value(16, 'v')))[2], /database must be a number from 0 to 15/);

@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { INDEX_ZERO } from '../../base/ids.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
@@ -15,6 +17,14 @@ import { withLockedFolder } from './open-folder.ts';
 import { ARCHIVE_LIMITS } from './upkeep.ts';
 
 const PROGRESS_LINE_MS = 60_000;
+
+const NO_PROGRESS: Progress = {
+  last: INDEX_ZERO,
+  caughtUpMs: 0,
+  isRestorable: false,
+  gaps: 0,
+  corruptFiles: 0,
+};
 
 export const followOptions: readonly OptionSpec[] = [
   { ...flag('follow', 'keep an archive of every write in DIR, until stopped'), flagOnly: true },
@@ -44,6 +54,10 @@ export async function follow(path: string, settings: Settings, io: Io): Promise<
   const warn = (message: string) => log({ level: 'warn', event: 'lock', message, fields: {} });
   await withClient(settings, io, (client) =>
     withLockedFolder(path, warn, async (folder) => {
+      const onProgress = progressReporter(path, settings, log);
+      // An archive that never reaches a node must raise an alert, too.
+      if (settings.has('metrics-file') && !existsSync(settings.text('metrics-file')))
+        onProgress(NO_PROGRESS);
       const follower = new ArchiveFollower({
         folder,
         clock: client.transport.clock,
@@ -52,7 +66,7 @@ export async function follow(path: string, settings: Settings, io: Io): Promise<
         keepMs,
         members: memberLister(client, settings),
         timeoutMs,
-        onProgress: progressReporter(path, settings, log),
+        onProgress,
       });
       await follower.run().finally(io.onStop(() => follower.stop()));
       const last = follower.end?.last ?? 0;

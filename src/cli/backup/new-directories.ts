@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import type { DirectoryLock } from '../../host/lock/directory-lock.ts';
+import { type DirectoryLock, isLockFile } from '../../host/lock/directory-lock.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
 import { syncDirectory } from '../../host/pending-file.ts';
 import type { DiskFile } from '../../platform/disk.ts';
@@ -75,8 +75,6 @@ export class NewDirectories {
     }
   }
 }
-
-export const isLockFile = (name: string): boolean => name.startsWith('lock.');
 
 /** Creates the directory, and makes its name durable. @returns the outermost new directory, or null */
 function makeDirectory(directory: string): string | null {

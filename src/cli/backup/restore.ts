@@ -8,6 +8,7 @@ import { sha256 } from '../../base/sha256.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { isLockFile } from '../../host/lock/directory-lock.ts';
 import { RaisedState, raisedRevision } from '../../kv/snapshot/raised-state.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { encodeConfiguration, type Member } from '../../raft/configuration.ts';
@@ -22,7 +23,7 @@ import {
 import { createDirectoryFromSnapshot } from '../../storage/state/create-directory.ts';
 import { isMemberDirectory, memberDirectoriesBelow } from '../wal/directory.ts';
 import type { BackupInput } from './backup-input.ts';
-import { isLockFile, NewDirectories } from './new-directories.ts';
+import { NewDirectories } from './new-directories.ts';
 import { shiftedState } from './reset-clock/shifted-state.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import { readSnapshotFile } from './snapshot-files.ts';

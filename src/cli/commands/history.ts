@@ -82,7 +82,8 @@ export const command: CliCommand = {
         ranges.length === 0
           ? 'it has no entries in this range'
           : `searched ${ranges.join('; and ')}`;
-      monitor.note(`${counted(count, 'change')} in ${past.name}: ${searched}`);
+      const where = count === 0 ? ` of database ${query.database}` : '';
+      monitor.note(`${counted(count, 'change')}${where} in ${past.name}: ${searched}`);
       if (count === 0) io.stderr.write(patternHint(settings));
     });
     return ExitCode.Ok;

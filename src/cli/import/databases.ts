@@ -63,13 +63,14 @@ export async function* chosenOf(
     yield { warning: `database ${from} has no keys` };
 }
 
-/** The keys of an export go back into their databases, unless the user names the one to take them from.
+/** The keys of an export go back into their databases, unless the user names a source and a target.
  *  The target alone moves no key, because it may come from a URL or a variable. */
 export async function* chosenOfExport(
   all: AsyncGenerator<Found, void>,
   { from, into }: DatabaseChoice,
 ): AsyncGenerator<Found, void> {
-  if (from !== null) return yield* chosenOf(all, { from, into });
+  if (from !== null)
+    return yield* chosenOf(all, { from, into: into ?? (from === 'all' ? null : from) });
   if (into === null) return yield* all;
   const others = new Set<number>();
   let hasOwn = false;

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeDisk } from '../../host/disk.ts';
 import { type CliError, usageError } from '../../host/exit.ts';
+import { isLockFile } from '../../host/lock/directory-lock.ts';
 import { SPARE_NAME, segmentIdOf } from '../../storage/log/segment.ts';
 import { snapshotIndexOf } from '../../storage/snapshot/snapshot-file.ts';
 
@@ -60,7 +61,7 @@ function noDataDirectory(directory: string): CliError {
   const [first] = memberDirectoriesBelow(directory);
   if (first !== undefined) return usageError(message, `did you mean ${first}?`);
   return usageError(
-    namesIn(directory).length === 0 ? `${message} or an archive: it is empty` : message,
+    namesIn(directory).every(isLockFile) ? `${message} or an archive: it is empty` : message,
     'name the directory that the node was started with: dkvs serve --data DIR',
   );
 }

@@ -168,3 +168,5 @@ export class DirectoryLock {
     this.onLost(error);
   }
 }
+
+export const isLockFile = (name: string): boolean => name.startsWith('lock.');
