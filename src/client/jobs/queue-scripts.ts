@@ -40,8 +40,11 @@ const BATCH_BYTES = 256 * 1024;
 
 export const LEASE_EXPIRED = 'its lease expired: the worker has died, or has lost the cluster';
 
-/** Lua that takes back the jobs whose leases have expired. Those without attempts left go into the
- *  variable `dead`. */
+/**
+ * Lua that takes back the jobs whose leases have expired. Those without attempts left go into the
+ * variable `dead`. Another job may have killed the worker, so a last attempt is repeated until that job
+ * would be a suspect, too (taken-job.ts): twice at most, and never if it is the only attempt.
+ */
 const RECOVER = `
   local dead = {}
   local expired = call('ZRANGEBYSCORE', running, '-inf', now, 'LIMIT', 0, ${BATCH_MAX})
@@ -49,6 +52,9 @@ const RECOVER = `
     local text = call('HGET', state, id) or ''
     local used, isReserved = numberIn(text, 'attempts'), text:find('"reserved":')
     call('ZREM', running, id)
+    if not isReserved and used == attempts and numberIn(text, 'deaths') < math.min(2, used - 1) then
+      used = used - 1
+    end
     if isReserved or used < attempts then
       local deaths = numberIn(text, 'deaths') + (isReserved and 0 or 1)
       call('HSET', state, id, stateOf(used, '', deaths, text))

@@ -182,6 +182,38 @@ describe('a job that kills its process', { skip: slow }, () => {
       const { failed } = await db.queue('a').counts();
       assert.deepEqual([deaths, await db.get('done'), failed], [attempts, '10', 1]);
     });
+
+    it(`spares a job that is in the last of ${attempts} attempts`, async () => {
+      const { cluster } = await start({ nodes: 1 });
+      const db = cluster.connect();
+      const options = { attempts, backoff: 0, lease: '1s' };
+      const queue = db.queue<string>('q', options);
+      await queue.add('victim');
+      let [deaths, lastRuns] = [0, 0];
+      const spawn = () => {
+        const own = cluster.connect();
+        own.queue<string>('q', options).work(
+          async (kind, { attempt, tx }) => {
+            if (kind === 'victim') {
+              if (attempt < attempts) throw new Error('not yet');
+              if (++lastRuns === 1) await queue.add('killer');
+              tx.increment('done');
+              await sleep(db, 500);
+              return;
+            }
+            await sleep(db, 100);
+            deaths++;
+            own.close();
+            void sleep(db, 1500).then(spawn);
+          },
+          { concurrency: 2, ...quiet },
+        );
+      };
+      spawn();
+      await cluster.advance('20s');
+      assert.deepEqual([deaths, await db.get('done')], [attempts, '1']);
+      assert.ok(lastRuns === 2 || lastRuns === 3);
+    });
   }
 });
 
