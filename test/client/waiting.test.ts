@@ -59,7 +59,7 @@ test('it takes nothing once it was aborted', async () => {
   const aborted = db.command(['BLPOP', 'queue', '0'], { signal: abort.signal });
   await cluster.advance('100ms');
   abort.abort();
-  await assert.rejects(aborted, { name: 'AbortError' });
+  await assert.rejects(aborted, { name: 'UnknownOutcomeError' });
   await cluster.advance('100ms');
   await db.command(['RPUSH', 'queue', 'job']);
   assert.equal(show(await db.command(['BLPOP', 'queue', '5'])), '[$queue $job]');

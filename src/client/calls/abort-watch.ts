@@ -1,5 +1,8 @@
 import type { CancelSignal } from '../transport.ts';
 
+/** The reason with which a call is given up when its signal is aborted. */
+export const ABORTED = 'the command was aborted';
+
 interface Abortable {
   giveUp(reason: string): void;
 }
@@ -29,7 +32,7 @@ export class AbortWatch {
   private watch(signal: CancelSignal): Watched {
     const calls = new Set<Abortable>();
     const listener = () => {
-      for (const call of calls) call.giveUp('the command was aborted');
+      for (const call of calls) call.giveUp(ABORTED);
     };
     const watched = { calls, listener };
     this.signals.set(signal, watched);

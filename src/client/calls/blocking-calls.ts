@@ -4,6 +4,7 @@ import type { Address } from '../address.ts';
 import type { Outcome, Recipient } from '../outcome.ts';
 import type { BlockingRequest } from '../requests/blocking.ts';
 import { type Sessions, Write } from '../requests/write.ts';
+import { ABORTED } from './abort-watch.ts';
 import type { PendingCall } from './answer.ts';
 import type { CallOptions } from './call-plan.ts';
 import type { Calls } from './calls.ts';
@@ -140,6 +141,9 @@ class BlockingCall implements PendingCall {
       if (outcome.kind === 'refused' && errorCode(outcome.text) === 'ERR') {
         all.unsupportedUntilMs = all.clock.now() + ASK_AGAIN_MS;
         this.sendAsGiven();
+      } else if (outcome.kind === 'unavailable' && outcome.reason === ABORTED) {
+        // Programs catch this outcome, which an aborted pop also has without a session.
+        this.end({ kind: 'unknown', reason: ABORTED });
       } else if (outcome.kind !== 'reply' || outcome.value.kind !== 'integer') this.end(outcome);
       else if (Number(outcome.value.value) === 0) this.wait(sessions, nothing);
       else this.attempt(sessions);
