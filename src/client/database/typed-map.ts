@@ -160,7 +160,9 @@ export class TypedMap<T, Input = never> {
         const value = await change(old);
         if (value === null) run.write(['DEL', full]);
         else {
-          const text = update ? await update.textFor(value) : this.jsonOf(key, value);
+          const warn = (message: string) =>
+            this.caller.warnOnce(`update of ${this.prefix}`, message);
+          const text = update ? await update.textFor(value, warn) : this.jsonOf(key, value);
           run.write(['SET', full, text, ...ttlWords]);
         }
         return value;

@@ -26,6 +26,7 @@ const [A, B] = [
   { id: 'a', n: 0, price: 1, note: 'A' },
   { id: 'b', n: 0, price: 2, note: 'B' },
 ];
+const renamed: Convert = ({ user_id, nick_name }) => ({ userId: user_id, nick: nick_name });
 let ticks = 0;
 
 /** What is stored before and after two updates. */
@@ -126,6 +127,18 @@ const ROWS: Record<string, [schema: Convert, before: unknown, change: Convert, a
     count,
     { n: 2 },
   ],
+  'removes one renamed field, and keeps the other': [
+    renamed,
+    { user_id: 7, nick_name: 'a' },
+    ({ userId }) => ({ userId }),
+    { user_id: 7 },
+  ],
+  'accepts a value that the schema reads as missing': [
+    object({ name: (name) => name?.trim() || undefined }),
+    {},
+    () => ({ name: ' ' }),
+    { name: ' ' },
+  ],
   'keeps a field that the schema renames': [
     ({ n, user_id }) => ({ n, userId: user_id }),
     { n: 0, user_id: 7 },
@@ -151,6 +164,33 @@ describe('an update with a schema', () => {
       assert.deepEqual(await db.map('').get('k'), expected);
     });
   }
+
+  it('refuses a change of a field that the schema renames', async () => {
+    const withDefault: Convert = (value) => renamed({ nick_name: 'none', ...value });
+    for (const [schema, stored] of [
+      [renamed, {}],
+      [renamed, { nick_name: 'a' }],
+      [renamed, { user_id: 7, nick_name: 'a' }],
+      [withDefault, { nick_name: 'a' }],
+    ] as const) {
+      const map = db.map('', { schema: list(schema) });
+      await map.set('k', [stored]);
+      const change = list((user) => Object.assign(user, { nick: 'b' }));
+      await assert.rejects(map.update('k', change), { code: 'USAGE', message: /ignores 0\.nick/ });
+      assert.deepEqual(await db.map('').get('k'), [stored]);
+    }
+  });
+
+  it('warns of a change of a computed field, but not of its source', async () => {
+    const map = db.map('', { schema: (({ n }) => ({ n, twice: 2 * n })) as Convert });
+    await map.set('k', { n: 0 });
+    const { length } = world.warnings;
+    await map.update('k', count);
+    assert.equal(world.warnings.length, length);
+    await map.update('k', () => ({ n: 2, twice: 0 }));
+    assert.deepEqual(await map.get('k'), { n: 2, twice: 4 });
+    assert.match(world.warnings[length]!, /ignores twice/);
+  });
 
   it('refuses a value that would drift', async () => {
     const map = db.map('', { schema: items });

@@ -1,6 +1,7 @@
 import { jsonOf } from '../../context/json-values.ts';
 import { UsageError, withKey } from '../../errors.ts';
 import { storedOrigins, updatedOrigins } from './list-items.ts';
+import { type LostChange, lostChanges, withPart } from './lost-changes.ts';
 import {
   childOf,
   differences,
@@ -20,6 +21,8 @@ import {
  * - An unchanged field keeps its stored form if the schema would change its output again (`x * 100`).
  * - A stored field that the output lacks stays if the schema ignores it, and goes if a migration used it.
  * - A field that every round of reading and storing would change is refused.
+ * - So is a change of a field that the schema renames. If the field may just as well be computed or
+ *   unknown to the schema, the change is stored with a warning.
  */
 
 /** One part of the value before the update. */
@@ -58,8 +61,8 @@ export class SchemaUpdate {
     this.stored = text === null ? this.output : JSON.parse(text);
   }
 
-  /** @throws UsageError if the value is invalid, or would drift */
-  async textFor(returned: unknown): Promise<string> {
+  /** @throws UsageError if the value is invalid, would drift, or would lose a change */
+  async textFor(returned: unknown, warn: (message: string) => void): Promise<string> {
     const { key, stored } = this;
     const value = treeOf(returned);
     const origin = await this.origin();
@@ -68,6 +71,14 @@ export class SchemaUpdate {
     const text = jsonOf(next, key, key);
     const read = treeOf(await this.parse(text));
     if (isSame(read, value)) return text;
+    for await (const change of this.ignored(lostChanges(value, this.output, read), next)) {
+      const problem =
+        `its schema ignores ${change.path.join('.')} in its input, so reads don't show the change. ` +
+        'If the schema renames that field, let it accept both names, or use set().';
+      if (await this.isRenamed(change))
+        throw withKey(key, new UsageError(`${key} was not updated: ${problem}`));
+      warn(`${key} was updated, but ${problem}`);
+    }
     // A trimmed or computed field differs, too, but only once.
     const later = storedAgain(next, value, read, stored);
     const [path] = (await this.effectOf(next, later)) ?? differences(next, later);
@@ -76,6 +87,36 @@ export class SchemaUpdate {
       `${key} was not updated: its schema would change ${path.slice(1) || 'the value'} again each time ` +
       'it is stored and read. Write it with set(), or convert it outside the schema.';
     throw withKey(key, new UsageError(message));
+  }
+
+  /** The changes of fields whose content in `next` makes no difference. One item stands for its list. */
+  private async *ignored(changes: Iterable<LostChange>, next: Tree): AsyncGenerator<LostChange> {
+    const seen = new Set<string>();
+    for (const change of changes) {
+      const { old, path } = change;
+      const field = path.filter((name) => typeof name === 'string').join('.');
+      if (seen.has(field)) continue;
+      seen.add(field);
+      let isIgnored = true;
+      for (const other of [old, undefined, 'text', 1, true, ['text']]) {
+        isIgnored &&= (await this.effectOf(next, withPart(next, path, other)))?.length === 0;
+      }
+      if (isIgnored) yield change;
+    }
+  }
+
+  /** Whether an ignored field seems to come from a field of another name, which is absent or stored. */
+  private async isRenamed({ old, readsAsEmpty }: LostChange): Promise<boolean> {
+    if (readsAsEmpty || old === undefined) return readsAsEmpty;
+    const { output, stored } = this;
+    return (
+      (
+        await this.effectOf(
+          stored,
+          without(stored, output, () => true),
+        )
+      )?.length !== 0
+    );
   }
 
   private async origin(): Promise<Origin> {
@@ -103,7 +144,17 @@ export class SchemaUpdate {
       const read = await this.read(tree);
       return read === REJECTED ? Number.POSITIVE_INFINITY : [...differences(read, value)].length;
     };
-    if ((await errorsOf(merged(value, origin, () => true))) < (await errorsOf(bare))) return groups;
+    const needed = new Set(groups);
+    const errorsWithout = (group: string | null) =>
+      errorsOf(merged(value, origin, (one) => one !== group && needed.has(one)));
+    let errors = await errorsWithout(null);
+    for (const group of errors > 0 ? groups : []) {
+      // The function may have removed the field that this one is renamed to.
+      const left = await errorsWithout(group);
+      if (left < errors) needed.delete(group);
+      errors = Math.min(errors, left);
+    }
+    if (errors < (await errorsOf(bare))) return needed;
     for (const group of groups)
       if (!(await isIgnored((one) => one === group))) groups.delete(group);
     return groups;
