@@ -7,7 +7,7 @@ import type { Address } from '../address.ts';
 import type { Attempt, AttemptOutcome, Connection } from '../nodes/connection.ts';
 import type { NodeError } from '../nodes/findings.ts';
 import type { KnownNode } from '../nodes/known-node.ts';
-import { ASK_HEALTH, hasLeaderIn } from '../nodes/node-state.ts';
+import { ASK_HEALTH, ASK_WAY, hasLeaderIn } from '../nodes/node-state.ts';
 import type { Outcome } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
 import { OPEN_SESSION, type SessionRefusal, sessionRefusal, Write } from '../requests/write.ts';
@@ -170,8 +170,10 @@ export class Call {
       search.reason = `${node.name} does not answer`;
       return false;
     }
-    if (!search.wouldAnswerTooLate) this.send(node, connection);
-    else this.inquire(node, connection, ASK_HEALTH, (reply) => hasLeaderIn(reply) === true);
+    if (search.wouldAnswerTooLate) {
+      this.inquire(node, connection, ASK_HEALTH, (reply) => hasLeaderIn(reply) === true);
+    } else if (search.scouts(node)) this.inquire(node, connection, ASK_WAY, () => true);
+    else this.send(node, connection);
     if (connection.isOpen || !search.dialsAllNodes) return true;
     this.enter({ kind: 'choosing' });
     return false;
@@ -209,7 +211,8 @@ export class Call {
     const attempt = connection.send(question, (outcome) => {
       this.tries.drop(one);
       if (one !== this.current) return;
-      if (outcome.kind === 'refused') this.conclude(one, outcome);
+      const isRedirect = outcome.kind === 'reply' && verdictCode(outcome.value) === 'REDIRECT';
+      if (outcome.kind === 'refused' || isRedirect) this.conclude(one, outcome);
       else if (outcome.kind === 'reply' && mayFollow(outcome.value)) this.send(node, connection);
       else this.askNext();
     });

@@ -1,16 +1,19 @@
 import { errorCode, leaderIn } from '../../protocol/errors.ts';
+import { sizeOfWords } from '../../protocol/resp/request-writer.ts';
 import { parseAddress } from '../address.ts';
 import { type NodeError, whySilent, whyUnavailable } from '../nodes/findings.ts';
 import type { KnownNode } from '../nodes/known-node.ts';
 import { isPassingRefusal } from '../nodes/login.ts';
 import type { Outcome } from '../outcome.ts';
 import { Read } from '../requests/read.ts';
+import { Write } from '../requests/write.ts';
 import type { CallPlan } from './call-plan.ts';
 import type { Try } from './call-state.ts';
 import { LeaderlessNodes } from './leaderless-nodes.ts';
 
 const BACKOFF_MIN_MS = 10;
 const BACKOFF_MAX_MS = 250;
+const LONG_WRITE_BYTES = 256 * 1024;
 
 /** The errors that aren't about the command itself. All but UNKNOWN promise that the command was
  *  not applied, and never will be. */
@@ -38,6 +41,7 @@ export class NodeSearch {
   reason = 'no node answered in time';
   private readonly plan: CallPlan;
   private readonly leaderless: LeaderlessNodes;
+  private readonly scouted = new Set<KnownNode>();
   private rounds = 0;
   /** The last error reply that wasn't about the command itself; null: there was none. */
   private routingReply: NodeError | null = null;
@@ -88,6 +92,16 @@ export class NodeSearch {
     return this.isAddressed || !needsProof || wasReached || this.rounds > 0;
   }
 
+  /** Whether to find out if a node redirects before it gets a long write, which would then have to be
+   *  uploaded again. It is true once for each node, and again after each redirect. */
+  scouts(node: KnownNode): boolean {
+    const { nodes, request } = this.plan;
+    const isLong = request instanceof Write && sizeOfWords(request.args) > LONG_WRITE_BYTES;
+    if (!isLong || nodes.isLeader(node) || node.leads || this.scouted.has(node)) return false;
+    this.scouted.add(node);
+    return true;
+  }
+
   /** Notes that a node has answered the command itself. */
   answered({ connection, node }: Try): void {
     const { nodes, options } = this.plan;
@@ -120,10 +134,14 @@ export class NodeSearch {
     this.dialsAllNodes = false;
     if (move === 'later') return 'pause';
     if (move !== 'redirect') {
-      if (move === 'leaderless') this.leaderless.add(node.address, reply, ms);
+      if (move === 'leaderless') {
+        this.leaderless.add(node.address, reply, ms);
+        node.foundLeaderless(connection);
+      }
       nodes.doubtLeader(node);
       return 'next';
     }
+    this.scouted.delete(node);
     // The node can't answer reads of this level, as during an upgrade.
     if (this.isForAnyNode) node.avoid();
     const address = parseAddress(leaderIn(reply.text));

@@ -185,6 +185,11 @@ export class Connection extends CommandConnection<Attempt> {
     this.forwards = forwards;
   }
 
+  /** The id of the node at the other end, if known. One address can lead to several nodes. */
+  get nodeId(): string | null {
+    return this.setup.nodeId;
+  }
+
   rejectCluster(): void {
     this.destroy(OTHER_CLUSTER, 'other-cluster');
   }

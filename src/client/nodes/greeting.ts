@@ -4,7 +4,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { OPEN_SESSION, type Sessions } from '../requests/write.ts';
 import type { Login, Transport } from '../transport.ts';
 import { isPassingRefusal, loginRequest } from './login.ts';
-import { ASK_ID, clusterIdIn } from './node-state.ts';
+import { ASK_ID, clusterIdIn, nodeIdIn } from './node-state.ts';
 
 /**
  * Tells the node that this client understands REDIRECT, the details of errors, and the mark of
@@ -40,6 +40,8 @@ export interface ClusterCheck {
 /** The commands that set up every connection of the client. They take one round trip, and no other
  *  command is sent before they have succeeded. */
 export class Greeting {
+  /** The id of the node that has answered; null if it hasn't said. */
+  nodeId: string | null = null;
   private readonly database: number;
   private readonly sessions: Sessions | null;
   private readonly check: ClusterCheck;
@@ -90,6 +92,7 @@ export class Greeting {
     if (reply.kind === 'error' && errorCode(reply.text) === 'NOAUTH' && check.needsProof) {
       return { kind: 'refused', text: reply.text };
     }
+    this.nodeId = nodeIdIn(reply);
     const clusterId = clusterIdIn(reply);
     return clusterId === null || check.identified(clusterId) ? CONTINUE : { kind: 'other-cluster' };
   }

@@ -19,6 +19,8 @@ import {
 /** A connection on which a reply has been pending for this long is replaced: after a network partition,
  *  TCP may wait much longer before it sends again. */
 const REPLACE_AFTER_MS = 1000;
+/** How often the client may dial a load balancer again to get a node that has a leader. */
+const REDIAL_MS = 500;
 /** A node whose reply has been pending for this long is reported as silent. One that waits for a leader
  *  may take a second. */
 const SILENT_MS = 1200;
@@ -73,6 +75,7 @@ export class KnownNode implements ConnectionOwner {
   private clusterId: string | null = null;
   /** Since when the client has dialled without success; infinite if the last connection has opened. */
   private dialledAtMs = Number.POSITIVE_INFINITY;
+  private redialAtMs = Number.NEGATIVE_INFINITY;
   /** The commands of the probe in flight on the shared connection. */
   private probing: readonly Attempt[] = [];
   /** False if the user has no permission for `ASK_HEALTH`. */
@@ -104,13 +107,27 @@ export class KnownNode implements ConnectionOwner {
     const silentMs = connection?.silentMs() ?? 0;
     const openingMs = connection?.isOpen ? 0 : (transport.connectMs ?? 0);
     if (connection !== null && silentMs > Math.max(openingMs, REPLACE_AFTER_MS)) {
-      for (const attempt of this.probing) connection.withdraw(attempt);
-      connection.retire();
-      this.connection = null;
-      this.probing = [];
+      this.retire(connection);
     } else if (silentMs > silentAfterMs) return null;
     this.connection ??= this.dial(transport, sessions);
     return this.connection;
+  }
+
+  private retire(connection: Connection): void {
+    for (const attempt of this.probing) connection.withdraw(attempt);
+    connection.retire();
+    this.connection = null;
+    this.probing = [];
+  }
+
+  /** Called when the node has said that it has no leader. Unless the address is that node's own, it may
+   *  be a load balancer, where a new connection can reach a node that has one. */
+  foundLeaderless(connection: Connection): void {
+    const isOwn = this.origin !== 'given' || (this.state.members.length > 0 && !this.isAlias);
+    if (isOwn || connection !== this.connection || this.nowMs < this.redialAtMs) return;
+    this.redialAtMs = this.nowMs + REDIAL_MS;
+    this.trouble = null;
+    this.retire(connection);
   }
 
   /** The shared connection, if it is open and answers; otherwise null. */
@@ -144,6 +161,7 @@ export class KnownNode implements ConnectionOwner {
         const clusterId = this.state.members[0]?.clusterId ?? null;
         if (clusterId === null || this.identified(clusterId)) this.context.probed(this);
         else connection.rejectCluster();
+        if (this.state.hasLeader === false) this.foundLeaderless(connection);
       }),
     ];
   }
@@ -162,6 +180,11 @@ export class KnownNode implements ConnectionOwner {
   get memberName(): string {
     const self = this.state.members.find(({ isSelf }) => isSelf);
     return self === undefined ? this.name : formatAddress(self.address);
+  }
+
+  /** Whether the cluster knows the node by another address. */
+  get isAlias(): boolean {
+    return this.memberName !== this.name;
   }
 
   /** Whether attempts to connect fail. @param roundTripMs how far away the cluster is */

@@ -43,6 +43,7 @@ export class LineKeeper {
     if (failed !== null) this.noteTrouble(failed.node, failed.connection.closeReason);
     if (!this.isClosed && this.choose() === undefined) {
       this.tried.clear();
+      for (const node of this.nodes.all) if (this.mayBeHidden(node)) node.probe('members');
       await this.pause();
     }
     return this.isClosed ? null : this.open(this.choose()!);
@@ -71,10 +72,16 @@ export class LineKeeper {
   /** Prefers members that are known to be healthy, and then nodes that were reached before. */
   private choose(): KnownNode | undefined {
     const { better, nodes, tried } = this;
-    const left = nodes.all.filter(({ name }) => !tried.has(name));
+    const left = nodes.all.filter((node) => !tried.has(node.name) && !this.mayBeHidden(node));
     const isHealthy = (node: KnownNode) =>
       node.answering !== null && node.state.hasLeader !== false && nodes.isMember(node);
     return better ?? left.find(isHealthy) ?? left.find(({ wasReached }) => wasReached) ?? left[0];
+  }
+
+  /** Behind a port-forward or a load balancer, the members' own addresses are often silent. A line would
+   *  lose seconds at each, so a probe has to reach them first. */
+  private mayBeHidden({ origin, wasReached }: KnownNode): boolean {
+    return origin === 'discovered' && !wasReached && this.nodes.all.some(({ isAlias }) => isAlias);
   }
 
   private open(node: KnownNode): Line {

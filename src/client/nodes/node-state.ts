@@ -19,6 +19,9 @@ export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
  *  It costs the cluster a round of heartbeats. */
 export const CATCH_UP = ['READS', 'index', ...ANY_READ] as const;
 
+/** A node redirects this read if it would redirect a write. */
+export const ASK_WAY = encodeRequest(['READS', 'log', ...ANY_READ]);
+
 /** What a node has said about its cluster. */
 export interface NodeState {
   /** Null if the node didn't say. */
@@ -28,11 +31,14 @@ export interface NodeState {
 }
 
 export interface ListedMember {
+  readonly id: string;
   readonly address: Address;
   readonly clusterId: string | null;
   /** Whether this is the node that has answered. */
   readonly isSelf: boolean;
   readonly isLeader: boolean;
+  /** Whether the node that has answered has lost contact with this member. */
+  readonly isDown: boolean;
   /** False for a member that is down, or doesn't have the data yet. */
   readonly isServing: boolean;
 }
@@ -57,11 +63,13 @@ export function stateIn(health: RespValue, members: RespValue | null): NodeState
       const flags = words.split(',');
       if (address === null) return [];
       return {
+        id,
         address,
         clusterId: clusterIdOf(id),
         isSelf: flags.includes('myself'),
         // A node without a leader lists itself as the master.
         isLeader: flags.includes('master') && hasLeader !== false,
+        isDown: flags.includes('fail'),
         isServing: !flags.includes('fail') && !flags.includes('handshake'),
       };
     });
@@ -70,6 +78,15 @@ export function stateIn(health: RespValue, members: RespValue | null): NodeState
 
 /** Parses the reply to `ASK_ID`. @returns null if the node didn't say, or its cluster has no id yet */
 export const clusterIdIn = (reply: RespValue): string | null => clusterIdOf(textOf(reply));
+
+/** Parses the reply to `ASK_ID`. @returns null as `clusterIdIn` does */
+export const nodeIdIn = (reply: RespValue): string | null => clusterIdIn(reply) && textOf(reply);
+
+/** Whether a node that has a leader says that the node with this id is down, or no longer a member. */
+export function reportsLost({ hasLeader, members }: NodeState, nodeId: string | null): boolean {
+  if (!hasLeader || nodeId === null || members.length === 0) return false;
+  return members.find(({ id }) => id === nodeId)?.isDown ?? true;
+}
 
 const textOf = (reply: RespValue | null): string =>
   reply?.kind === 'bulk' ? byteString(reply.bytes) : '';

@@ -2,10 +2,12 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import { formatAddress } from '../address.ts';
 import type { Connection } from './connection.ts';
 import type { KnownNode } from './known-node.ts';
+import { reportsLost } from './node-state.ts';
 
 const ROUND_MS = 1000;
 /** After this many bad rounds in a row, a normal election would have ended. */
 const BAD_ROUNDS_MAX = 2;
+const CUT_OFF = 'the node is cut off from the leader';
 
 /** The user of a connection on which the client waits for news. */
 export interface Watcher {
@@ -31,6 +33,9 @@ interface Watched {
  * nothing happens, that the node hangs, or that it is cut off. So each such node is probed once a
  * second, on the shared connection. If it is silent or has no leader while another node has one, the
  * waiting connections are closed, and their users go on elsewhere.
+ *
+ * Behind a load balancer, the probe may be answered by another node than the connection's. That node's
+ * list of members then tells whether the connection's node is cut off.
  *
  * If no node has a leader, they stay: they miss nothing there, and moving could cause a gap.
  */
@@ -61,11 +66,12 @@ export class NodeWatch {
     const { namedLeader, state } = node;
     const leaderName = namedLeader && formatAddress(namedLeader);
     for (const [connection, one] of this.watched) {
-      if (one.node === node) this.answered(one);
-      else if (one.suspicion !== null && state.hasLeader && leaderName !== one.node.memberName) {
+      const isLost = one.node.isAlias && reportsLost(state, connection.nodeId);
+      const isBetter = one.node !== node && state.hasLeader && leaderName !== one.node.memberName;
+      if (isLost || (isBetter && one.suspicion !== null)) {
         one.watcher.leaving?.(node);
-        connection.destroy(one.suspicion, 'silent');
-      }
+        connection.destroy(one.suspicion ?? CUT_OFF, 'silent');
+      } else if (one.node === node) this.answered(one);
     }
   }
 
@@ -99,7 +105,7 @@ export class NodeWatch {
       one.leaderless = 0;
       one.watcher.judged?.(null);
     } else if (isFirstOfRound && ++one.leaderless >= BAD_ROUNDS_MAX) {
-      this.suspect(one, 'the node has no leader', 'the node is cut off from the leader');
+      this.suspect(one, 'the node has no leader', CUT_OFF);
     }
   }
 

@@ -159,11 +159,13 @@ export class Nodes {
     const others = () => this.all.filter((node) => node !== silent);
     if (others().length === 0) return () => {};
     const found = (leader: KnownNode) => {
-      this.learnLeader(leader);
-      connection.destroy(`it does not answer, and ${leader.name} leads now`, 'silent');
+      if (leader.leads) this.learnLeader(leader);
+      const news = leader.leads ? `${leader.name} leads now` : 'the cluster has lost it';
+      connection.destroy(`it does not answer, and ${news}`, 'silent');
     };
     const search =
-      this.searches.get(connection) ?? new SuccessorSearch(this.transport, silent, others, found);
+      this.searches.get(connection) ??
+      new SuccessorSearch(this.transport, silent, connection.nodeId, others, found);
     this.searches.set(connection, search);
     search.waiting++;
     return () => {
@@ -176,7 +178,7 @@ export class Nodes {
   /** The state of every node. A member that answers at another address is listed only with that. */
   findings(): readonly Finding[] {
     const { all } = this;
-    const aliases = all.filter((node) => node.memberName !== node.name && node.answering !== null);
+    const aliases = all.filter((node) => node.isAlias && node.finding.state === 'answers');
     const isListed = ({ name, origin }: KnownNode) =>
       origin === 'given' || !aliases.some(({ memberName }) => memberName === name);
     return all.filter(isListed).map(({ finding }) => finding);

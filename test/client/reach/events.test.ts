@@ -40,6 +40,12 @@ const EVENTS: Readonly<Record<string, Event>> = {
     return replaced(scene, leader);
   },
 
+  'a follower is cut off from the other nodes'(scene, leader) {
+    const [first, second] = scene.world.followers;
+    cut(scene, hostsOf([first!]), hostsOf([leader, second!]));
+    return scene.pass(5000, () => first!.replica!.view.leader === null);
+  },
+
   'the leader is cut off from everything'(scene, leader) {
     cut(scene, hostsOf([leader]), [...hostsOf(scene.world.followers), ...scene.hosts]);
     return replaced(scene, leader);
@@ -108,26 +114,38 @@ describe('everything long-lived goes on within seconds', { skip: slow }, () => {
     });
   }
 
-  for (const name of ['the leader is killed', 'the leader hangs', 'all nodes are down for 15 s']) {
+  const failures = ['the leader is killed', 'the leader hangs', 'all nodes are down for 15 s'];
+  for (const name of failures) {
     it(`behind a port-forward to a follower, after ${name}`, () => {
       const scene = new Scene({ follower: 'proxy' });
       const { member } = scene.world.followers[0]!;
       scene.route = ({ host }) => (host === 'door' ? member : { host: 'nowhere', port: 1 });
       return check(scene, EVENTS[name]!, 'door:1');
     });
+  }
 
-    it(`behind a load balancer, after ${name}`, () => {
-      const scene = new Scene({ follower: 'proxy' });
-      const { world } = scene;
-      let connections = 0;
-      scene.route = ({ host }) => {
-        // Its health check keeps new connections from a node that is behind.
-        const term = world.leader?.replica?.view.term;
-        const healthy = world.nodes.filter(({ replica }) => replica?.view.term === term);
-        const node = host === 'door' ? healthy[connections++ % healthy.length] : undefined;
-        return node?.member ?? { host: 'nowhere', port: 1 };
-      };
-      return check(scene, EVENTS[name]!, 'door:1');
+  const cuts = Object.keys(EVENTS).filter((name) => name.endsWith('from the other nodes'));
+  for (const name of [...failures, ...cuts]) {
+    it(`behind a load balancer, after ${name}`, async () => {
+      // Each connection begins at each of the nodes once.
+      for (const first of [0, 1, 2]) await check(balanced(first), EVENTS[name]!, 'door:1');
     });
   }
 });
+
+/** A cluster behind an address that passes connections to the nodes in turn. */
+function balanced(first: number): Scene {
+  const scene = new Scene({ follower: 'proxy' });
+  const { world } = scene;
+  let connections = first;
+  scene.route = ({ host }) => {
+    // Its health check keeps new connections from a node that is behind, or has no leader.
+    const term = world.leader?.replica?.view.term;
+    const healthy = world.nodes.filter(
+      ({ replica }) => replica?.view.leader && replica.view.term === term,
+    );
+    const node = host === 'door' ? healthy[connections++ % healthy.length] : undefined;
+    return node?.member ?? { host: 'nowhere', port: 1 };
+  };
+  return scene;
+}

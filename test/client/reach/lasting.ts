@@ -1,4 +1,5 @@
-import type { Database } from '../../../src/api/index.ts';
+import assert from 'node:assert/strict';
+import type { Database, Held } from '../../../src/api/index.ts';
 import { aborted, watch } from '../test-world.ts';
 
 /** Something long-lived that has been started. */
@@ -10,6 +11,33 @@ export interface Running {
 }
 
 type Start = (db: Database) => Promise<Running>;
+
+/** A write that succeeds only while the cluster regards the lock as held. */
+const writeUnder = (db: Database, held: Held): Promise<void> =>
+  db.transaction((tx) => {
+    tx.require(held);
+    tx.set(`written with ${held.token}`, 1);
+  });
+
+/** A function that holds its lock until it is told of the loss. Once prodded, it writes under it. */
+function holder(db: Database) {
+  const [started, prodded] = [new AbortController(), new AbortController()];
+  const prod = aborted(prodded.signal);
+  let hasWritten = false;
+  const hold = async (held: Held) => {
+    started.abort();
+    watch(
+      prod.then(async () => {
+        held.signal.throwIfAborted();
+        await writeUnder(db, held);
+        hasWritten = true;
+      }),
+    );
+    await aborted(held.signal);
+  };
+  const running: Running = { prod: async () => prodded.abort(), hasReacted: () => hasWritten };
+  return { hold, running: aborted(started.signal).then(() => running) };
+}
 
 /** Each long-lived thing of the library. It has its client to itself, so no other traffic helps it. */
 export const LASTING: Readonly<Record<string, Start>> = {
@@ -43,6 +71,35 @@ export const LASTING: Readonly<Record<string, Start>> = {
     await db.set('chief', 'another leader', { ttl: '1h' });
     const candidate = db.elect('chief', { ttl: '2s' }, ({ signal }) => aborted(signal));
     return { prod: (other) => other.delete('chief'), hasReacted: () => candidate.isLeader };
+  },
+
+  async 'holder of a lock that outlasts the event'(db) {
+    const lock = await db.lock('safe', { ttl: '1m' });
+    let isReleased = false;
+    return {
+      async prod() {
+        await writeUnder(db, lock);
+        assert.equal(lock.signal.aborted, false);
+        isReleased = await lock.release();
+      },
+      hasReacted: () => isReleased,
+    };
+  },
+
+  async 'holder of a short lock'(db) {
+    const { hold, running } = holder(db);
+    watch(
+      (async () => {
+        for (;;) await db.withLock('gate', { ttl: '2s' }, hold);
+      })(),
+    );
+    return await running;
+  },
+
+  async 'leader of an election'(db) {
+    const { hold, running } = holder(db);
+    db.elect('head', { ttl: '2s', onProblem: () => {} }, hold);
+    return await running;
   },
 
   async feed(db) {

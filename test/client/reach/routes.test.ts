@@ -62,6 +62,34 @@ describe('a client with one reachable address', { skip: slow }, () => {
     assert.equal(await hostFor(scene, db, 'INCR', 'n'), scene.world.leader!.member.host);
   });
 
+  it("resumes a feed at once, although the members' addresses are silent", async () => {
+    const { scene, member, db } = behindDoor();
+    const { world } = scene;
+    const [first, second] = world.followers;
+    const silent = otherCluster(scene);
+    silent.process!.pause();
+    scene.route = ({ host }) => (host === 'door' ? member : silent.place);
+    const next = (await scene.finish(db.changes('k')))[Symbol.asyncIterator]().next();
+    await scene.pass(3000);
+    scene.route = ({ host }) => (host === 'door' ? second!.member : silent.place);
+    world.kill(first!);
+    world.client(world.leader!).send('SET', 'k', 'new');
+    assert.equal((await scene.finish(next, 1000)).value?.value, 'new');
+  });
+
+  it('uploads a long value once', async () => {
+    const scene = new Scene({ follower: 'proxy', limits: largeLimits });
+    const { member } = scene.world.followers[0]!;
+    scene.route = ({ host }) => (host === 'door' ? member : NOWHERE);
+    const db = scene.connect({ nodes: ['door:1'] });
+    scene.world.network.shape(scene.hosts[0]!, [member.host], {
+      roundTripMs: 20,
+      megabitsPerSecond: 2,
+    });
+    // One upload takes four seconds.
+    await scene.finish(db.set('k', 'x'.repeat(1_000_000)), 6000);
+  });
+
   it("gets no forwarding from a node that doesn't forward for others", async () => {
     const { scene, db } = behindDoor('redirect');
     await assert.rejects(scene.finish(db.set('k', 'v')), /The leader can't be reached/);
