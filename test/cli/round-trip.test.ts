@@ -66,6 +66,17 @@ describe('export and import keep', { skip: slow }, () => {
   for (const [name, requests] of Object.entries(cases))
     it(name, () => checkRoundTrip(kvAfter(requests())));
 
+  it('a group that has read more entries than XSETID has left', () => {
+    const lines = [
+      'XADD s 1 a b',
+      'XSETID s 9 ENTRIESADDED 9',
+      'XGROUP CREATE s g 9 ENTRIESREAD 9',
+    ];
+    return checkRoundTrip(
+      kvAfter([...lines, 'XSETID s 9 ENTRIESADDED 3'].map((line) => line.split(' '))),
+    );
+  });
+
   it('large entries that have to be sent twice', async () => {
     let writes = 0;
     await checkRoundTrip(kvAfter([wide('1', 5000), full()]), (answer) => (words) => {

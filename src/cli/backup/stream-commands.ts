@@ -31,22 +31,21 @@ export class StreamCommands {
     /** The records refer to groups and consumers by number. These maps give their names. */
     const groups = new Map<number, string>();
     const consumers = new Map<string, string>();
+    let header: Header | undefined;
     for (const packed of this.others) {
       for (const entry of packedEntries(packed, 0)) {
         const key = new PartReader(entry.bytes, entry.keyFrom);
         const value = new PartReader(entry.bytes, entry.valueFrom);
         switch (kindOf(entry)) {
           case Kind.Header: {
-            const [lastId, deletedId] = [value.idText(), value.idText()];
-            const counts = ['ENTRIESADDED', `${value.number()}`, 'MAXDELETEDID', deletedId];
-            yield command('XSETID', lastId, ...counts);
+            header = { lastId: value.idText(), deletedId: value.idText(), added: value.number() };
+            yield setId(header);
             break;
           }
           case Kind.Group: {
             const name = byteString(entry.bytes, entry.keyFrom + 1, entry.valueFrom);
             groups.set(value.number(), name);
-            const lastId = value.idText();
-            yield command('XGROUP', 'CREATE', name, lastId, 'ENTRIESREAD', `${value.number() - 1}`);
+            yield* createGroup(header!, name, value.idText(), value.number() - 1);
             break;
           }
           case Kind.Name: {
@@ -67,6 +66,22 @@ export class StreamCommands {
       }
     }
   }
+}
+
+interface Header {
+  readonly lastId: string;
+  readonly deletedId: string;
+  readonly added: number;
+}
+
+const setId = ({ added, deletedId, lastId }: Header): Element =>
+  command('XSETID', lastId, 'ENTRIESADDED', `${added}`, 'MAXDELETEDID', deletedId);
+
+/** A new group can't have read more entries than were added, but XSETID can lower that count later. */
+function createGroup(header: Header, name: string, lastId: string, read: number): Element[] {
+  const create = command('XGROUP', 'CREATE', name, lastId, 'ENTRIESREAD', `${read}`);
+  if (read <= header.added) return [create];
+  return [setId({ ...header, added: read }), create, setId(header)];
 }
 
 const kindOf = ({ bytes, keyFrom }: Entry): number => bytes[keyFrom]! >> 4;
