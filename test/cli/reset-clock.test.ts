@@ -153,6 +153,7 @@ describe('dkvs restore --reset-clock', { skip: slow }, () => {
     for (const [flag, message] of [
       ['--reset-clock', /one time for all members.*--reset-clock=2.*Z on every host/],
       ['--reset-clock=2024-05-01T10:00:00', /with its zone/],
+      ['--reset-clock=yesterday 10:00Z', /needs a date/],
       ['--reset-clock=2200-05-01T10:00:00Z', /ahead of the clock of this machine/],
     ] as const) {
       const { code, err, file } = await restore(inFuture('SET a 1'), flag);

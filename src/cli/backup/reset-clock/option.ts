@@ -29,11 +29,12 @@ export function resetTimeOf(settings: Settings, hasOtherHosts: boolean): number 
       `use ${example} on every host`,
     );
   }
-  const time = parseTime(text, nowMs);
+  // Without a date or a zone, two hosts could read the same text differently.
+  const time = /^\d{4}-/.test(text) ? parseTime(text, nowMs) : null;
   const timeMs = time === null || time.isLocal ? 0 : time.instants[0]!;
   if (timeMs <= 0) {
     throw usageError(
-      `--reset-clock needs a time with its zone, not ${JSON.stringify(text)}`,
+      `--reset-clock needs a date and a time with its zone, not ${JSON.stringify(text)}`,
       `for example ${example}`,
     );
   }
