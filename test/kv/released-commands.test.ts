@@ -19,8 +19,8 @@ import { argumentsOf, bytes } from './commands.ts';
 
 /** The last release, and the SHA-1 of the file up to the line that names it. A release appends such a
  *  line and changes both. */
-const RELEASED_LEVEL = 8;
-const RELEASED_SHA = '4171625954ccc85fea0d2eb5f6db8f6e737737fc';
+const RELEASED_LEVEL = 9;
+const RELEASED_SHA = '40ec724244efa0efb857f86ba0dcbf41e05885c1';
 
 const file = readFileSync(
   new URL('../../../test/kv/released-commands.txt', import.meta.url),

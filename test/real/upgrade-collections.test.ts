@@ -14,6 +14,7 @@ import { buildRelease, missingRelease, RELEASES } from './upgrade-build.ts';
 const LEVELS = [
   [RELEASES[2], 7],
   [RELEASES[3], 8],
+  [RELEASES[4], 9],
 ] as const;
 const WORKERS = 3;
 /** Rounds of each worker between two steps of the upgrade. The collections soon become large ones. */
