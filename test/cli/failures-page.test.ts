@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
+import { clusterOf, logOf, MemberDirectory } from '../recovery/member-directory.ts';
 import { page } from '../structure/documents.ts';
 import { FakeIo } from './fake-io.ts';
-import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
 
 it('the commands on the page "Failures" find a corrupt log, and accept it', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'dkvs-failures-'));

@@ -8,9 +8,9 @@ import { main } from '../../src/cli/main.ts';
 import { slow } from '../amount.ts';
 import { DKVS_IN_SHELL } from '../real/program.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
+import { backupOf } from '../recovery/backup-file.ts';
 import { missingTool } from '../tools.ts';
 import { until } from '../until.ts';
-import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-io-'));

@@ -15,10 +15,10 @@ import { after, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
 import { slow } from '../amount.ts';
 import { DKVS_IN_SHELL, shellWord } from '../real/program.ts';
+import { backupOf } from '../recovery/backup-file.ts';
+import { clusterOf, logOf, MemberDirectory } from '../recovery/member-directory.ts';
 import { missingTool } from '../tools.ts';
-import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
-import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-target-'));
 after(() => rmSync(root, { recursive: true, force: true }));

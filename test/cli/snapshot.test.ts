@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { restoredCluster, restoreMembers } from '../../src/cli/backup/restore.ts';
 import { readSnapshotFile } from '../../src/cli/backup/snapshot-files.ts';
 import { main } from '../../src/cli/main.ts';
+import { restoredCluster, restoreMembers } from '../../src/recovery/restore/restore.ts';
 import { numberedMembers, parseMembers } from '../../src/server/settings/member-addresses.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -23,7 +23,7 @@ import {
 import { slow } from '../amount.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
 import { TestMachine } from '../kv/test-machine.ts';
-import { backupOf, backupOfMachine } from './backup-file.ts';
+import { backupOf, backupOfMachine } from '../recovery/backup-file.ts';
 import { FakeIo } from './fake-io.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-snapshot-'));

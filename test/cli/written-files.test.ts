@@ -7,10 +7,10 @@ import { commandTable } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
 import { slow } from '../amount.ts';
 import { DKVS, Program } from '../real/program.ts';
+import { backupOf } from '../recovery/backup-file.ts';
+import { clusterOf, logOf, MemberDirectory } from '../recovery/member-directory.ts';
 import { until } from '../until.ts';
-import { backupOf } from './backup-file.ts';
 import { FakeIo } from './fake-io.ts';
-import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
 
 const startedIn = process.cwd();
 const programs: Program[] = [];

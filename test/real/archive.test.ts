@@ -72,7 +72,7 @@ test("a running cluster's past begins at a snapshot, if its log does", async (t)
   const operator = await Operator.create();
   t.after(() => operator.close());
   const node = `--name n1 --cluster n1=${operator.address(0)} --data n1`;
-  const fixture = fileURLToPath(new URL('test/cli/archive/version-1', packageRoot));
+  const fixture = fileURLToPath(new URL('test/recovery/archive/version-1', packageRoot));
   await operator.run(`dkvs restore ${shellWord(fixture)} --until 8 ${node}`);
   await operator.serve(`dkvs serve ${node}`);
   await operator.run(`dkvs del count --connect ${operator.address(0)}`);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { fileOf, runImport, text } from '../cli/importing.ts';
-import { dkvs } from '../cli/past/archived-log.ts';
+import { fileOf, runImport, text } from '../interchange/importing.ts';
+import { dkvs } from '../recovery/replay/archived-log.ts';
 import { missingTool } from '../tools.ts';
 import { withCluster } from './cluster.ts';
 import { reservePorts } from './ports.ts';
@@ -91,7 +91,7 @@ it('import copies the databases of a Redis', { skip: missingTool('redis-server')
 it('version 0.8 refuses a line of another database', {
   skip: missingRelease('e67294d'),
 }, async () => {
-  type Lines = typeof import('../../src/cli/backup/json-lines.ts');
+  type Lines = typeof import('../../src/interchange/json-lines.ts');
   const { decodeLine } = await importFromRelease<Lines>('e67294d', ['cli/backup/json-lines.js']);
   assert.equal(decodeLine(value(1, 'v')), 'unknown field "database"');
 });

@@ -7,7 +7,7 @@ import { PowerCut, type SimDisk } from '../../src/sim/platform/disk.ts';
 import { createDirectoryFromSnapshot } from '../../src/storage/state/create-directory.ts';
 import type { IdentityChange } from '../../src/storage/state/hard-state.ts';
 import { Storage } from '../../src/storage/storage.ts';
-import { writeSnapshot } from '../cli/backup-file.ts';
+import { writeSnapshot } from '../recovery/backup-file.ts';
 import { RecordingDisk } from './crash-images/recording-disk.ts';
 import {
   create,

@@ -1,19 +1,15 @@
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Chunks } from '../../host/compressed-input.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { bytesText } from '../../host/texts.ts';
-import type { Chunks } from '../arguments/compressed-input.ts';
-import { acknowledgedPoint } from '../backup/acknowledged-point.ts';
-import { chunksOf, readRange, temporaryCopy } from '../backup/backup-input.ts';
-import { isNodesFault, NodeFailed } from '../backup/node-replies.ts';
-import { SnapshotStream } from '../backup/snapshot-stream.ts';
-import { nodesOf, withClient } from '../connect.ts';
-import type { Io } from '../output/io.ts';
-import { ProgressLine } from '../output/progress-line.ts';
-import type { Past } from '../past/past.ts';
-import { decodeBlocks, encodeBlock, entriesBetween, type LogBlock } from './log-blocks.ts';
-import { membersIn } from './members.ts';
+import {
+  decodeBlocks,
+  encodeBlock,
+  entriesBetween,
+  type LogBlock,
+} from '../../recovery/archive/log-blocks.ts';
 import {
   askExtent,
   askOffers,
@@ -22,7 +18,16 @@ import {
   type Member,
   type Offer,
   oldestStart,
-} from './node-log.ts';
+} from '../../recovery/archive/node-log.ts';
+import { acknowledgedPoint } from '../../recovery/backup/acknowledged-point.ts';
+import { chunksOf, readRange, temporaryCopy } from '../../recovery/backup/backup-input.ts';
+import { isNodesFault, NodeFailed } from '../../recovery/backup/node-replies.ts';
+import { SnapshotStream } from '../../recovery/backup/snapshot-stream.ts';
+import type { Past } from '../../recovery/sources/past.ts';
+import { nodesOf, withClient } from '../connect.ts';
+import type { Io } from '../output/io.ts';
+import { ProgressLine } from '../output/progress-line.ts';
+import { membersIn } from './members.ts';
 
 const PAUSE_MS = 20;
 

@@ -6,15 +6,15 @@ import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { systemText } from '../../host/system-error.ts';
 import type { Log } from '../../platform/log.ts';
+import { ArchiveFollower, type Progress } from '../../recovery/archive/follower.ts';
+import { ARCHIVE_LIMITS } from '../../recovery/archive/upkeep.ts';
+import { parseAge } from '../../recovery/times.ts';
 import { withClient } from '../connect.ts';
 import type { Io } from '../output/io.ts';
 import { logger } from '../output/node-log.ts';
-import { parseAge } from '../past/times.ts';
-import { ArchiveFollower, type Progress } from './follower.ts';
 import { memberLister } from './members.ts';
 import { writeMetrics } from './metrics-file.ts';
 import { withLockedFolder } from './open-folder.ts';
-import { ARCHIVE_LIMITS } from './upkeep.ts';
 
 const PROGRESS_LINE_MS = 60_000;
 

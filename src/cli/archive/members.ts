@@ -1,7 +1,8 @@
 import type { Client } from '../../client/client.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { NodeFailed } from '../backup/node-replies.ts';
+import type { Member } from '../../recovery/archive/node-log.ts';
+import { NodeFailed } from '../../recovery/backup/node-replies.ts';
 import { nodesOf } from '../connect.ts';
 import {
   askAll,
@@ -11,7 +12,6 @@ import {
   whyNoMember,
   whyUnavailable,
 } from '../monitor/node-status.ts';
-import type { Member } from './node-log.ts';
 
 /** The members that have answered, or the one in `--node`. @throws CliError if there is no such member */
 export function membersIn(

@@ -4,8 +4,8 @@ import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
 import { systemText } from '../../host/system-error.ts';
 import { DiskError } from '../../platform/disk.ts';
-import { isPartName, parseFileName } from './file-names.ts';
-import { ArchiveFolder } from './folder.ts';
+import { isPartName, parseFileName } from '../../recovery/archive/file-names.ts';
+import { ArchiveFolder } from '../../recovery/archive/folder.ts';
 
 /** Whether this path is a folder with a file of an archive. */
 export function isArchive(path: string): boolean {

@@ -1,10 +1,16 @@
 import { bytesText, counted, linesText } from '../../host/texts.ts';
+import {
+  describeGap,
+  type Gap,
+  gapsOf,
+  type Run,
+  startsOf,
+} from '../../recovery/archive/catalog.ts';
+import type { ArchiveFile } from '../../recovery/archive/file-names.ts';
+import { type ArchiveFolder, UnusableFile } from '../../recovery/archive/folder.ts';
+import { formatTime } from '../../recovery/times.ts';
 import { type Io, paint } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
-import { formatTime } from '../past/times.ts';
-import { describeGap, type Gap, gapsOf, type Run, startsOf } from './catalog.ts';
-import type { ArchiveFile } from './file-names.ts';
-import { type ArchiveFolder, UnusableFile } from './folder.ts';
 import { withFolder } from './open-folder.ts';
 
 /** The states after the entries `first` to `last` can be restored. */

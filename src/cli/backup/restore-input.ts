@@ -1,13 +1,13 @@
 import { ByteWriter } from '../../base/bytes.ts';
 import { usageError } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { withArchivePast } from '../archive/archive-past.ts';
+import { type BackupInput, withBackup } from '../../recovery/backup/backup-input.ts';
+import { withMonitor } from '../../recovery/monitor.ts';
+import { ageIn, pointOf } from '../../recovery/replay/point.ts';
+import { replay } from '../../recovery/replay/replay.ts';
+import { asBackup } from '../../recovery/replay/state-backup.ts';
+import { withArchivePast } from '../../recovery/sources/archive-past.ts';
 import type { Io } from '../output/io.ts';
-import { withMonitor } from '../past/monitor.ts';
-import { ageIn, pointOf } from '../past/point.ts';
-import { replay } from '../past/replay.ts';
-import { asBackup } from '../past/state-backup.ts';
-import { type BackupInput, withBackup } from './backup-input.ts';
 import { configurationOf } from './snapshot-files.ts';
 import { archiveAt, needsArchive } from './source.ts';
 

@@ -3,19 +3,11 @@ import { basename, dirname, join } from 'node:path';
 import { concatBytes, hex } from '../../base/bytes.ts';
 import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { formatAddress } from '../../client/address.ts';
+import { CorruptGzip, compressorOf, decompressed } from '../../host/compressed-input.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { decodeConfiguration, type Member } from '../../raft/configuration.ts';
-import {
-  BLOCK_HEADER_BYTES,
-  SNAPSHOT_FOOTER_BYTES,
-  type Snapshot,
-  snapshotIndexOf,
-} from '../../storage/snapshot/snapshot-file.ts';
-import { peekSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
-import { CorruptGzip, compressorOf, decompressed } from '../arguments/compressed-input.ts';
-import { openToRead } from '../wal/directory.ts';
 import {
   type BackupInput,
   chunksOf,
@@ -23,13 +15,21 @@ import {
   READ_BYTES,
   readRange,
   unreadable,
-} from './backup-input.ts';
+} from '../../recovery/backup/backup-input.ts';
 import {
   CorruptSnapshot,
   type SnapshotListener,
   SnapshotStream,
   type WholeSnapshot,
-} from './snapshot-stream.ts';
+} from '../../recovery/backup/snapshot-stream.ts';
+import {
+  BLOCK_HEADER_BYTES,
+  SNAPSHOT_FOOTER_BYTES,
+  type Snapshot,
+  snapshotIndexOf,
+} from '../../storage/snapshot/snapshot-file.ts';
+import { peekSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
+import { openToRead } from '../wal/directory.ts';
 
 /**
  * The snapshots at a path: the file itself, or those in a data directory, newest first.

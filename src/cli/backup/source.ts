@@ -3,22 +3,22 @@ import { usageError } from '../../host/exit.ts';
 import { shellWord } from '../../host/quoting.ts';
 import { type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { withArchivePast } from '../archive/archive-past.ts';
+import { BackupFetcher, type BackupSink, type FetchedBackup } from '../../recovery/backup/fetch.ts';
+import type { WholeSnapshot } from '../../recovery/backup/snapshot-stream.ts';
+import { type Monitor, withMonitor } from '../../recovery/monitor.ts';
+import { entryText, pointOf } from '../../recovery/replay/point.ts';
+import { replay } from '../../recovery/replay/replay.ts';
+import { writeBackup } from '../../recovery/replay/state-backup.ts';
+import { withArchivePast } from '../../recovery/sources/archive-past.ts';
+import type { Past } from '../../recovery/sources/past.ts';
 import { withClusterPast } from '../archive/cluster-past.ts';
 import { isArchive } from '../archive/open-folder.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
-import { type Monitor, withMonitor } from '../past/monitor.ts';
-import type { Past } from '../past/past.ts';
-import { entryText, pointOf } from '../past/point.ts';
-import { replay } from '../past/replay.ts';
-import { writeBackup } from '../past/state-backup.ts';
 import { readStoppedCluster } from '../stopped/read.ts';
 import { nodeFilesIn } from '../wal/directory.ts';
-import { BackupFetcher, type BackupSink, type FetchedBackup } from './fetch.ts';
 import { FetchProgress } from './progress.ts';
-import type { WholeSnapshot } from './snapshot-stream.ts';
 
 /** The options that select where `dkvs backup`, `export` and `history` read from. */
 export const sourceOptions: readonly OptionSpec[] = [

@@ -1,6 +1,6 @@
 import { CliError, ExitCode } from '../../host/exit.ts';
+import type { BackupSink } from '../../recovery/backup/fetch.ts';
 import type { Output } from '../output/io.ts';
-import type { BackupSink } from './fetch.ts';
 
 /** Where a backup or an export is written. */
 export interface Target extends BackupSink {

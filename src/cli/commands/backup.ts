@@ -2,6 +2,7 @@ import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
 import { bytesText, counted } from '../../host/texts.ts';
+import { untilOption } from '../../recovery/replay/point.ts';
 import { checkFollowFlags, follow, followOptions } from '../archive/follow-command.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
@@ -10,7 +11,6 @@ import { archiveOption, readState, sourceOptions } from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
 import { outliveOutput } from '../output/lasting-command.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { untilOption } from '../past/point.ts';
 
 export const forceOption: OptionSpec = flag('force', 'replace FILE if it exists');
 

@@ -3,6 +3,9 @@ import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { option } from '../../host/settings/options.ts';
 import { counted } from '../../host/texts.ts';
+import { type ExportedKey, encodeLine } from '../../interchange/json-lines.ts';
+import { type Element, Pieces } from '../../interchange/pieces.ts';
+import { StreamCommands } from '../../interchange/stream-commands.ts';
 import { NO_DEADLINE, packedEntries } from '../../kv/collections/entry.ts';
 import { HASH_BYTES, SCORE_BYTES } from '../../kv/collections/sort-keys.ts';
 import { scoreIn } from '../../kv/collections/sorted-set.ts';
@@ -10,11 +13,10 @@ import { bytesIn } from '../../kv/collections/stored.ts';
 import { ValueType } from '../../kv/collections/value-type.ts';
 import { LARGE } from '../../kv/memory/cells.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
-import { type BackupInput, withBackup } from '../backup/backup-input.ts';
-import type { BackupSink } from '../backup/fetch.ts';
-import { type ExportedKey, encodeLine } from '../backup/json-lines.ts';
+import { type BackupInput, withBackup } from '../../recovery/backup/backup-input.ts';
+import type { BackupSink } from '../../recovery/backup/fetch.ts';
+import { untilOption } from '../../recovery/replay/point.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
-import { type Element, Pieces } from '../backup/pieces.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import {
   checkOneSource,
@@ -25,11 +27,9 @@ import {
   readState,
   sourceOptions,
 } from '../backup/source.ts';
-import { StreamCommands } from '../backup/stream-commands.ts';
 import type { Target } from '../backup/target.ts';
 import type { CliCommand } from '../command.ts';
 import { chosenDatabase } from '../connect.ts';
-import { untilOption } from '../past/point.ts';
 import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
 

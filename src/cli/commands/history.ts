@@ -4,6 +4,9 @@ import { installNodeNative } from '../../host/native.ts';
 import { harmless, quote } from '../../host/quoting.ts';
 import { counted } from '../../host/texts.ts';
 import type { Command } from '../../kv/commands/command.ts';
+import { type KeyChange, searchHistory } from '../../recovery/replay/key-history.ts';
+import { isAfter, pointOf, pointOption } from '../../recovery/replay/point.ts';
+import { formatTime } from '../../recovery/times.ts';
 import {
   archiveOption,
   databaseFilter,
@@ -15,9 +18,6 @@ import {
 import type { CliCommand } from '../command.ts';
 import { databaseOf } from '../connect.ts';
 import { jsonOption, jsonText } from '../output/reply-format.ts';
-import { type KeyChange, searchHistory } from '../past/key-history.ts';
-import { isAfter, pointOf, pointOption } from '../past/point.ts';
-import { formatTime } from '../past/times.ts';
 import { describeCommand } from '../wal/describe.ts';
 
 const COMMAND_CHARS_MAX = 160;

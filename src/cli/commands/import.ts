@@ -7,6 +7,16 @@ import { flag, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { systemText } from '../../host/system-error.ts';
 import { counted } from '../../host/texts.ts';
+import { clusterClock, earlyExpiryWarning } from '../../interchange/import/cluster-clock.ts';
+import type { DatabaseChoice } from '../../interchange/import/databases.ts';
+import { DryRun } from '../../interchange/import/dry-run.ts';
+import type { Source } from '../../interchange/import/found.ts';
+import { foundInFile, STANDARD_INPUT } from '../../interchange/import/found-in-file.ts';
+import type { ImportCounts, ImportOptions, Target } from '../../interchange/import/importer.ts';
+import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../../interchange/import/size-limits.ts';
+import { undoesScripts } from '../../interchange/import/undoes-scripts.ts';
+import { foundOnServer } from '../../interchange/redis/found-on-server.ts';
+import { serverAddressOf, serverOptions } from '../../interchange/redis/server-address.ts';
 import type { CliCommand } from '../command.ts';
 import {
   chosenDatabase,
@@ -17,17 +27,7 @@ import {
   securityOf,
   withClient,
 } from '../connect.ts';
-import { clusterClock, earlyExpiryWarning } from '../import/cluster-clock.ts';
-import type { DatabaseChoice } from '../import/databases.ts';
-import { DryRun } from '../import/dry-run.ts';
-import type { Source } from '../import/found.ts';
-import { foundInFile, STANDARD_INPUT } from '../import/found-in-file.ts';
-import type { ImportCounts, ImportOptions, Target } from '../import/importer.ts';
-import { foundOnServer } from '../import/redis/found-on-server.ts';
-import { serverAddressOf, serverOptions } from '../import/redis/server-address.ts';
 import { runImport, summaryOf } from '../import/run-import.ts';
-import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../import/size-limits.ts';
-import { undoesScripts } from '../import/undoes-scripts.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
 

@@ -9,6 +9,14 @@ import type { Settings } from '../../host/settings/settings.ts';
 import { counted } from '../../host/texts.ts';
 import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
 import type { Member } from '../../raft/configuration.ts';
+import { entryText, untilOption } from '../../recovery/replay/point.ts';
+import {
+  checkHasNoMembers,
+  checkIsFree,
+  type RestoredMember,
+  restoredCluster,
+  restoreMembers,
+} from '../../recovery/restore/restore.ts';
 import {
   isLoopback,
   numberedMembers,
@@ -16,18 +24,10 @@ import {
 } from '../../server/settings/member-addresses.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { resetClockOption, resetTimeOf, timeWarning } from '../backup/reset-clock/option.ts';
-import {
-  checkHasNoMembers,
-  checkIsFree,
-  type RestoredMember,
-  restoredCluster,
-  restoreMembers,
-} from '../backup/restore.ts';
 import { type RestoreInput, withRestoreInput } from '../backup/restore-input.ts';
 import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import type { CliCommand } from '../command.ts';
 import { jsonOption } from '../output/reply-format.ts';
-import { entryText, untilOption } from '../past/point.ts';
 import { clusterMembers, clusterOptions } from './cluster.ts';
 import { corruptError } from './snapshot.ts';
 

@@ -1,10 +1,11 @@
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { bytesText, counted } from '../../host/texts.ts';
+import { STANDARD_INPUT, withBackup } from '../../recovery/backup/backup-input.ts';
+import { CorruptSnapshot } from '../../recovery/backup/snapshot-stream.ts';
 import { isArchive } from '../archive/open-folder.ts';
 import { reportArchive } from '../archive/verify.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';
-import { STANDARD_INPUT, withBackup } from '../backup/backup-input.ts';
 import {
   configurationOf,
   countExpiring,
@@ -12,7 +13,6 @@ import {
   readSnapshotFile,
   snapshotFilesAt,
 } from '../backup/snapshot-files.ts';
-import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
 import type { CliCommand } from '../command.ts';
 import { type Io, paint } from '../output/io.ts';
 import { jsonOption, table } from '../output/reply-format.ts';

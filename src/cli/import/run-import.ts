@@ -1,12 +1,17 @@
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { counted } from '../../host/texts.ts';
+import type { Found, FoundKey, Refusal } from '../../interchange/import/found.ts';
+import {
+  type ImportCounts,
+  Importer,
+  type ImportOptions,
+  type Target,
+} from '../../interchange/import/importer.ts';
+import { OpenCollections } from '../../interchange/import/open-collections.ts';
+import { whyTooLong } from '../../interchange/import/size-limits.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
-import type { Found, FoundKey, Refusal } from './found.ts';
-import { type ImportCounts, Importer, type ImportOptions, type Target } from './importer.ts';
-import { OpenCollections } from './open-collections.ts';
-import { whyTooLong } from './size-limits.ts';
 
 interface OpenDatabase {
   readonly collections: OpenCollections;

@@ -3,9 +3,9 @@ import { hex } from '../../base/bytes.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { lockHolder } from '../../host/lock.ts';
+import { type MemberData, readMemberData } from '../../recovery/sources/member-data.ts';
 import { judgeDirectory } from '../../replica/peers/identity.ts';
 import { memberDirectoriesBelow, openToRead } from '../wal/directory.ts';
-import { type MemberData, readMemberData } from './member-data.ts';
 
 /** The usable data of stopped members, and the problems of the directories that are incomplete. */
 export interface StoppedMembers {

@@ -1,12 +1,12 @@
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { DiskError } from '../../platform/disk.ts';
-import { NoStart } from '../past/load-start.ts';
-import type { Monitor } from '../past/monitor.ts';
-import type { Past } from '../past/past.ts';
-import { type Choice, choose } from './choose.ts';
+import type { Monitor } from '../../recovery/monitor.ts';
+import { NoStart } from '../../recovery/replay/load-start.ts';
+import { type Choice, choose } from '../../recovery/sources/choose.ts';
+import { directoryPast } from '../../recovery/sources/directory-past.ts';
+import type { MemberData } from '../../recovery/sources/member-data.ts';
+import type { Past } from '../../recovery/sources/past.ts';
 import { checkIsStopped, readStoppedMembers } from './directories.ts';
-import { directoryPast } from './directory-past.ts';
-import type { MemberData } from './member-data.ts';
 
 export interface ReadCluster<T> {
   readonly result: T;

@@ -21,13 +21,13 @@ import {
 } from '../../kv/commands/definitions.ts';
 import { revisionWord } from '../../kv/commands/guards.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
+import { formatTime } from '../../recovery/times.ts';
 import { batchExtent } from '../../storage/log/batch.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import type { InspectItem } from '../../storage/recovery/inspect.ts';
 import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
 import type { StateImage } from '../../storage/state/hard-state.ts';
 import { jsonText } from '../output/reply-format.ts';
-import { formatTime } from '../past/times.ts';
 import { commandName, shownFields } from './command-name.ts';
 
 const KEY_CHARS_MAX = 40;

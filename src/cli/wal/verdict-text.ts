@@ -1,8 +1,8 @@
 import { unreachable } from '../../base/assert.ts';
 import { counted } from '../../host/texts.ts';
+import { formatTime } from '../../recovery/times.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import { type Io, paint } from '../output/io.ts';
-import { formatTime } from '../past/times.ts';
 import type { Report } from './verdict.ts';
 
 /** The report of `dkvs wal verify`, as lines for a person. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { fileOf, runImport, text } from '../../cli/importing.ts';
+import { fileOf, runImport, text } from '../../interchange/importing.ts';
 import { missingTool } from '../../tools.ts';
 import { reservePorts } from '../ports.ts';
 import { RedisServer } from './redis-server.ts';

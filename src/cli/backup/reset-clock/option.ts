@@ -2,7 +2,7 @@ import { usageError } from '../../../host/exit.ts';
 import { type OptionSpec, option } from '../../../host/settings/options.ts';
 import type { Settings } from '../../../host/settings/settings.ts';
 import { approximately, WRONG_CLOCK_MS } from '../../../protocol/cluster-time.ts';
-import { parseTime } from '../../past/times.ts';
+import { parseTime } from '../../../recovery/times.ts';
 
 export const resetClockOption: OptionSpec = {
   ...option(

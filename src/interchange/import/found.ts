@@ -1,0 +1,43 @@
+import { quoteStart } from '../../host/quoting.ts';
+import type { ExportedKey } from '../json-lines.ts';
+
+/** What an import finds in its source, in order. */
+export type Found = FoundKey | Refusal | Warning;
+
+/** The source that an import reads keys from. */
+export interface Source {
+  readonly found: AsyncGenerator<Found, void>;
+  readonly close: () => void;
+}
+
+/** A key, or some elements of a large collection. */
+export interface FoundKey {
+  readonly key: ExportedKey;
+  /** The position in the source, for errors: `line 3`, `key "user:7"`. */
+  readonly place: string;
+  /** The approximate size of the key and its value. */
+  readonly bytes: number;
+}
+
+/** Something that DKVS can't store exactly, or that the source lacks. */
+export interface Refusal {
+  readonly place: string;
+  readonly why: string;
+  /** The key that is refused, if any. Some of its elements may already have been found. */
+  readonly refusedKey: Uint8Array | null;
+  /** The database that the refusal is about, if any. */
+  readonly database?: number;
+  /** Whether more elements of the refused key may follow in the source. */
+  readonly hasMore?: boolean;
+  /** Whether this part of the source is unreadable, and so may have held elements of any collection. */
+  readonly isUnreadable?: boolean;
+}
+
+/** Something that the user should know, and that doesn't stop the import. */
+export interface Warning {
+  readonly warning: string;
+}
+
+const NAME_CHARS_MAX = 100;
+
+export const placeOfKey = (key: Uint8Array): string => `key ${quoteStart(key, NAME_CHARS_MAX)}`;

@@ -1,0 +1,329 @@
+import { byteString } from '../../base/bytes.ts';
+import { asCliError } from '../../cli/client-errors.ts';
+import type { Argument } from '../../client/client.ts';
+import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import type { Collection, ExportedKey } from '../json-lines.ts';
+import {
+  addCommand,
+  EMPTY,
+  finishCommand,
+  type Length,
+  lengthAfter,
+  partsOf,
+  unfinishedKey,
+  WRONG_LENGTH,
+} from './add-elements.ts';
+import type { WallClock } from './cluster-clock.ts';
+import type { FoundKey } from './found.ts';
+import { ADDED_BEFORE, largeEntryIn } from './large-entries.ts';
+import type { SizeLimits } from './size-limits.ts';
+
+/** The limits on the number and on the total size of the lines that are in flight at once. */
+const WINDOW_LINES = 256;
+const WINDOW_BYTES = 4 * 1024 * 1024;
+/** How often a command is sent if its outcome is unknown or no node was available. */
+const ATTEMPTS_MAX = 10;
+/** Matches the end of a script's error, which says where in the script the error happened. */
+const PLACE_IN_SCRIPT = / script: [0-9a-f]{40}, on .*$/;
+/** Matches the error of Redis and Valkey for a command in a script that they don't have. */
+const UNKNOWN_IN_SCRIPT = /Unknown (\w+ )?command called from/;
+
+/** Runs the commands of an import: a cluster, or `DryRun`. */
+export interface Target {
+  /** Runs one command. @throws the errors of the client library */
+  command(args: readonly Argument[]): Promise<RespValue>;
+  /** Called when the import is done with a key. */
+  completed?(key: Uint8Array): void;
+}
+
+export interface ImportOptions {
+  readonly limits: SizeLimits;
+  readonly keepsExisting: boolean;
+  /** Whether the target undoes a script that fails. Only then may a script build a collection under its
+   *  real key. */
+  readonly undoesScripts: boolean;
+  /** Whether to report what can't be imported and continue, instead of stopping there. */
+  readonly skips: boolean;
+  /** Returns the current time on the cluster's clock. */
+  readonly now: WallClock;
+}
+
+export interface ImportCounts {
+  /** The number of keys whose write was acknowledged. */
+  set: number;
+  /** With `--nx`, the number of keys that already existed and kept their values. */
+  kept: number;
+  /** With `--nx`, the number of keys that have either the old or the new value, because a reply was
+   *  lost. */
+  unsure: number;
+  /** The number of keys that were skipped because they had expired. */
+  expired: number;
+  /** The number of keys and other items that couldn't be imported. */
+  refused: number;
+}
+
+/** A collection of which some elements have been found. */
+interface OpenCollection {
+  /** The temporary key under which the collection is built. */
+  readonly unfinished: Uint8Array;
+  /** How far the import of the collection is. `ignored` means that its remaining elements are skipped,
+   *  because the key was kept, has expired or was refused. */
+  state: 'new' | 'growing' | 'ignored';
+  /** The length of the collection after the elements that were sent so far. */
+  length: Length;
+}
+
+interface Outcome {
+  readonly reply: RespValue;
+  /** Whether the command was retried, so that an earlier attempt may have been applied. */
+  readonly isRepeated: boolean;
+}
+
+/**
+ * Sets keys of one database, many at a time, and waits for each acknowledgement. Two lines with the same
+ * key are never in flight together, so the later one wins.
+ *
+ * A write with an unknown outcome is sent again. That is safe unless another client writes the same
+ * key in between. The client library never retries a write by itself, because most commands aren't
+ * idempotent.
+ */
+export class Importer {
+  private readonly counts: ImportCounts;
+  /** The number of pending stream entries that couldn't be created, because the entries were deleted. */
+  forgottenPending = 0;
+  private readonly target: Target;
+  private readonly options: ImportOptions;
+  private readonly leaveOut: (place: string, why: string) => void;
+  /** The keys whose writes are in flight, as byte strings. */
+  private readonly inFlight = new Map<string, Promise<void>>();
+  private inFlightBytes = 0;
+  private readonly open = new Map<string, OpenCollection>();
+  private failure: unknown = null;
+  /** Wakes up `take` when a line is finished, so that it can send the next one. */
+  private wake = () => {};
+
+  /** @param leaveOut reports a key that the target refuses, if the import skips such keys */
+  constructor(
+    target: Target,
+    options: ImportOptions,
+    counts: ImportCounts,
+    leaveOut: Importer['leaveOut'],
+  ) {
+    this.counts = counts;
+    this.target = target;
+    this.options = options;
+    this.leaveOut = leaveOut;
+  }
+
+  /**
+   * Imports the next key, and waits while too much is in flight.
+   * @throws CliError for this key or an earlier one; the caller should then call `abandon`.
+   */
+  async take(found: FoundKey): Promise<void> {
+    const name = byteString(found.key.key);
+    const { bytes } = found;
+    const isFull = () =>
+      this.inFlight.size >= WINDOW_LINES ||
+      (this.inFlightBytes > 0 && this.inFlightBytes + bytes > WINDOW_BYTES);
+    while (this.failure === null && (isFull() || this.inFlight.has(name))) {
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+    }
+    if (this.failure !== null) throw this.failure;
+    this.inFlightBytes += bytes;
+    const storing = this.store(found, name)
+      .catch((error) => this.failed(found, name, error))
+      .finally(() => {
+        const { content, key } = found.key;
+        if (content.type === 'string' || !content.hasMore) {
+          if (this.open.get(name)?.state !== 'growing') this.open.delete(name);
+          this.target.completed?.(key);
+        }
+        this.inFlight.delete(name);
+        this.inFlightBytes -= bytes;
+        this.wake();
+      });
+    this.inFlight.set(name, storing);
+  }
+
+  /** Waits until everything is stored. @throws CliError when something failed. */
+  async end(): Promise<void> {
+    await this.settle();
+    if (this.failure !== null) throw this.failure;
+  }
+
+  /** Waits for everything in flight, whatever its outcome, and deletes unfinished collections. */
+  async abandon(): Promise<void> {
+    await this.settle();
+    for (const open of this.open.values()) await this.discard(open);
+  }
+
+  /** Abandons a collection whose remaining elements can't be stored. The key keeps its old value. */
+  async drop(key: Uint8Array): Promise<void> {
+    const name = byteString(key);
+    await this.inFlight.get(name);
+    await this.discard(this.open.get(name));
+    this.open.delete(name);
+  }
+
+  private async discard(open: OpenCollection | undefined): Promise<void> {
+    if (open === undefined) return;
+    // If the deletion fails, the temporary key stays. The user can find it by the end of its name.
+    if (open.state === 'growing') await this.send(['DEL', open.unfinished]).catch(() => {});
+    open.state = 'ignored';
+  }
+
+  private async failed({ key, place }: FoundKey, name: string, error: unknown): Promise<void> {
+    if (error instanceof ReplyError) {
+      const [wrongLength] = WRONG_LENGTH.exec(error.message) ?? [];
+      const why = whyRefused(key, error);
+      if (wrongLength === undefined && this.options.skips && isAboutValue(error)) {
+        this.leaveOut(place, why);
+        return await this.discard(this.open.get(name));
+      }
+      this.failure ??= atPlace(place, asCliError(new ReplyError(wrongLength ?? why)));
+    }
+    this.failure ??= atPlace(place, asCliError(error));
+  }
+
+  private async settle(): Promise<void> {
+    await Promise.all(this.inFlight.values());
+  }
+
+  private async store({ key: line }: FoundKey, name: string): Promise<void> {
+    const { keepsExisting, now, undoesScripts } = this.options;
+    const { key, content, expiresAtMs } = line;
+    let open = this.open.get(name);
+    if (open === undefined && expiresAtMs !== null && expiresAtMs <= now()) {
+      // An expired key is skipped, because writing it with a past expiry time would delete an existing
+      // key.
+      this.counts.expired++;
+      this.begin(name, key).state = 'ignored';
+      return;
+    }
+    if (content.type === 'string') {
+      this.count(await this.send(setCommand(line, content.value, keepsExisting)));
+      return;
+    }
+    const parts = partsOf(content);
+    const isOneCommand = parts.length === 1 && largeEntryIn(content) === null;
+    if (undoesScripts && open === undefined && !content.hasMore && isOneCommand) {
+      const options = { keepsExisting, expiresAtMs, length: lengthAfter(EMPTY, content) };
+      this.count(await this.add(addCommand(key, content, true, options)));
+      return;
+    }
+    if (open === undefined) {
+      open = this.begin(name, key);
+      if (keepsExisting && integerIn((await this.send(['EXISTS', key])).reply) === 1) {
+        this.counts.kept++;
+        open.state = 'ignored';
+      }
+    }
+    if (open.state === 'ignored') return;
+    for (const part of parts) await this.grow(open, part);
+    if (!content.hasMore) await this.finish(line, content, open);
+  }
+
+  private begin(name: string, key: Uint8Array): OpenCollection {
+    const unfinished = unfinishedKey(key, this.options.limits.keyBytesMax);
+    const open: OpenCollection = { unfinished, state: 'new', length: EMPTY };
+    this.open.set(name, open);
+    return open;
+  }
+
+  /** Adds elements to a collection under its temporary key. */
+  private async grow(open: OpenCollection, part: Collection): Promise<void> {
+    const isFirst = open.state === 'new';
+    open.state = 'growing';
+    open.length = lengthAfter(open.length, part);
+    const options = { keepsExisting: false, expiresAtMs: null, length: open.length };
+    const entry = largeEntryIn(part);
+    if (entry === null) await this.add(addCommand(open.unfinished, part, isFirst, options));
+    else await this.send(['XADD', open.unfinished, ...entry], ADDED_BEFORE);
+  }
+
+  private async add(command: readonly Argument[]): Promise<Outcome> {
+    const outcome = await this.send(command);
+    this.forgottenPending += integerIn(outcome.reply) ?? 0;
+    return outcome;
+  }
+
+  /** Replaces the key by the complete collection. */
+  private async finish(
+    { key, expiresAtMs }: ExportedKey,
+    { type }: Collection,
+    open: OpenCollection,
+  ): Promise<void> {
+    const { length, unfinished } = open;
+    const options = { keepsExisting: this.options.keepsExisting, expiresAtMs, length };
+    const outcome = await this.send(finishCommand(key, unfinished, type, options));
+    open.state = 'ignored';
+    const isGone = integerIn(outcome.reply) === 0;
+    if (isGone && !outcome.isRepeated && length.least > 0) {
+      throw new CliError(ExitCode.Other, `it has 0 elements instead of ${length.most}`);
+    }
+    if (isGone && !outcome.isRepeated) this.counts.expired++;
+    else this.count(outcome);
+  }
+
+  /** Counts the outcome of a key's write. A null reply means that the key existed and was kept. */
+  private count({ reply, isRepeated }: Outcome): void {
+    if (reply.kind !== 'null') this.counts.set++;
+    else if (isRepeated) this.counts.unsure++;
+    else this.counts.kept++;
+  }
+
+  /**
+   * Sends a command, with retries.
+   * @param doneBefore matches the error that a retry gets if an earlier attempt was applied
+   * @throws the last error of the client library
+   */
+  private async send(args: readonly Argument[], doneBefore?: RegExp): Promise<Outcome> {
+    let isRepeated = false;
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return { reply: await this.target.command(args), isRepeated };
+      } catch (error) {
+        if (isRepeated && error instanceof ReplyError && doneBefore?.test(error.message)) {
+          return { reply: { kind: 'null' }, isRepeated };
+        }
+        const isUnknown = error instanceof UnknownOutcomeError;
+        const mayRepeat = isUnknown || error instanceof UnavailableError;
+        isRepeated ||= isUnknown;
+        if (!mayRepeat || attempt === ATTEMPTS_MAX || this.failure !== null) throw error;
+      }
+    }
+  }
+}
+
+const integerIn = (reply: RespValue): number | null =>
+  reply.kind === 'integer' ? Number(reply.value) : null;
+
+/** Explains why the target has refused a key. */
+function whyRefused({ content }: ExportedKey, { message }: ReplyError): string {
+  const hasFieldTtls = content.type !== 'string' && content.deadlines.length > 0;
+  return hasFieldTtls && UNKNOWN_IN_SCRIPT.test(message)
+    ? 'TTLs of hash fields need Redis 7.4 or newer, and this server has no HPEXPIREAT'
+    : message.replace(PLACE_IN_SCRIPT, '');
+}
+
+/** Whether an error concerns only this value, so that the import can continue with other keys. A lack of
+ *  memory or of permissions has another error code. */
+const isAboutValue = ({ replyCode, message }: ReplyError): boolean =>
+  ['ERR', 'NOGROUP'].includes(replyCode) &&
+  (PLACE_IN_SCRIPT.test(message) || /; the limit is |xadd|stream/i.test(message));
+
+function setCommand({ key, expiresAtMs }: ExportedKey, value: Uint8Array, keeps: boolean) {
+  const args: Argument[] = ['SET', key, value];
+  if (keeps) args.push('NX');
+  if (expiresAtMs !== null) args.push('PXAT', String(expiresAtMs));
+  return args;
+}
+
+function atPlace(place: string, error: unknown): unknown {
+  if (!(error instanceof CliError)) return error;
+  return new CliError(error.exitCode, `${place}: ${error.message}`, error.hint);
+}

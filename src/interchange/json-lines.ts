@@ -1,0 +1,254 @@
+import { byteString, EMPTY_BYTES } from '../base/bytes.ts';
+import { DATABASES } from '../base/limits.ts';
+import { utf8Encode } from '../base/utf8.ts';
+import { usageError } from '../host/exit.ts';
+import { textOf } from '../host/quoting.ts';
+import { textLines } from '../host/settings/text-input.ts';
+
+/** A key with its value, or with elements of its collection: one line of an export
+ *  (docs/operating/backup.md). */
+export interface ExportedKey {
+  /** Absent means 0. Older builds refuse a line with this field, so it is only written for others. */
+  readonly database?: number;
+  readonly key: Uint8Array;
+  readonly content: Content;
+  /** When the key expires, in ms since 1970; null if it doesn't. */
+  readonly expiresAtMs: number | null;
+}
+
+export type Content = { readonly type: 'string'; readonly value: Uint8Array } | Collection;
+
+/** The elements of a collection, or some of them. */
+export interface Collection {
+  readonly type: CollectionType;
+  /**
+   * The texts of each element. An element of a set or list has one text, a hash field has its name and
+   * value, and a member of a sorted set its name and score. The elements of a stream are the commands
+   * that create it, without the key.
+   */
+  readonly elements: readonly (readonly Uint8Array[])[];
+  /** The fields of a hash that expire. */
+  readonly deadlines: readonly FieldDeadline[];
+  /** Whether a later line has more elements of this collection. */
+  readonly hasMore: boolean;
+  /** How many elements the earlier lines of this key have. Absent in a key's first line, and in the
+   *  exports of older builds. */
+  readonly offset?: number;
+}
+
+export interface FieldDeadline {
+  readonly field: Uint8Array;
+  /** When the field expires, in ms since 1970. */
+  readonly expiresAtMs: number;
+}
+
+/** The JSON fields that hold the elements of a collection. They are named after Redis's types. */
+const COLLECTIONS = ['hash', 'set', 'zset', 'list', 'stream'] as const;
+export type CollectionType = (typeof COLLECTIONS)[number];
+
+/** The name of the JSON field that maps the expiring fields of a hash to their expiry times. */
+const FIELDS_EXPIRE = 'fieldsExpireAtMs';
+
+const CREATES_STREAM = /^(?:XADD|XSETID|XGROUP|XCLAIM)$/;
+
+const arePairs = (type: CollectionType): boolean => type === 'hash' || type === 'zset';
+
+/** A line has to fit into a string of V8. */
+const LINE_BYTES_MAX = 500 * 1024 * 1024;
+/** More bytes in one line are written as base64, because JSON takes six characters for a control
+ *  character, and a field that expires is named twice. */
+const TEXT_BYTES_MAX = 32 * 1024 * 1024;
+
+/** Encodes one line of an export. Key, value and elements are text if they are valid UTF-8, and base64
+ *  otherwise. */
+export function encodeLine({ database = 0, key, content, expiresAtMs }: ExportedKey): string {
+  const expiry = expiresAtMs === null ? '' : `,"expiresAtMs":${expiresAtMs}`;
+  const place = database === 0 ? '' : `"database":${database},`;
+  return `{${place}${encodeField('key', key)},${encodeContent(content)}${expiry}}\n`;
+}
+
+function encodeContent(content: Content): string {
+  if (content.type === 'string') return encodeField('value', content.value);
+  const { type, elements, deadlines, hasMore, offset } = content;
+  const all = elements.flat();
+  const isShort = all.reduce((sum, { length }) => sum + length, 0) <= TEXT_BYTES_MAX;
+  const isText = isShort && all.every((bytes) => textOf(bytes) !== null);
+  const show = (bytes: Uint8Array) => JSON.stringify(isText ? textOf(bytes) : base64(bytes));
+  const shown = elements
+    .map((element) => element.map(show))
+    .map((texts) => (type === 'stream' ? `[${texts.join(',')}]` : texts.join(':')))
+    .join(',');
+  const whole = arePairs(type) ? `{${shown}}` : `[${shown}]`;
+  const times = deadlines
+    .map(({ field, expiresAtMs }) => `${show(field)}:${expiresAtMs}`)
+    .join(',');
+  const expiry = times === '' ? '' : `,"${FIELDS_EXPIRE}":{${times}}`;
+  const place = `${offset === undefined ? '' : `,"offset":${offset}`}${hasMore ? ',"more":true' : ''}`;
+  return `"${type}${isText ? '' : '64'}":${whole}${expiry}${place}`;
+}
+
+function encodeField(name: string, bytes: Uint8Array): string {
+  const text = bytes.length <= TEXT_BYTES_MAX ? textOf(bytes) : null;
+  return text === null ? `"${name}64":"${base64(bytes)}"` : `"${name}":${JSON.stringify(text)}`;
+}
+
+const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
+
+/** Decodes a line strictly. @returns the key, or what is wrong with the line. */
+export function decodeLine(line: string): ExportedKey | string {
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(line);
+  } catch (error) {
+    return `not a JSON object: ${(error as Error).message}`;
+  }
+  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
+    return 'not a JSON object like {"key":…,"value":…}';
+  }
+  const fields = new Map<string, unknown>(Object.entries(parsed));
+  const key = takeField(fields, 'key');
+  if (typeof key === 'string') return key;
+  const type = COLLECTIONS.find((name) => fields.has(name) || fields.has(`${name}64`));
+  const content = type === undefined ? takeValue(fields) : takeElements(fields, type);
+  if (typeof content === 'string') return content;
+  const expiresAtMs = fields.get('expiresAtMs') ?? null;
+  fields.delete('expiresAtMs');
+  if (expiresAtMs !== null && !isTime(expiresAtMs)) {
+    return 'expiresAtMs must be a time in ms since 1970';
+  }
+  const database = fields.has('database') ? fields.get('database') : 0;
+  fields.delete('database');
+  if (!isDatabase(database)) return `database must be a number from 0 to ${DATABASES - 1}`;
+  const [unknown] = fields.keys();
+  if (unknown !== undefined) return `unknown field ${JSON.stringify(unknown)}`;
+  if (key.length === 0) return 'the key is empty';
+  return database === 0 ? { key, content, expiresAtMs } : { database, key, content, expiresAtMs };
+}
+
+/** Matches the JSON field that holds the key. It is searched for only near the start of a line. */
+const KEY_FIELD = /"key(?:64)?"\s*:\s*"(?:[^"\\]|\\.)*"/;
+/** Matches the field with the database. It must come before any hash, which may have that name too. */
+const DATABASE_FIELD = /^[^{]*\{[^{]*?"database"\s*:\s*(\d+)/;
+const KEY_FIELD_CHARS_MAX = 64 * 1024;
+
+/** Recovers the key from a line that `decodeLine` rejects, and whether more lines of that key may follow.
+ *  Returns null if even the key is unreadable. */
+export function ownerOfLine(
+  line: string,
+): { database: number; key: Uint8Array; mayHaveMore: boolean } | null {
+  const start = line.slice(0, KEY_FIELD_CHARS_MAX);
+  const [field] = KEY_FIELD.exec(start) ?? [''];
+  const database = Number(DATABASE_FIELD.exec(start)?.[1] ?? 0);
+  const found = decodeLine(`{${field},"value":""}`);
+  if (typeof found === 'string' || !isDatabase(database)) return null;
+  const isCutOff = !line.trimEnd().endsWith('}');
+  return { database, key: found.key, mayHaveMore: isCutOff || /"more"\s*:(?!\s*false)/.test(line) };
+}
+
+function takeValue(fields: Map<string, unknown>): Content | string {
+  const value = takeField(fields, 'value');
+  return typeof value === 'string' ? value : { type: 'string', value };
+}
+
+function takeElements(fields: Map<string, unknown>, type: CollectionType): Content | string {
+  const isBase64 = !fields.has(type);
+  const name = isBase64 ? `${type}64` : type;
+  const given = fields.get(name);
+  const hasMore = fields.get('more') ?? false;
+  const offset = fields.get('offset');
+  for (const taken of [name, 'more', 'offset']) fields.delete(taken);
+  if (offset !== undefined && !Number.isSafeInteger(offset)) return 'offset must be a number';
+  if (typeof hasMore !== 'boolean') return 'more must be true or false';
+  const hasPairs = arePairs(type);
+  if (typeof given !== 'object' || given === null || Array.isArray(given) === hasPairs) {
+    return `${name} must be an ${hasPairs ? 'object' : 'array'}`;
+  }
+  const elements: Uint8Array[][] = [];
+  const isStream = type === 'stream';
+  if (isStream && !Object.values(given).every(Array.isArray)) return `${name} must have arrays`;
+  const items = Object.values(given).map((one) => (isStream ? (one as unknown[]) : [one]));
+  for (const texts of hasPairs ? Object.entries(given) : items) {
+    const element: Uint8Array[] = [];
+    for (const text of texts) {
+      const decoded = decodeText(name, text, isBase64);
+      if (typeof decoded === 'string') return decoded;
+      element.push(decoded);
+    }
+    if (isStream && !CREATES_STREAM.test(byteString(element[0] ?? EMPTY_BYTES)))
+      return `${name} has a command other than XADD, XSETID, XGROUP and XCLAIM`;
+    elements.push(element);
+  }
+  if (elements.length === 0) return `${name} has no ${type === 'hash' ? 'fields' : 'elements'}`;
+  const deadlines = type === 'hash' ? takeDeadlines(fields, isBase64) : [];
+  if (typeof deadlines === 'string') return deadlines;
+  const place = offset === undefined ? {} : { offset: Number(offset) };
+  return { type, elements, deadlines, hasMore, ...place };
+}
+
+function takeDeadlines(fields: Map<string, unknown>, isBase64: boolean): FieldDeadline[] | string {
+  const given = fields.get(FIELDS_EXPIRE) ?? {};
+  fields.delete(FIELDS_EXPIRE);
+  if (typeof given !== 'object' || Array.isArray(given))
+    return `${FIELDS_EXPIRE} must be an object`;
+  const deadlines: FieldDeadline[] = [];
+  for (const [name, expiresAtMs] of Object.entries(given)) {
+    const field = decodeText(FIELDS_EXPIRE, name, isBase64);
+    if (typeof field === 'string') return field;
+    if (!isTime(expiresAtMs)) return `${FIELDS_EXPIRE} must have times in ms since 1970`;
+    deadlines.push({ field, expiresAtMs });
+  }
+  return deadlines;
+}
+
+const isDatabase = (value: unknown): value is number =>
+  Number.isInteger(value) && Number(value) >= 0 && Number(value) < DATABASES;
+
+const isTime = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) > 0;
+
+function takeField(fields: Map<string, unknown>, name: string): Uint8Array | string {
+  const [plain, encoded] = [fields.get(name), fields.get(`${name}64`)];
+  fields.delete(name);
+  fields.delete(`${name}64`);
+  if (plain !== undefined && encoded !== undefined) return `both ${name} and ${name}64 are present`;
+  if (plain === undefined && encoded === undefined) return `${name} or ${name}64 is missing`;
+  return plain === undefined
+    ? decodeText(`${name}64`, encoded, true)
+    : decodeText(name, plain, false);
+}
+
+/** Decodes a JSON field that holds text or base64. @returns the bytes, or what is wrong with the field */
+function decodeText(name: string, text: unknown, isBase64: boolean): Uint8Array | string {
+  if (typeof text !== 'string') return `${name} must be a string`;
+  if (isBase64) return decodeBase64(text) ?? `${name} is not valid base64`;
+  // A lone surrogate is rejected: it has no UTF-8 form, so another character would be stored.
+  return /\p{Surrogate}/u.test(text) ? `${name} has half of a surrogate pair` : utf8Encode(text);
+}
+
+/** Accepts only the canonical form of RFC 4648, § 4: the text that the bytes are encoded to again. */
+function decodeBase64(text: string): Uint8Array | null {
+  const bytes = Buffer.from(text, 'base64');
+  return bytes.toString('base64') === text ? new Uint8Array(bytes) : null;
+}
+
+/**
+ * Reads the lines of an export. Decoding is strict, because a replaced byte would change a key.
+ * @throws CliError, with the number of the line.
+ */
+export async function* linesOf(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<{ readonly number: number; readonly text: string }> {
+  const decoder = new TextDecoder('utf-8', { fatal: true });
+  for await (const { number, bytes } of textLines(chunks, LINE_BYTES_MAX)) {
+    let text: string;
+    try {
+      text = decoder.decode(bytes);
+    } catch {
+      throw usageError(
+        `line ${number} isn't valid UTF-8`,
+        'save the file as UTF-8; for binary keys and values, use key64 and value64 with base64',
+      );
+    }
+    yield { number, text };
+  }
+}

@@ -1,0 +1,88 @@
+import type { SecureContext } from 'node:tls';
+import { usageError } from '../../host/exit.ts';
+import type { Environment } from '../../host/settings/environment.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import { inVariable } from '../../host/settings/password.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { Credentials } from '../../host/tls/credentials.ts';
+import { readPemFiles } from '../../host/tls/pem-files.ts';
+
+/** A running server, from `redis://user:password@host:port/database`. */
+export interface ServerAddress {
+  readonly host: string;
+  readonly port: number;
+  /** The TLS settings; null for a connection without TLS. */
+  readonly tls: SecureContext | null;
+  /** The user name; empty for the default user. */
+  readonly user: string;
+  /** The password; empty if there is no login. */
+  readonly password: Uint8Array | string;
+  /** The database number in the address; null if it has none, which means database 0. */
+  readonly database: number | null;
+}
+
+const FORM = 'redis://USER:PASSWORD@HOST:PORT/DATABASE';
+/** The environment variable from which redis-cli reads the password. */
+const VARIABLE = 'REDISCLI_AUTH';
+const USUAL_PORT = 6379;
+
+const SCHEME = /^(?:redis|valkey)(s?):$/;
+const PEM_FILES = ['ca', 'cert', 'key'] as const;
+
+export const serverOptions: readonly OptionSpec[] = [
+  option('from URL', `copy from ${FORM} or valkey://…; rediss:// and valkeys:// use TLS`),
+  option('from-tls-ca FILE', 'authority of that server (default: those that Node.js trusts)'),
+  option('from-tls-cert FILE', 'client certificate for that server'),
+  option('from-tls-key FILE', 'private key of --from-tls-cert'),
+].map((spec) => ({ ...spec, flagOnly: true }));
+
+/**
+ * Parses the address of a server.
+ * @throws CliError, which doesn't show the address, because that can contain a password.
+ */
+export async function serverAddressOf(
+  settings: Settings,
+  env: Environment,
+): Promise<ServerAddress> {
+  const text = settings.text('from');
+  const url = URL.canParse(text) ? new URL(text) : null;
+  const scheme = SCHEME.exec(url?.protocol ?? '');
+  const path = /^\/?(\d{0,9})\/?$/.exec(url?.pathname ?? '-');
+  if (url === null || scheme === null || path === null || url.hostname === '') {
+    throw usageError(`--from must be like ${FORM}`, 'rediss:// connects with TLS');
+  }
+  // Some client libraries take the database from the query.
+  const database = path[1] || (url.searchParams.get('db') ?? '');
+  if (!/^\d{0,9}$/.test(database)) throw usageError('the database in --from must be a number');
+  const [user, password] = [url.username, url.password].map(decoded) as [string, string];
+  return {
+    host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
+    port: url.port === '' ? USUAL_PORT : Number(url.port),
+    tls: await tlsOf(settings, scheme[1] === 's'),
+    user,
+    password: password === '' ? (inVariable(VARIABLE, env) ?? '') : password,
+    database: database === '' ? null : Number(database),
+  };
+}
+
+async function tlsOf(settings: Settings, isTls: boolean): Promise<SecureContext | null> {
+  const given = PEM_FILES.filter((name) => settings.has(`from-tls-${name}`));
+  if (!isTls && given.length > 0) {
+    throw usageError(`--from-tls-${given[0]} needs an address with rediss:// or valkeys://`);
+  }
+  if (!isTls) return null;
+  const files = Object.fromEntries(given.map((name) => [name, settings.text(`from-tls-${name}`)]));
+  try {
+    return new Credentials(await readPemFiles(files)).secureContext;
+  } catch (error) {
+    throw usageError(`can't use TLS for --from: ${(error as Error).message}`);
+  }
+}
+
+function decoded(part: string): string {
+  try {
+    return decodeURIComponent(part);
+  } catch {
+    return part;
+  }
+}

@@ -1,0 +1,94 @@
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { findOperation, timeOf } from '../../kv/commands/command.ts';
+import { type Monitor, UNMONITORED } from '../monitor.ts';
+import type { Past, Span, Start } from '../sources/past.ts';
+import { formatTime } from '../times.ts';
+import { clockAt } from './load-start.ts';
+import type { Point } from './point.ts';
+
+/** The time of an entry, in ms since 1970; 0 if it has none. */
+export function entryTime({ record, type }: Entry): number {
+  const isCommand =
+    type === EntryType.Command && typeof findOperation(record, ENTRY_HEADER_BYTES) === 'number';
+  return isCommand ? timeOf(record, ENTRY_HEADER_BYTES) : 0;
+}
+
+/** The newest start that isn't after a point; undefined if there is none. */
+export async function startBefore(
+  past: Past,
+  point: Point,
+  monitor: Monitor,
+): Promise<Start | undefined> {
+  const starts = past.spans.flatMap((span) => span.starts);
+  if (point.kind === 'end') return starts.at(-1);
+  if (point.kind === 'index') return starts.findLast(({ index }) => index <= point.index);
+  // A binary search, because the log's time never goes back, and an archive has many snapshots.
+  let found: Start | undefined;
+  while (starts.length > 0) {
+    const middle = Math.floor(starts.length / 2);
+    const clockMs = await clockAt(past, starts[middle]!, monitor);
+    if (clockMs === null) starts.splice(middle, 1);
+    else if (clockMs > point.timeMs) starts.splice(middle);
+    else found = starts.splice(0, middle + 1).at(-1);
+  }
+  return found;
+}
+
+/** The error for a point outside of all spans. */
+export async function notCovered(past: Past, point: Point): Promise<CliError> {
+  const what =
+    point.kind === 'time'
+      ? formatTime(point.timeMs)
+      : point.kind === 'index'
+        ? `entry ${point.index}`
+        : 'any entry';
+  const spans = (await describeSpans(past)).join('; and ');
+  return new CliError(ExitCode.Other, `${past.name} doesn't cover ${what}: it has ${spans}`);
+}
+
+/** The error for a source whose newest entries lie behind a gap after its last span. */
+export const endNotReached = (past: Past, { last }: Span): CliError =>
+  new CliError(
+    ExitCode.Other,
+    `${past.name} goes on to entry ${past.last}, but entry ${last + 1} is missing, and no snapshot follows`,
+    `take the missing files from a copy, or accept the older data with --until ${last}`,
+  );
+
+/** Describes each span, as in "entries 1 to 5011, TIME to TIME". */
+export async function describeSpans(past: Past): Promise<string[]> {
+  const lines: string[] = [];
+  for (const span of past.spans) {
+    const first = Math.max(1, span.starts[0]!.index);
+    lines.push(
+      rangeText(first, span.last, await firstTime(past, span), await lastTime(past, span)),
+    );
+  }
+  return lines;
+}
+
+/** Describes a range of entries. A time of 0 is unknown. */
+export function rangeText(first: number, last: number, firstMs: number, lastMs: number): string {
+  const times =
+    firstMs === 0 || lastMs === 0 ? '' : `, ${formatTime(firstMs)} to ${formatTime(lastMs)}`;
+  return `entries ${first} to ${last}${times}`;
+}
+
+async function firstTime(past: Past, { starts, last }: Span): Promise<number> {
+  const clockMs = await clockAt(past, starts[0]!, UNMONITORED);
+  if (clockMs !== 0) return clockMs ?? 0;
+  for await (const entries of past.entries(starts[0]!.index, last)) {
+    const first = entries.find((entry) => entryTime(entry) > 0);
+    if (first !== undefined) return entryTime(first);
+  }
+  return 0;
+}
+
+async function lastTime(past: Past, { starts, last, untilMs }: Span): Promise<number> {
+  if (untilMs > 0) return untilMs;
+  let clockMs = (await clockAt(past, starts.at(-1)!, UNMONITORED)) ?? 0;
+  for await (const entries of past.entries(starts.at(-1)!.index, last)) {
+    for (const entry of entries) clockMs = Math.max(clockMs, entryTime(entry));
+  }
+  return clockMs;
+}

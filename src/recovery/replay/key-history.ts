@@ -1,0 +1,160 @@
+import { ENTRY_HEADER_BYTES, type Entry } from '../../base/entry.ts';
+import { type Index, indexPlus } from '../../base/ids.ts';
+import type { RecordedChange } from '../../kv/changes/change-recorder.ts';
+import type { ChangeKind } from '../../kv/changes/history.ts';
+import { type Command, decodeCommand, userOf } from '../../kv/commands/command.ts';
+import { isLeadersOwn, operationOf } from '../../kv/entry-operation.ts';
+import type { Monitor } from '../monitor.ts';
+import type { Past } from '../sources/past.ts';
+import { entryTime, rangeText, startBefore } from './coverage.ts';
+import type { EntryApplier } from './entry-applier.ts';
+import { END, type Point } from './point.ts';
+import { locate, replaySpan } from './replay.ts';
+
+export interface HistoryQuery {
+  /** A key or a prefix, as a byte string. */
+  readonly key: string;
+  readonly isPrefix: boolean;
+  readonly database: number;
+  /** Null: as far back as the source reaches. */
+  readonly since: Point | null;
+  readonly until: Point;
+}
+
+/** What one entry did to a key. Texts are byte strings. */
+export interface KeyChange {
+  readonly index: Index;
+  /** The log's time; 0 in the first release, which has none. */
+  readonly timeMs: number;
+  readonly revision: number;
+  /** As in the change feed, and `hexpired` for fields of a hash that have expired. */
+  readonly event: ChangeKind | 'hexpired';
+  /** Null if all keys with the prefix were deleted. */
+  readonly key: string | null;
+  /** Null unless a client caused the change. */
+  readonly user: string | null;
+  /** Null for an expiry. The changes of one entry share the object. */
+  readonly command: Command | null;
+}
+
+/**
+ * Reports the changes of keys, oldest first. They are observed in a replay, because the arguments of a
+ * command don't tell which keys it changes, if any.
+ * @returns descriptions of the ranges of entries that were searched
+ * @throws CliError
+ */
+export async function searchHistory(
+  past: Past,
+  query: HistoryQuery,
+  monitor: Monitor,
+  report: (change: KeyChange) => void,
+): Promise<readonly string[]> {
+  const { since, until } = query;
+  const end = await locate(past, until, monitor);
+  const from =
+    since === null ? 0 : ((await startBefore(past, justBefore(since), monitor))?.index ?? 0);
+  const spans = past.spans.filter(({ last }) => last >= from && last <= end.span.last);
+  const ranges: string[] = [];
+  for (const span of spans) {
+    const isLast = span === end.span;
+    const usable = isLast ? end.starts.toReversed() : span.starts;
+    // If the best snapshot doesn't load, an older one costs time, and a newer one shortens the search.
+    const starts = [
+      ...usable.filter(({ index }) => index <= from).reverse(),
+      ...usable.filter(({ index }) => index > from),
+    ];
+    const search = new SpanSearch(query, report);
+    const step = search.step.bind(search);
+    const { last, machine } = await replaySpan(past, span, starts, {
+      until: isLast ? until : END,
+      monitor,
+      step,
+    });
+    if (search.first > 0)
+      ranges.push(rangeText(search.first, last.index, search.firstMs, machine.clockMs));
+    if (!isLast)
+      monitor.note(
+        `warning: ${past.name} has a gap after entry ${span.last}, so changes may be missing`,
+      );
+  }
+  return ranges;
+}
+
+function justBefore(point: Point): Point {
+  if (point.kind === 'index') return { kind: 'index', index: indexPlus(point.index, -1) };
+  return point.kind === 'time' ? { kind: 'time', timeMs: point.timeMs - 1 } : point;
+}
+
+class SpanSearch {
+  /** The first entry that was searched, and the first time; 0 before. */
+  first = 0;
+  firstMs = 0;
+  private readonly query: HistoryQuery;
+  private readonly report: (change: KeyChange) => void;
+  /** Whether the key exists, so that a flush changes it. */
+  private exists = false;
+
+  constructor(query: HistoryQuery, report: (change: KeyChange) => void) {
+    this.query = query;
+    this.report = report;
+  }
+
+  step(entry: Entry, applier: EntryApplier): void {
+    const { machine } = applier;
+    const { database, key, isPrefix, since } = this.query;
+    if (this.first === 0) {
+      if (since !== null && isBefore(entry, since)) {
+        applier.apply(entry);
+        return;
+      }
+      this.first = entry.index;
+      const [next] = machine.keysFrom(key, database);
+      this.exists = next === key;
+    }
+    const recorder = machine.recordChanges();
+    applier.apply(entry);
+    this.firstMs ||= machine.clockMs;
+    const changes = recorder.take().filter((change) => this.matches(change));
+    if (changes.length === 0) return;
+    const place = { index: entry.index, timeMs: machine.clockMs, revision: machine.revision };
+    const cause = causeOf(entry);
+    // A script may change a key a million times in the same way.
+    const lastEvents = new Map<string, string>();
+    for (const change of changes) {
+      const event = !change.isExpiry
+        ? change.kind
+        : change.kind === 'update'
+          ? 'hexpired'
+          : 'expired';
+      if (event === 'flushall') lastEvents.clear();
+      else if (lastEvents.get(change.key) === event) continue;
+      lastEvents.set(change.key, event);
+      const changed = !isPrefix ? key : event === 'flushall' ? null : change.key;
+      this.report({ ...place, event, key: changed, ...(change.isExpiry ? NO_CAUSE : cause) });
+    }
+  }
+
+  /** Must see all changes, in order. */
+  private matches({ database, key, kind }: RecordedChange): boolean {
+    const { query } = this;
+    if (database !== null && database !== query.database) return false;
+    if (query.isPrefix) return kind === 'flushall' || key.startsWith(query.key);
+    if (kind === 'flushall' ? !this.exists : key !== query.key) return false;
+    this.exists = kind === 'set' || kind === 'update' || kind === 'expire';
+    return true;
+  }
+}
+
+const isBefore = (entry: Entry, point: Point): boolean =>
+  point.kind === 'time'
+    ? entryTime(entry) < point.timeMs
+    : point.kind === 'end' || entry.index < point.index;
+
+const NO_CAUSE = { user: null, command: null };
+
+function causeOf(entry: Entry): Pick<KeyChange, 'user' | 'command'> {
+  const command = decodeCommand(entry.record, ENTRY_HEADER_BYTES);
+  if (typeof command === 'string') return NO_CAUSE;
+  if (isLeadersOwn(operationOf(entry)!)) return { user: null, command };
+  return { user: userOf(entry.record, ENTRY_HEADER_BYTES)?.name ?? 'default', command };
+}

@@ -1,0 +1,148 @@
+import { randomInt } from 'node:crypto';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import type { StateLimits } from '../../base/limits.ts';
+import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { bytesText } from '../../host/texts.ts';
+import { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
+import { type RestoredState, StateRestorer } from '../../kv/snapshot/state-restorer.ts';
+import { salvageState } from '../../kv/snapshot/state-salvage.ts';
+import { MalformedState, UnknownState } from '../../kv/snapshot/state-stream.ts';
+import { quotedKey } from '../../kv/snapshot/state-verifier.ts';
+import { StateMachine } from '../../kv/state-machine.ts';
+import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
+import type { Monitor } from '../monitor.ts';
+import type { Past, Start } from '../sources/past.ts';
+
+/** The work between two looks at the monitor, in the units of `StateRestorer.finish`. */
+const STEP_WORK = 100_000;
+
+/** The state of a cluster after one entry. */
+export interface PastState {
+  readonly machine: StateMachine;
+  readonly last: LogPoint;
+  /** The encoded members at that entry; empty before entry 1. */
+  readonly configuration: Uint8Array;
+  /** The keys that a salvage has left out, quoted for the operator. */
+  readonly lostKeys: readonly string[];
+}
+
+export interface LoadOptions {
+  /** If no snapshot loads, whether to use the first one without its malformed keys. */
+  readonly maySalvage?: boolean;
+  readonly limits?: StateLimits;
+}
+
+/** Thrown if none of the snapshots loads from which a replay could begin. */
+export class NoStart extends CliError {}
+
+/** Loads the first of these starts that is usable, and warns about those before it. @throws CliError */
+export async function loadStart(
+  past: Past,
+  starts: readonly Start[],
+  { limits, maySalvage = false }: LoadOptions,
+  monitor: Monitor,
+): Promise<PastState> {
+  const hashKey = { low: randomInt(2 ** 31), high: randomInt(2 ** 31) };
+  const machine = new StateMachine(hashKey, limits);
+  const adopt = (
+    state: RestoredState,
+    file: SnapshotVerifier,
+    lostKeys: readonly string[] = [],
+  ) => {
+    const { index, term, configuration } = file.snapshot;
+    machine.restore(state, index);
+    return { machine, last: { index, term }, configuration, lostKeys };
+  };
+  const restore = async (start: Start) => {
+    const [file, restorer] = [new SnapshotVerifier(), new StateRestorer(hashKey)];
+    const pause = () =>
+      monitor.pause(`loading the snapshot at entry ${start.index}: ${bytesText(file.offset)}`);
+    for await (const block of blocksOf(past, start, file)) {
+      restorer.add(block);
+      await pause();
+    }
+    for (;;) {
+      const state = restorer.finish(STEP_WORK);
+      if (state !== null) return adopt(state, file);
+      await pause();
+    }
+  };
+  const salvage = async (start: Start) => {
+    const file = new SnapshotVerifier();
+    const blocks: Uint8Array[] = [];
+    for await (const block of blocksOf(past, start, file)) blocks.push(new Uint8Array(block));
+    const { state, lostKeys } = salvageState((onPiece) => blocks.forEach(onPiece), hashKey);
+    return adopt(state, file, lostKeys.map(quotedKey));
+  };
+  for (const start of starts) {
+    if (start.index === 0)
+      return { machine, last: LOG_START, configuration: EMPTY_BYTES, lostKeys: [] };
+    const loaded = await attempt(past, start, monitor, restore);
+    if (loaded !== null) return loaded;
+  }
+  const salvaged = maySalvage ? await attempt(past, starts[0]!, monitor, salvage) : null;
+  if (salvaged === null) throw new NoStart(ExitCode.Other, `no snapshot in ${past.name} loads`);
+  return salvaged;
+}
+
+/** The log's time at a start: 0 if no entry had one yet; null, with a warning, if it can't be read. */
+export async function clockAt(past: Past, start: Start, monitor: Monitor): Promise<number | null> {
+  if (start.index === 0) return 0;
+  return await attempt(past, start, monitor, async () => {
+    const reader = new StateItemReader();
+    for await (const block of blocksOf(past, start, new SnapshotVerifier())) {
+      reader.push(block);
+      reader.next();
+      if (reader.header !== null) return reader.header.clockMs;
+    }
+    throw new MalformedState('it ends early');
+  });
+}
+
+/** Yields the verified blocks of a snapshot's state. @throws MalformedState, CliError */
+async function* blocksOf(
+  past: Past,
+  start: Start,
+  file: SnapshotVerifier,
+): AsyncGenerator<Uint8Array> {
+  let rest: Uint8Array = EMPTY_BYTES;
+  for await (const chunk of past.snapshot(start)) {
+    const bytes = concatBytes([rest, chunk]);
+    const blocks: Uint8Array[] = [];
+    const taken = file.take(bytes, 0, bytes.length, (block) => blocks.push(block));
+    if (typeof taken === 'string') throw file.unknownVersion ? tooNew() : new MalformedState(taken);
+    if (file.header !== null && file.header.index !== start.index) {
+      throw new MalformedState(`it has the state after entry ${file.header.index}`);
+    }
+    rest = bytes.subarray(taken);
+    yield* blocks;
+  }
+  if (!file.isWhole) throw new MalformedState('it is truncated');
+}
+
+/** Runs a function that reads a snapshot. @returns null, with a warning, if the snapshot is malformed */
+async function attempt<T>(
+  past: Past,
+  start: Start,
+  monitor: Monitor,
+  read: (start: Start) => Promise<T>,
+): Promise<T | null> {
+  try {
+    return await read(start);
+  } catch (error) {
+    if (error instanceof UnknownState) throw tooNew();
+    if (!(error instanceof MalformedState)) throw error;
+    monitor.note(
+      `warning: the snapshot at entry ${start.index} in ${past.name} doesn't load: ${error.message}`,
+    );
+    return null;
+  }
+}
+
+const tooNew = (): CliError =>
+  new CliError(
+    ExitCode.Other,
+    'a newer version of DKVS wrote the snapshot',
+    'run this command with that version',
+  );

@@ -1,0 +1,91 @@
+import { assert } from '../../base/assert.ts';
+import { type Entry, EntryType } from '../../base/entry.ts';
+import { type Monitor, UNMONITORED } from '../monitor.ts';
+import type { Past, Span, Start } from '../sources/past.ts';
+import { formatTime } from '../times.ts';
+import { endNotReached, entryTime, notCovered, startBefore } from './coverage.ts';
+import { EntryApplier } from './entry-applier.ts';
+import { type LoadOptions, loadStart, type PastState } from './load-start.ts';
+import type { Point } from './point.ts';
+
+/*
+ * The replay behind `recover`, `export`, `backup`, `restore` and `history`: it loads a snapshot of a
+ * source (past.ts), and applies the entries after it with the state machine of the nodes. A command that
+ * looks at entries or leaves some out does that in a `step` (key-history.ts, skip.ts).
+ */
+
+export interface ReplayOptions extends LoadOptions {
+  readonly until: Point;
+  readonly monitor?: Monitor;
+  /** Called for each entry instead of `applier.apply`. It must apply one entry with that index. */
+  readonly step?: (entry: Entry, applier: EntryApplier) => void;
+}
+
+/**
+ * Builds the state at a point, from the nearest snapshot that loads.
+ * @throws CliError, also if the source doesn't cover the point
+ */
+export async function replay(past: Past, options: ReplayOptions): Promise<PastState> {
+  const { span, starts } = await locate(past, options.until, options.monitor ?? UNMONITORED);
+  return await replaySpan(past, span, starts, options);
+}
+
+/** The span that may cover a point, and its starts up to that point, newest first. @throws CliError */
+export async function locate(
+  past: Past,
+  point: Point,
+  monitor: Monitor,
+): Promise<{ readonly span: Span; readonly starts: readonly Start[] }> {
+  const start = await startBefore(past, point, monitor);
+  const span = past.spans.find(({ starts }) => starts.some((each) => each === start));
+  if (span === undefined || (point.kind === 'index' && point.index > span.last))
+    throw await notCovered(past, point);
+  if (point.kind === 'end' && (past.last ?? 0) > span.last) throw endNotReached(past, span);
+  return { span, starts: span.starts.filter((each) => each.index <= start!.index).reverse() };
+}
+
+/**
+ * Replays one span from the first of these starts that loads. None of them may be after `until`.
+ * @throws CliError
+ */
+export async function replaySpan(
+  past: Past,
+  span: Span,
+  starts: readonly Start[],
+  options: ReplayOptions,
+): Promise<PastState> {
+  const { until, monitor = UNMONITORED, step = (entry, applier) => applier.apply(entry) } = options;
+  const start = await loadStart(past, starts, options, monitor);
+  const { machine, lostKeys } = start;
+  let { configuration, last } = start;
+  const applier = new EntryApplier(machine, monitor);
+  const end = until.kind === 'index' ? until.index : span.last;
+  const endMs = until.kind === 'time' ? until.timeMs : Number.POSITIVE_INFINITY;
+  let hasLaterEntry = false;
+  for await (const entries of past.entries(last.index, end)) {
+    for (const entry of entries) {
+      hasLaterEntry = entryTime(entry) > endMs;
+      if (hasLaterEntry) break;
+      step(entry, applier);
+      last = entry;
+      if (entry.type === EntryType.Configuration) configuration = new Uint8Array(entry.payload);
+      if (!monitor.isDue) continue;
+      const percent = Math.floor(
+        (100 * (last.index - start.last.index)) / (end - start.last.index),
+      );
+      const reached =
+        until.kind === 'time' ? `at ${formatTime(machine.clockMs)}` : `of ${end} (${percent} %)`;
+      await monitor.pause(`replaying entry ${last.index} ${reached}`);
+    }
+    if (hasLaterEntry) break;
+  }
+  assert(
+    hasLaterEntry || last.index === end,
+    () => `${past.name} ends at ${last.index}, not at ${end}`,
+  );
+  if (until.kind === 'time') {
+    const isReached = hasLaterEntry || endMs <= Math.max(span.untilMs, machine.clockMs);
+    if (!isReached || machine.clockMs === 0) throw await notCovered(past, until);
+  }
+  return { machine, last: { index: last.index, term: last.term }, configuration, lostKeys };
+}

@@ -1,0 +1,202 @@
+import { ByteWriter, hex } from '../../base/bytes.ts';
+import { ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/entry.ts';
+import { type Index, revision } from '../../base/ids.ts';
+import { writeReply } from '../../base/packed-reply.ts';
+import { usageError } from '../../host/exit.ts';
+import { sessionOf } from '../../kv/commands/command.ts';
+import { isLeadersOwn, operationOf } from '../../kv/entry-operation.ts';
+import { murmur3 } from '../../kv/murmur3.ts';
+import type { Monitor } from '../monitor.ts';
+import type { Past } from '../sources/past.ts';
+import { type EntryApplier, EntryFailed, entryName } from './entry-applier.ts';
+import type { PastState } from './load-start.ts';
+import { END } from './point.ts';
+import { type ReplayOptions, replaySpan } from './replay.ts';
+
+/*
+ * Leaves entries out of a replay. Later entries name revisions (WATCH, IFREV), so each must keep the
+ * revision that it had. And they may have depended on what a skipped entry wrote. So the log is replayed
+ * twice: first as it was, to learn each entry's revision and outcome, then without the skipped entries.
+ *
+ * The first replay ends early at an entry that throws or fills the heap. From there on the outcomes are
+ * unknown, and each skipped write is assumed to have taken a revision.
+ */
+
+/** How many entries with another outcome are named. */
+const NAMED_MAX = 1000;
+
+/** An outcome is one of these, or a positive hash of the command's changes and reply. */
+const NO_WRITE = 0;
+const FAILED = -1;
+
+export interface Skipping {
+  readonly skipped: readonly Index[];
+  /** False omits the first replay, for an entry that would end this process. */
+  readonly compares: boolean;
+}
+
+/** What the operator must know about a state without some entries. */
+export interface SkipReport {
+  readonly leftOut: string[];
+  /** Descriptions of the first entries that have another outcome, and the number of all. */
+  readonly changed: string[];
+  changedCount: number;
+  /** The number of commands whose original outcome is unknown, and why it is. */
+  unknownCount: number;
+  whyUnknown: string;
+}
+
+/** Builds the last state of a source without some entries, and without keys that no snapshot can load. */
+export async function replayWithout(
+  past: Past,
+  { skipped, compares }: Skipping,
+  monitor: Monitor,
+): Promise<PastState & { readonly report: SkipReport }> {
+  const span = past.spans.at(-1)!;
+  for (const at of skipped) checkIsReplayed(at, span.starts[0]!.index, span.last);
+  const skipper = new Skipper(skipped);
+  const { first, report } = skipper;
+  const starts = span.starts.filter(({ index }) => index < first).reverse();
+  const run = (step: NonNullable<ReplayOptions['step']>) =>
+    replaySpan(past, span, starts, { until: END, maySalvage: true, monitor, step });
+  if (compares && first < span.last) {
+    monitor.note(
+      'replaying the skipped entries too, for comparison; if this command ends here, add --no-compare',
+    );
+    try {
+      await run((entry, applier) => skipper.learn(entry, applier));
+    } catch (error) {
+      if (!(error instanceof EntryFailed)) throw error;
+      report.whyUnknown = error.message;
+    }
+  }
+  const state = await run((entry, applier) => skipper.apply(entry, applier));
+  report.leftOut.unshift(
+    ...state.lostKeys.map((key) => `the key ${key} as it was in the snapshot`),
+  );
+  return { ...state, report };
+}
+
+function checkIsReplayed(at: Index, covered: Index, last: Index): void {
+  if (at > last) throw usageError(`can't skip entry ${at}: the log ends with entry ${last}`);
+  if (at > covered) return;
+  throw usageError(
+    `can't skip entry ${at}: it is part of the snapshot at entry ${covered}, and the log before that is gone`,
+    'name the directories of all members. If the entry stops some nodes, give them the version and the ' +
+      'memory of the node that has applied it',
+  );
+}
+
+class Skipper {
+  readonly report: SkipReport = {
+    leftOut: [],
+    changed: [],
+    changedCount: 0,
+    unknownCount: 0,
+    whyUnknown: '--no-compare was given',
+  };
+  /** The first skipped entry; Infinity if there is none. */
+  readonly first: number;
+  private readonly skipped: ReadonlySet<Index>;
+  /** The sessions and sequence numbers of the skipped commands. A client's retry is skipped too. */
+  private readonly skippedPlaces = new Set<string>();
+  // The original revision after each entry from `first` on, and its outcome.
+  private readonly revisions: number[] = [];
+  private readonly outcomes: number[] = [];
+  private readonly scratch = new ByteWriter();
+
+  constructor(skipped: readonly Index[]) {
+    this.skipped = new Set(skipped);
+    this.first = Math.min(...skipped);
+  }
+
+  /** A step of the first replay. */
+  learn(entry: Entry, applier: EntryApplier): void {
+    if (entry.index < this.first) {
+      applier.apply(entry);
+      return;
+    }
+    applier.protectsHeap = true;
+    this.outcomes.push(this.outcomeOf(entry, applier));
+    this.revisions.push(applier.machine.revision);
+  }
+
+  /** A step of the second replay. */
+  apply(entry: Entry, applier: EntryApplier): void {
+    const { index, term, record } = entry;
+    const { machine } = applier;
+    const at = index - this.first;
+    if (at < 0) {
+      applier.apply(entry);
+      return;
+    }
+    const known = this.revisions[at];
+    machine.fixedRevision = known === undefined || known === 0 ? null : revision(known);
+    if (this.skips(entry)) {
+      if (known === undefined && this.skipped.has(index) && mayWrite(entry))
+        machine.fixedRevision = revision(machine.revision + 1);
+      applier.apply(new Entry(index, term, EntryType.Noop, record));
+    } else this.compare(entry, this.outcomes[at], this.outcomeOf(entry, applier));
+  }
+
+  private skips(entry: Entry): boolean {
+    const isNamed = this.skipped.has(entry.index);
+    if (!isNamed && this.skippedPlaces.size === 0) return false;
+    if (isNamed && entry.type !== EntryType.Command) {
+      throw usageError(`can't skip entry ${entry.index}: it is not a command`);
+    }
+    const place = placeInSession(entry);
+    if (!isNamed && (place === null || !this.skippedPlaces.has(place))) return false;
+    if (place !== null) this.skippedPlaces.add(place);
+    this.report.leftOut.push(
+      `${entryName(entry)}${isNamed ? '' : ', a retry of a skipped command'}`,
+    );
+    return true;
+  }
+
+  /** Applies an entry. */
+  private outcomeOf(entry: Entry, applier: EntryApplier): number {
+    const recorder = applier.machine.recordChanges();
+    const reply = applier.apply(entry);
+    const changes = recorder.take().filter(({ isExpiry }) => !isExpiry);
+    if (changes.length === 0) return reply.kind === 'error' ? FAILED : NO_WRITE;
+    const { scratch } = this;
+    scratch.clear();
+    writeReply(scratch, reply);
+    for (const { database, key, kind, valueHash } of changes)
+      scratch
+        .u8(database ?? 0)
+        .rawText(kind)
+        .rawText(key)
+        .u32(valueHash);
+    return 1 + (murmur3(scratch.bytes, 0, scratch.length, 0) >>> 0);
+  }
+
+  private compare(entry: Entry, original: number | undefined, outcome: number): void {
+    const { report } = this;
+    if (original === outcome || !mayWrite(entry)) return;
+    if (original === undefined) report.unknownCount++;
+    else if (++report.changedCount <= NAMED_MAX)
+      report.changed.push(`${entryName(entry)} ${differenceOf(original, outcome)}`);
+  }
+}
+
+function differenceOf(original: number, outcome: number): string {
+  if (outcome === FAILED) return 'had succeeded, and now fails';
+  if (original === FAILED) return 'had failed, and now succeeds';
+  if (outcome === NO_WRITE) return 'had changed keys, and now changes none';
+  return original === NO_WRITE ? 'had changed no key, and now does' : 'now has another result';
+}
+
+/** Whether an entry has a client's command other than a read. */
+function mayWrite(entry: Entry): boolean {
+  const operation = operationOf(entry);
+  if (operation === undefined || isLeadersOwn(operation)) return false;
+  return !('isRead' in operation && operation.isRead === true);
+}
+
+function placeInSession(entry: Entry): string | null {
+  if (operationOf(entry) === undefined) return null;
+  const session = sessionOf(entry.record, ENTRY_HEADER_BYTES);
+  return session === null ? null : `${hex(session.id)} ${session.sequence}`;
+}

@@ -1,0 +1,80 @@
+import { randomInt } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { SnapshotEncoder } from '../../cli/backup/snapshot-encoder.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
+import { SNAPSHOT_BLOCK_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
+import type { BackupInput } from '../backup/backup-input.ts';
+import type { BackupSink } from '../backup/fetch.ts';
+import { SnapshotStream, type WholeSnapshot } from '../backup/snapshot-stream.ts';
+import type { Monitor } from '../monitor.ts';
+import type { PastState } from './load-start.ts';
+
+// Turns the result of a replay into a backup, which is what the commands know how to use.
+
+const ID_MAX = 2 ** 48 - 1;
+
+/** Writes a state to a sink, and verifies that a node could load it. @throws CliError */
+export async function writeBackup(
+  state: PastState,
+  sink: BackupSink,
+  monitor: Monitor,
+): Promise<WholeSnapshot> {
+  const stream = new SnapshotStream({ onItem: (item) => sink.item?.(item) });
+  const verifier = new StateVerifier({ low: randomInt(2 ** 31), high: randomInt(2 ** 31) });
+  const verify = (part: Uint8Array | null) => {
+    if (part !== null) verifier.add(part);
+    if (part === null ? verifier.defect === null : !verifier.hasFailed) return;
+    throw new CliError(
+      ExitCode.Other,
+      `the data after entry ${state.last.index} would not load: ${verifier.defect}`,
+      'find the entry that has caused it with "dkvs wal dump", and leave it out: dkvs recover --skip',
+    );
+  };
+  for (const piece of piecesOf(state, randomInt(1, ID_MAX), verify)) {
+    await monitor.pause('', sink.flushed?.());
+    stream.take(piece);
+    sink.write(piece);
+  }
+  return stream.end();
+}
+
+/** A state as a backup that has the same bytes whenever it is read. It takes no room on a disk. */
+export function asBackup(state: PastState, name: string): BackupInput {
+  return {
+    name,
+    async *chunks() {
+      for (const piece of piecesOf(state, 1)) {
+        yield piece;
+        // Lets signals be handled.
+        await nextTurn();
+      }
+    },
+  };
+}
+
+/**
+ * Yields the header, the blocks and the footer of a state's snapshot file.
+ * @param verify sees each part of the state before it is encoded, and null after the last
+ */
+function* piecesOf(
+  { configuration, last, machine }: PastState,
+  id: number,
+  verify: (part: Uint8Array | null) => void = () => {},
+): Generator<Uint8Array> {
+  const pieces: Uint8Array[] = [];
+  const meta = { ...last, id, configuration };
+  const encoder = new SnapshotEncoder(meta, SNAPSHOT_BLOCK_BYTES_MAX, (piece) =>
+    pieces.push(piece.slice()),
+  );
+  const snapshot = machine.beginSnapshot();
+  for (;;) {
+    const part = snapshot.next(SNAPSHOT_BLOCK_BYTES_MAX);
+    verify(part);
+    if (part === null) break;
+    encoder.write(part);
+    yield* pieces.splice(0);
+  }
+  encoder.end();
+  yield* pieces;
+}
