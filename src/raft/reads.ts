@@ -223,6 +223,9 @@ export function handleReadRound(state: RaftState, { from: to, round }: ReadRound
 }
 
 export function handleReadRoundResponse(state: RaftState, response: ReadRoundResponse): void {
+  // Each process numbers its rounds from 1, but only one process ever leads a term. In any other role,
+  // this may answer a round from before a restart, whose number this process has yet to use.
+  if (state.role !== 'leader') return;
   const progress = state.peer(response.from)!;
   if (response.round <= progress.confirmedRound) return;
   if (state.reads.awaits(response.round)) {

@@ -253,3 +253,21 @@ test('a follower has one question at a time for an older leader, which keeps onl
   harness.timeout(2);
   assert.deepEqual(sent(harness), ['2->1 ReadIndex term=1 life=1 round=1']);
 });
+
+test('the answer to a round from before a restart confirms no read of a later term', () => {
+  const harness = withLeader();
+  begin(harness, 1);
+  const late = harness.messages.splice(0);
+  harness.crash(1);
+  harness.start(1);
+  harness.messages.push(...late);
+  harness.deliverAll();
+  assert.ok(sent(harness).includes('2->1 ReadRoundResponse term=1 round=1'));
+  harness.settle();
+  harness.elect(1);
+
+  const isConfirmed = begin(harness, 1);
+  assert.equal(isConfirmed(), false);
+  harness.settle();
+  assert.equal(isConfirmed(), true);
+});
