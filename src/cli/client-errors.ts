@@ -85,8 +85,6 @@ export function accessProblem(reply: string): string {
   return `Not allowed: ${user} lacks the right to ${command.toUpperCase().replace('|', ' ')}.`;
 }
 
-export const isAccessError = (text: string): boolean => accessHint(text) !== '';
-
 function replyExitCode(error: ReplyError): ExitCode {
   if (NOT_ALLOWED.has(error.replyCode)) return ExitCode.NotAllowed;
   return isUsageError(error.message) ? ExitCode.Usage : ExitCode.Other;

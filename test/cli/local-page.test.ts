@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { whyNotReady } from '../../src/cli/local/local-page.ts';
-import { unreachable } from '../../src/cli/monitor/node-status.ts';
+import { unreachable } from '../../src/client/members/member-reports.ts';
 
 const reports = (...troubles: readonly string[]) =>
   troubles.map((trouble, i) => ({

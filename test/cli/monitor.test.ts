@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
-import type { MemberReport } from '../../src/cli/monitor/node-status.ts';
 import { Observer } from '../../src/cli/monitor/observer.ts';
 import { changeText } from '../../src/cli/monitor/render.ts';
+import type { MemberReport } from '../../src/client/members/member-reports.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { bulk, FakeServer } from './fake-server.ts';

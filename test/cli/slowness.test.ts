@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slownessHints } from '../../src/cli/monitor/slowness.ts';
+import { statusTable } from '../../src/cli/monitor/status-table.ts';
 import {
   type MemberFacts,
   type MemberReport,
   unreachable,
-} from '../../src/cli/monitor/node-status.ts';
-import { slownessHints } from '../../src/cli/monitor/slowness.ts';
-import { statusTable } from '../../src/cli/monitor/status-table.ts';
+} from '../../src/client/members/member-reports.ts';
 import { FakeIo } from './fake-io.ts';
 
 function report(name: string, diskSpeed: string, recentFsyncMs: number, facts = {}): MemberReport {

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
-import { type MemberReport, unreachable, whyNoLeader } from '../../src/cli/monitor/node-status.ts';
+import {
+  type MemberReport,
+  unreachable,
+  whyNoLeader,
+} from '../../src/client/members/member-reports.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { bulk, FakeServer } from './fake-server.ts';

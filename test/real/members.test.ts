@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { connect } from '../../src/api/client.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
-import { askStatus } from '../../src/cli/monitor/node-status.ts';
+import { askStatus } from '../../src/client/members/member-reports.ts';
 import { listMembers } from '../../src/server/joining/member-list.ts';
 import { defaultCheckLimits } from '../../src/sim/checker/linearizability.ts';
 import { until } from '../until.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, describe, it, mock } from 'node:test';
 import { main } from '../../src/cli/main.ts';
-import { type MemberStatus, unreachable } from '../../src/cli/monitor/node-status.ts';
+import { type MemberStatus, unreachable } from '../../src/client/members/member-reports.ts';
 import { chooseNode } from '../../src/recovery/backup/fetch.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';

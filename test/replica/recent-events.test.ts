@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { RecentEvent } from '../../src/replica/reports/recent-events.ts';
+import type { RecentEvent } from '../../src/protocol/status.ts';
 import { type Node, World } from './world.ts';
 
 it('STATUS has the latest elections and failures, with their times', () => {

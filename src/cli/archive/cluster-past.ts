@@ -1,9 +1,9 @@
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { bytesText } from '../../base/texts.ts';
 import type { Chunks } from '../../host/compressed-input.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { bytesText } from '../../host/texts.ts';
 import {
   decodeBlocks,
   encodeBlock,

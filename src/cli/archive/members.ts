@@ -1,9 +1,4 @@
 import type { Client } from '../../client/client.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import type { Member } from '../../recovery/archive/node-log.ts';
-import { NodeFailed } from '../../recovery/backup/node-replies.ts';
-import { nodesOf } from '../connect.ts';
 import {
   askAll,
   type MemberReport,
@@ -11,7 +6,12 @@ import {
   refusalIn,
   whyNoMember,
   whyUnavailable,
-} from '../monitor/node-status.ts';
+} from '../../client/members/member-reports.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import type { Member } from '../../recovery/archive/node-log.ts';
+import { NodeFailed } from '../../recovery/backup/node-replies.ts';
+import { nodesOf } from '../connect.ts';
 
 /** The members that have answered, or the one in `--node`. @throws CliError if there is no such member */
 export function membersIn(

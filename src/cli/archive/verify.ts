@@ -1,4 +1,4 @@
-import { bytesText, counted, linesText } from '../../host/texts.ts';
+import { bytesText, counted, linesText } from '../../base/texts.ts';
 import {
   describeGap,
   type Gap,

@@ -1,4 +1,4 @@
-import { bytesText } from '../../host/texts.ts';
+import { bytesText } from '../../base/texts.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 

@@ -1,7 +1,7 @@
+import { bytesText, counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
-import { bytesText, counted } from '../../host/texts.ts';
 import { untilOption } from '../../recovery/replay/point.ts';
 import { checkFollowFlags, follow, followOptions } from '../archive/follow-command.ts';
 import { onlyArgument } from '../arguments/positionals.ts';

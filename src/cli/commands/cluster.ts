@@ -3,12 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
+import { ask, type MemberStatus } from '../../client/members/member-reports.ts';
 import type { Login } from '../../client/transport.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { harmless, shellWord } from '../../host/quoting.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificates.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
@@ -22,7 +24,6 @@ import {
   sentinelMastersOption,
   sentinelPortOf,
 } from '../../server/settings/serve-settings.ts';
-import { isAccessError } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
 import { secureClient } from '../connect.ts';
 import {
@@ -41,7 +42,6 @@ import {
   type SupervisorOptions,
 } from '../local/supervisor.ts';
 import { loginOf, loginOptions } from '../login/options.ts';
-import { ask, type MemberStatus } from '../monitor/node-status.ts';
 import { type Io, paint } from '../output/io.ts';
 import { lasting } from '../output/lasting-command.ts';
 import { LivePanel } from '../output/live-panel.ts';

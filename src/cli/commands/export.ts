@@ -1,8 +1,8 @@
 import { formatDouble } from '../../base/double.ts';
+import { counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { option } from '../../host/settings/options.ts';
-import { counted } from '../../host/texts.ts';
 import { type ExportedKey, encodeLine } from '../../interchange/json-lines.ts';
 import { type Element, Pieces } from '../../interchange/pieces.ts';
 import { StreamCommands } from '../../interchange/stream-commands.ts';

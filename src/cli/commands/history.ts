@@ -1,8 +1,8 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
+import { counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { harmless, quote } from '../../host/quoting.ts';
-import { counted } from '../../host/texts.ts';
 import type { Command } from '../../kv/commands/command.ts';
 import { type KeyChange, searchHistory } from '../../recovery/replay/key-history.ts';
 import { isAfter, pointOf, pointOption } from '../../recovery/replay/point.ts';

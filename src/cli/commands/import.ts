@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { defaultLimits } from '../../base/limits.ts';
+import { counted } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { systemText } from '../../host/system-error.ts';
-import { counted } from '../../host/texts.ts';
 import { clusterClock, earlyExpiryWarning } from '../../interchange/import/cluster-clock.ts';
 import type { DatabaseChoice } from '../../interchange/import/databases.ts';
 import { DryRun } from '../../interchange/import/dry-run.ts';

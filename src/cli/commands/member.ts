@@ -1,3 +1,4 @@
+import { linesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import { parseTarget } from '../../client/cluster-url.ts';
 import { UnavailableError } from '../../client/errors.ts';
@@ -5,7 +6,6 @@ import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flag } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { tlsFilesOf } from '../../host/settings/tls-options.ts';
-import { linesText } from '../../host/texts.ts';
 import { joinCommand, unknownFlags } from '../../server/joining/join-command.ts';
 import {
   type ListedMember,

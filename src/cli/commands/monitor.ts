@@ -1,9 +1,9 @@
+import { leaderAmong } from '../../client/members/member-reports.ts';
 import { ExitCode } from '../../host/exit.ts';
 import { option } from '../../host/settings/options.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
-import { leaderAmong } from '../monitor/node-status.ts';
 import type { Change, View } from '../monitor/observer.ts';
 import { changeJson, changeLine, sampleJson, sampleLine } from '../monitor/render.ts';
 import { watchMembers } from '../monitor/watch-members.ts';

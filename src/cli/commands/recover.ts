@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import type { Index } from '../../base/ids.ts';
+import { counted } from '../../base/texts.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { lockHolder } from '../../host/lock.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { shellWord } from '../../host/quoting.ts';
 import { flag, option } from '../../host/settings/options.ts';
-import { counted } from '../../host/texts.ts';
 import { withMonitor } from '../../recovery/monitor.ts';
 import { parseIndex } from '../../recovery/replay/point.ts';
 import { replayWithout, type SkipReport } from '../../recovery/replay/skip.ts';

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { hex } from '../../base/bytes.ts';
+import { counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { shellWord } from '../../host/quoting.ts';
 import { type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { counted } from '../../host/texts.ts';
 import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
 import type { Member } from '../../raft/configuration.ts';
 import { entryText, untilOption } from '../../recovery/replay/point.ts';

@@ -1,6 +1,6 @@
+import { bytesText, counted } from '../../base/texts.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
-import { bytesText, counted } from '../../host/texts.ts';
 import { STANDARD_INPUT, withBackup } from '../../recovery/backup/backup-input.ts';
 import { CorruptSnapshot } from '../../recovery/backup/snapshot-stream.ts';
 import { isArchive } from '../archive/open-folder.ts';

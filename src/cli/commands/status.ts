@@ -1,12 +1,4 @@
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { option } from '../../host/settings/options.ts';
-import { linesText } from '../../host/texts.ts';
-import { checkNoArguments } from '../arguments/positionals.ts';
-import { accessHint, accessProblem, START_NODES } from '../client-errors.ts';
-import type { CliCommand } from '../command.ts';
-import { nodeOptions, nodesOf, withClient } from '../connect.ts';
-import { addressHints } from '../monitor/address-hint.ts';
-import { joinHints } from '../monitor/join-hint.ts';
+import { linesText } from '../../base/texts.ts';
 import {
   askAll,
   hasTooFewVotes,
@@ -14,9 +6,17 @@ import {
   type MemberReport,
   refusalIn,
   whyNoLeader,
-} from '../monitor/node-status.ts';
+} from '../../client/members/member-reports.ts';
+import { type RemoteLeader, remoteLeader } from '../../client/members/remote-leader.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { option } from '../../host/settings/options.ts';
+import { checkNoArguments } from '../arguments/positionals.ts';
+import { accessHint, accessProblem, START_NODES } from '../client-errors.ts';
+import type { CliCommand } from '../command.ts';
+import { nodeOptions, nodesOf, withClient } from '../connect.ts';
+import { addressHints } from '../monitor/address-hint.ts';
+import { joinHints } from '../monitor/join-hint.ts';
 import type { View } from '../monitor/observer.ts';
-import { type RemoteLeader, remoteLeader } from '../monitor/remote-leader.ts';
 import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import { timeHints } from '../monitor/time-hints.ts';

@@ -1,4 +1,4 @@
-import { counted } from '../../host/texts.ts';
+import { counted } from '../../base/texts.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import type { Ledger } from './ledger.ts';

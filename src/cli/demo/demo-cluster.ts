@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '../../api/client.ts';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
+import { askAll, askStatus, leaderAmong } from '../../client/members/member-reports.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { dkvsProgram } from '../../host/package-root.ts';
 import { withoutSettings } from '../../host/settings/environment.ts';
@@ -11,7 +12,6 @@ import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import { NO_HTTP } from '../local/local-page.ts';
 import { exitText, Supervisor } from '../local/supervisor.ts';
-import { askAll, askStatus, leaderAmong } from '../monitor/node-status.ts';
 import { readLog } from './logs.ts';
 import { textAt, valuesOf } from './writers.ts';
 

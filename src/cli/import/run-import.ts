@@ -1,5 +1,5 @@
+import { counted } from '../../base/texts.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
-import { counted } from '../../host/texts.ts';
 import type { Found, FoundKey, Refusal } from '../../interchange/import/found.ts';
 import {
   type ImportCounts,

@@ -3,22 +3,22 @@ import { join } from 'node:path';
 import { majorityOf } from '../../base/majority.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
-import { nodeTransport, transportWithTls } from '../../host/client-transport.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { createSecret } from '../../host/tls/local-certificates.ts';
-import type { ClientTls } from '../../host/tls/settings.ts';
-import type { NodeAction } from '../../page/live-cluster.ts';
-import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
-import type { LocalCluster, Site } from '../../server/http/site.ts';
-import { isAccessError } from '../client-errors.ts';
 import {
   ASK_MS,
   askAll,
   leaderAmong,
   type MemberReport,
   whyNoLeader,
-} from '../monitor/node-status.ts';
+} from '../../client/members/member-reports.ts';
+import { nodeTransport, transportWithTls } from '../../host/client-transport.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { createSecret } from '../../host/tls/local-certificates.ts';
+import type { ClientTls } from '../../host/tls/settings.ts';
+import type { NodeAction } from '../../page/live-cluster.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
+import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
+import type { LocalCluster, Site } from '../../server/http/site.ts';
 import { runTypedLine } from '../prompt/typed-line.ts';
 import { portProblem } from './local-ports.ts';
 import type { Supervisor } from './supervisor.ts';

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
+import { counted } from '../../base/texts.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { counted } from '../../host/texts.ts';
 import { decodeConfiguration } from '../../raft/configuration.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';
 import { readSlots } from '../../storage/state/hard-state-files.ts';

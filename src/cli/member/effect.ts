@@ -1,4 +1,4 @@
-import { counted } from '../../host/texts.ts';
+import { counted } from '../../base/texts.ts';
 import type { ListedMember } from '../../server/joining/member-list.ts';
 import type { MemberChange } from './member-change.ts';
 

@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
 import { DkvsError } from '../../client/errors.ts';
+import { ASK_MS, askAll, leaderAmong } from '../../client/members/member-reports.ts';
 import { type ListedMember, listMembers } from '../../server/joining/member-list.ts';
-import { ASK_MS, askAll, leaderAmong } from '../monitor/node-status.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';

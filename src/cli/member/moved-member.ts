@@ -1,10 +1,10 @@
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
+import { ask } from '../../client/members/member-reports.ts';
 import { shellWord } from '../../host/quoting.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
 import type { ListedMember } from '../../server/joining/member-list.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
-import { isAccessError } from '../client-errors.ts';
-import { ask } from '../monitor/node-status.ts';
 
 /** A silent address delays the command by at most this time, even with a longer --timeout. */
 const ASK_MS_MAX = 5000;

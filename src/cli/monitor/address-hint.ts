@@ -1,4 +1,4 @@
-import type { MemberReport } from './node-status.ts';
+import type { MemberReport } from '../../client/members/member-reports.ts';
 
 /** Tells the operator about each member that runs, but doesn't answer at its address. */
 export function addressHints(reports: readonly MemberReport[]): readonly string[] {

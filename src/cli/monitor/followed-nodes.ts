@@ -1,5 +1,5 @@
 import type { Client } from '../../client/client.ts';
-import { askAll, type MemberReport } from './node-status.ts';
+import { askAll, type MemberReport } from '../../client/members/member-reports.ts';
 
 /** Polls the members for their status. It follows membership changes, so it keeps working even after all
  *  nodes that the user named have been replaced. */

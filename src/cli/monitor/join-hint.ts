@@ -1,6 +1,6 @@
 import { parseAddress } from '../../client/address.ts';
+import type { MemberReport } from '../../client/members/member-reports.ts';
 import { formatEndpoint, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
-import type { MemberReport } from './node-status.ts';
 
 /** Tells the operator how to change the command line of each member that still starts as a one-node
  *  cluster. Empty if there is no such member. */

@@ -3,7 +3,7 @@ import {
   type MemberFacts,
   type MemberReport,
   type MemberStatus,
-} from './node-status.ts';
+} from '../../client/members/member-reports.ts';
 import { lagBehind } from './status-table.ts';
 
 export interface Sample {

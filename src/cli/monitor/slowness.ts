@@ -1,5 +1,5 @@
-import { listed } from '../../host/texts.ts';
-import type { MemberReport } from './node-status.ts';
+import { listed } from '../../base/texts.ts';
+import type { MemberReport } from '../../client/members/member-reports.ts';
 
 /** Why elections and writes take long, or never succeed; empty if nothing is slow. */
 export function slownessHints(reports: readonly MemberReport[]): readonly string[] {

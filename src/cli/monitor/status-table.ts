@@ -1,7 +1,12 @@
-import { accessProblem, isAccessError } from '../client-errors.ts';
+import type {
+  MemberFacts,
+  MemberReport,
+  MemberStatus,
+} from '../../client/members/member-reports.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
+import { accessProblem } from '../client-errors.ts';
 import { type Io, paint } from '../output/io.ts';
 import { table } from '../output/reply-format.ts';
-import type { MemberFacts, MemberReport, MemberStatus } from './node-status.ts';
 
 export interface Column {
   readonly head: string;

@@ -1,12 +1,12 @@
+import { linesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
+import { type MemberReport, refusalIn } from '../../client/members/member-reports.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { linesText } from '../../host/texts.ts';
 import { nodesOf } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { Screen } from '../output/screen.ts';
 import { FollowedNodes } from './followed-nodes.ts';
-import { type MemberReport, refusalIn } from './node-status.ts';
 import { type Change, Observer, type View } from './observer.ts';
 import { changeLine, screenLines } from './render.ts';
 import { statusTable } from './status-table.ts';

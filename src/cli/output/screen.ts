@@ -1,4 +1,4 @@
-import { linesText } from '../../host/texts.ts';
+import { linesText } from '../../base/texts.ts';
 import type { Io } from './io.ts';
 import { cut } from './live-panel.ts';
 

@@ -1,6 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
+import { linesText } from '../../base/texts.ts';
 import { utf8Decode } from '../../base/utf8.ts';
-import { linesText } from '../../host/texts.ts';
 import { recentLines, waterfallLines } from '../explain/waterfall.ts';
 import type { Io } from '../output/io.ts';
 import { formatAnswer } from '../output/reply-format.ts';

@@ -1,12 +1,12 @@
+import { linesText } from '../../base/texts.ts';
 import { parseTarget } from '../../client/cluster-url.ts';
+import { askAll, leaderAmong, type MemberReport } from '../../client/members/member-reports.ts';
 import { type CliError, usageError } from '../../host/exit.ts';
 import { harmless } from '../../host/quoting.ts';
 import { didYouMean } from '../../host/settings/suggest.ts';
-import { linesText } from '../../host/texts.ts';
 import { helpText, topicNames } from '../../protocol/commands/help.ts';
 import { READ_LEVELS } from '../../protocol/read-level.ts';
 import { commandHint } from '../command-hint.ts';
-import { askAll, leaderAmong, type MemberReport } from '../monitor/node-status.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import type { Io } from '../output/io.ts';
 import { type OutputFormat, outputFormats, table } from '../output/reply-format.ts';

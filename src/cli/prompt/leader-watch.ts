@@ -1,6 +1,11 @@
 import type { Client } from '../../api/client.ts';
+import {
+  latest,
+  leaderAmong,
+  type MemberStatus,
+  refusalIn,
+} from '../../client/members/member-reports.ts';
 import { FollowedNodes } from '../monitor/followed-nodes.ts';
-import { latest, leaderAmong, type MemberStatus, refusalIn } from '../monitor/node-status.ts';
 
 const IDLE_MS = 500;
 /** The time limit for one poll of all nodes. */

@@ -3,9 +3,9 @@ import { EMPTY_BYTES, hex } from '../../base/bytes.ts';
 import { type Entry, EntryType } from '../../base/entry.ts';
 import { decodeFeatureLevel } from '../../base/feature-level.ts';
 import { startAgo } from '../../base/start-history.ts';
+import { counted } from '../../base/texts.ts';
 import { formatAddress } from '../../client/address.ts';
 import { quoteStart } from '../../host/quoting.ts';
-import { counted } from '../../host/texts.ts';
 import {
   type CommandSession,
   decodeCommand,

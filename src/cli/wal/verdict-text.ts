@@ -1,5 +1,5 @@
 import { unreachable } from '../../base/assert.ts';
-import { counted } from '../../host/texts.ts';
+import { counted } from '../../base/texts.ts';
 import { formatTime } from '../../recovery/times.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import { type Io, paint } from '../output/io.ts';

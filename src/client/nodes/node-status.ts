@@ -1,7 +1,18 @@
 import { utf8Decode } from '../../base/utf8.ts';
+import type { TimeReport } from '../../protocol/cluster-time.ts';
+import type { Status } from '../../protocol/status.ts';
 
-/** The reply to STATUS: its fields by their names. Older nodes have fewer, and newer ones more. */
-export class NodeStatus {
+/** The names of the fields of `Shape` that hold a `Value` or null. */
+export type FieldOf<Shape, Value> = string &
+  { [Name in keyof Shape]-?: NonNullable<Shape[Name]> extends Value ? Name : never }[keyof Shape];
+
+type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
+
+/**
+ * A reply to STATUS, or an object in it. The compiler checks the name and the type of each field against
+ * protocol/status.ts. A field that this node's version lacks reads as null.
+ */
+export class NodeStatus<Shape = Status> {
   private readonly fields: ReadonlyMap<string, unknown>;
 
   constructor(fields: object) {
@@ -14,35 +25,67 @@ export class NodeStatus {
   }
 
   /** The text in a field; null if the field is missing or empty. */
-  text(name: string): string | null {
+  text(name: FieldOf<Shape, string>): string | null {
     const value = this.fields.get(name);
     return typeof value === 'string' && value !== '' ? value : null;
   }
 
-  count(name: string): number | null {
+  count(name: FieldOf<Shape, number>): number | null {
     const value = this.fields.get(name);
     return typeof value === 'number' ? value : null;
   }
 
-  flag(name: string): boolean | null {
+  flag(name: FieldOf<Shape, boolean>): boolean | null {
     const value = this.fields.get(name);
     return typeof value === 'boolean' ? value : null;
   }
 
   /** The objects in a field that holds a list. */
-  list(name: string): readonly NodeStatus[] {
+  list<Name extends FieldOf<Shape, readonly object[]>>(
+    name: Name,
+  ): readonly NodeStatus<ItemOf<Shape[Name]>>[] {
     const value = this.fields.get(name);
     return Array.isArray(value) ? value.map((item) => new NodeStatus(item)) : [];
   }
 
   /** The texts in a field that holds a list. */
-  texts(name: string): readonly string[] | null {
+  texts(name: FieldOf<Shape, readonly string[]>): readonly string[] | null {
     const value = this.fields.get(name);
     return Array.isArray(value) ? value.filter((item) => typeof item === 'string') : null;
   }
 
-  object(name: string): NodeStatus | null {
+  object<Name extends FieldOf<Shape, object>>(
+    name: Name,
+  ): NodeStatus<NonNullable<Shape[Name]>> | null {
     const value = this.fields.get(name);
     return typeof value === 'object' && value !== null ? new NodeStatus(value) : null;
   }
+}
+
+/** A member of a cluster, as another one names it. */
+export interface NamedMember {
+  readonly name: string;
+  readonly address: string;
+  /** Whether the member is a voter; null for older builds, which don't report it. */
+  readonly vote: boolean | null;
+}
+
+export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
+  status.list('members').flatMap((member) => {
+    const [name, address] = [member.text('name'), member.text('address')];
+    return name === null || address === null ? [] : { name, address, vote: member.flag('vote') };
+  });
+
+/** The time of the cluster in a reply to STATUS; null from followers and from builds before 0.9. */
+export function timeReportIn(status: NodeStatus): TimeReport | null {
+  const time = status.object('time');
+  if (time === null) return null;
+  const condition = time.text('condition');
+  return {
+    condition: condition === 'unsettled' || condition === 'ahead' ? condition : 'ok',
+    nowMs: time.count('nowMs') ?? 0,
+    clocks: time
+      .list('clocks')
+      .map((clock) => ({ name: clock.text('name') ?? '?', aheadMs: clock.count('aheadMs') })),
+  };
 }

@@ -1,6 +1,6 @@
+import { listed } from '../../base/texts.ts';
 import { configurationOf, readSnapshotFile } from '../../cli/backup/snapshot-files.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
-import { listed } from '../../host/texts.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import { READ_BYTES } from '../backup/backup-input.ts';
 import { CorruptSnapshot } from '../backup/snapshot-stream.ts';

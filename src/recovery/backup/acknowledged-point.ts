@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isAccessError, START_NODES } from '../../cli/client-errors.ts';
+import { START_NODES } from '../../cli/client-errors.ts';
+import type { Client } from '../../client/client.ts';
+import { ReplyError } from '../../client/errors.ts';
 import {
   ASK_MS,
   askAll,
@@ -9,12 +11,11 @@ import {
   reachedAt,
   refusalIn,
   whyUnavailable,
-} from '../../cli/monitor/node-status.ts';
-import { remoteLeader } from '../../cli/monitor/remote-leader.ts';
-import type { Client } from '../../client/client.ts';
-import { ReplyError } from '../../client/errors.ts';
+} from '../../client/members/member-reports.ts';
+import { remoteLeader } from '../../client/members/remote-leader.ts';
 import { NodeGone } from '../../client/nodes/line.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
 
 const PAUSE_MS = 50;
 
@@ -22,7 +23,7 @@ const PAUSE_MS = 50;
  * Finds a log index that covers every write acknowledged before the call. The node that seems to
  * lead runs a read through its log and then, on the same connection, reports its index. The read
  * succeeds only on the real leader, and its entry comes after every acknowledged write. If the
- * leader can't be reached from here, a follower asks it (monitor/remote-leader.ts).
+ * leader can't be reached from here, a follower asks it (members/remote-leader.ts).
  * @returns the index, and what the members have said, which spares the caller two round trips
  * @throws CliError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
  */

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FetchProgress } from '../../cli/backup/progress.ts';
+import { type Interruption, interrupted } from '../../cli/output/interruption.ts';
+import type { Client } from '../../client/client.ts';
 import {
   askAll,
   askStatus,
@@ -7,9 +9,7 @@ import {
   type MemberStatus,
   reachedAt,
   whyNoMember,
-} from '../../cli/monitor/node-status.ts';
-import { type Interruption, interrupted } from '../../cli/output/interruption.ts';
-import type { Client } from '../../client/client.ts';
+} from '../../client/members/member-reports.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';

@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
-import { isAccessError } from '../../cli/client-errors.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { NodeGone } from '../../client/nodes/line.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { CorruptSnapshot } from './snapshot-stream.ts';
 

@@ -1,4 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
+import type { LatencyFigures } from '../../protocol/status.ts';
 
 const SLICE_MS = 100;
 const SLICES = 10;
@@ -6,12 +7,6 @@ const SLICES = 10;
 const BUCKETS_PER_DOUBLING = 8;
 const BUCKETS = 32 * BUCKETS_PER_DOUBLING;
 const WAITING_MAX = 1024;
-
-/** Latencies in ms. */
-export interface LatencyFigures {
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-}
 
 /** Measures the latency of the commands of the last second, from their arrival until their replies were
  *  written. The second is divided into time slices, each with its own histogram. */

@@ -42,7 +42,8 @@ interface ViewParts {
 
 /**
  * The statistics of one node, for INFO and STATUS, and through STATUS for the metrics. Each is read on
- * request from the component that has it. To add one, write a getter here, and a field in status-json.ts.
+ * request from the component that has it. To add one, write a getter here, and a field in
+ * protocol/status.ts and status-json.ts.
  */
 export class NodeFigures {
   /** Statistics about the process; null if the node has no process of its own. */

@@ -1,17 +1,6 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { LogLine } from '../../platform/log.ts';
-
-/** A line of a node's log, as STATUS reports it. */
-export interface RecentEvent {
-  /** Milliseconds since 1970, by the clock of this node. */
-  readonly atMs: number;
-  /** The name of the event in the log. */
-  readonly event: string;
-  /** The new leader, or the peer of a connection; null for an event about this node. */
-  readonly member: string | null;
-  /** The term of a new leader; otherwise null. */
-  readonly term: number | null;
-}
+import type { RecentEvent } from '../../protocol/status.ts';
 
 /** The most elections that are remembered. They have their own limit, so that the events of an unstable
  *  connection can't push them out. */

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/ids.ts';
 import { VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
+import type { Status } from '../../protocol/status.ts';
 import type { NodeView } from '../node-view.ts';
 
 const finite = (bytes: number): number | null =>
@@ -70,5 +71,5 @@ export function statusJson(view: NodeView): string {
     slowVotesMs: figures.slowVotesMs,
     time: figures.time,
     events: figures.events.all,
-  });
+  } satisfies Status);
 }

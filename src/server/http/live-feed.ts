@@ -1,6 +1,7 @@
+import type { NamedMember } from '../../client/nodes/node-status.ts';
 import type { LiveCluster, LiveNode } from '../../page/live-cluster.ts';
 import type { LivePage } from './live-page.ts';
-import { type NamedMember, unknownNode } from './node-status.ts';
+import { unknownNode } from './node-status.ts';
 import { appliedBy, isAnswering, NodeWatch } from './node-watch.ts';
 import type { LocalCondition, Site } from './site.ts';
 import type { Visit } from './visitors.ts';

@@ -1,7 +1,8 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
-import type { NodeStatus } from '../../client/nodes/node-status.ts';
+import type { FieldOf, NodeStatus } from '../../client/nodes/node-status.ts';
 import type { TimeCondition } from '../../protocol/cluster-time.ts';
+import type { FollowerStatus, LatencyFigures, Status } from '../../protocol/status.ts';
 import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus } from './node-status.ts';
@@ -53,19 +54,19 @@ const field =
   };
 
 const count =
-  (name: string) =>
+  (name: FieldOf<Status, number>) =>
   ({ status }: NodeFigures): number | null =>
     status.count(name);
 
 const latency =
-  (name: string) =>
+  (name: keyof LatencyFigures) =>
   ({ status }: NodeFigures): number | null =>
     seconds(status.object('latency')?.count(name) ?? null);
 
 const seconds = (ms: number | null): number | null => (ms === null ? null : ms / 1000);
 
 const followers =
-  (read: (follower: NodeStatus, figures: NodeFigures) => number | null) =>
+  (read: (follower: NodeStatus<FollowerStatus>, figures: NodeFigures) => number | null) =>
   (figures: NodeFigures): Samples =>
     figures.status
       .list('followers')
@@ -76,7 +77,7 @@ const timeIs =
   ({ status }: NodeFigures): number =>
     Number(status.object('time')?.text('condition') === condition);
 
-const isSilent = (follower: NodeStatus): boolean =>
+const isSilent = (follower: NodeStatus<FollowerStatus>): boolean =>
   (follower.count('lastHeardMs') ?? Number.POSITIVE_INFINITY) >= SILENT_AFTER_MS;
 
 const gauge = (name: string, help: string, read: Metric['read']): Metric => {

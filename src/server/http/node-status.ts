@@ -1,6 +1,7 @@
 import type { Client } from '../../client/client.ts';
-import { NodeStatus } from '../../client/nodes/node-status.ts';
+import { type FieldOf, membersIn, NodeStatus } from '../../client/nodes/node-status.ts';
 import type { LiveNode, LiveTraffic } from '../../page/live-cluster.ts';
+import type { Status } from '../../protocol/status.ts';
 import { httpLimits } from './limits.ts';
 import type { SiteNode } from './site.ts';
 
@@ -15,18 +16,6 @@ export async function askStatus(
 ): Promise<NodeStatus> {
   return NodeStatus.read(await client.statusOf(address, { deadlineMs }));
 }
-
-/** A member of a cluster, as another one names it. */
-export interface NamedMember extends SiteNode {
-  /** Whether the member is a voter; null for older builds, which don't report it. */
-  readonly vote: boolean | null;
-}
-
-export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
-  status.list('members').flatMap((member) => {
-    const [name, address] = [member.text('name'), member.text('address')];
-    return name === null || address === null ? [] : { name, address, vote: member.flag('vote') };
-  });
 
 /** The addresses of these nodes, and of all other members that they know. */
 export async function memberAddresses(
@@ -69,7 +58,7 @@ export function liveFacts(
   status: NodeStatus,
   traffic: LiveTraffic | null,
 ): Omit<LiveNode, 'name' | 'address' | 'condition'> {
-  const count = (name: string) => status.count(name) ?? 0;
+  const count = (name: FieldOf<Status, number>) => status.count(name) ?? 0;
   const role = status.text('role');
   const memoryBytes = status.count('memoryBytes');
   return {

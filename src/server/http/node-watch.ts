@@ -1,8 +1,9 @@
 import type { Client } from '../../client/client.ts';
 import { UnavailableError } from '../../client/errors.ts';
 import { troubleText } from '../../client/nodes/findings.ts';
+import { membersIn, type NamedMember } from '../../client/nodes/node-status.ts';
 import { httpLimits } from './limits.ts';
-import { askStatus, liveFacts, membersIn, type NamedMember, unknownNode } from './node-status.ts';
+import { askStatus, liveFacts, unknownNode } from './node-status.ts';
 import { RecentTraffic } from './recent-traffic.ts';
 import { accessErrorOf } from './visitors.ts';
 

@@ -1,5 +1,6 @@
-import type { NodeStatus } from '../../client/nodes/node-status.ts';
+import type { FieldOf, NodeStatus } from '../../client/nodes/node-status.ts';
 import type { LiveTraffic } from '../../page/live-cluster.ts';
+import type { Status } from '../../protocol/status.ts';
 
 const WINDOW_MS = 1000;
 /** The shortest interval for a rate. Shorter ones would fluctuate too much. */
@@ -23,7 +24,7 @@ export class RecentTraffic {
    * @returns null if it isn't known yet, and for older builds, which don't count commands
    */
   add(status: NodeStatus, nowMs: number): LiveTraffic | null {
-    const count = (name: string) => status.count(name) ?? 0;
+    const count = (name: FieldOf<Status, number>) => status.count(name) ?? 0;
     if (status.count('commands') === null) return null;
     const now: Sample = {
       atMs: nowMs,

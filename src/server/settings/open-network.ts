@@ -1,9 +1,9 @@
+import { listed } from '../../base/texts.ts';
 import { type Address, formatAddress } from '../../client/address.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { shellWord } from '../../host/quoting.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { tlsFilesOf } from '../../host/settings/tls-options.ts';
-import { listed } from '../../host/texts.ts';
 import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
 import type { LogLine } from '../../platform/log.ts';
 import { joinCommand } from '../joining/join-command.ts';

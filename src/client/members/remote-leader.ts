@@ -1,7 +1,7 @@
-import type { Client } from '../../client/client.ts';
-import { NodeGone } from '../../client/nodes/line.ts';
-import { NodeStatus } from '../../client/nodes/node-status.ts';
-import { latest, type MemberReport, type MemberStatus, reachedAt } from './node-status.ts';
+import type { Client } from '../client.ts';
+import { NodeGone } from '../nodes/line.ts';
+import { NodeStatus } from '../nodes/node-status.ts';
+import { latest, type MemberReport, type MemberStatus, reachedAt } from './member-reports.ts';
 
 /** A leader that this command can't reach, as behind a port-forward, but that a follower can. */
 export interface RemoteLeader {

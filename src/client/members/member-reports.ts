@@ -1,13 +1,19 @@
-import { type Client, DkvsError, ReplyError, UnavailableError } from '../../api/client.ts';
 import { majorityOf } from '../../base/majority.ts';
-import { OTHER_CLUSTER, troubleText } from '../../client/nodes/findings.ts';
-import { NodeStatus } from '../../client/nodes/node-status.ts';
-import { listed } from '../../host/texts.ts';
+import { listed } from '../../base/texts.ts';
+import { isAccessError } from '../../protocol/access-errors.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
-import { membersIn, type NamedMember } from '../../server/http/node-status.ts';
-import { isAccessError } from '../client-errors.ts';
-import { timeReportIn } from './time-hints.ts';
+import type { FollowerStatus, Status } from '../../protocol/status.ts';
+import type { Client } from '../client.ts';
+import { DkvsError, ReplyError, UnavailableError } from '../errors.ts';
+import { OTHER_CLUSTER, troubleText } from '../nodes/findings.ts';
+import {
+  type FieldOf,
+  membersIn,
+  type NamedMember,
+  NodeStatus,
+  timeReportIn,
+} from '../nodes/node-status.ts';
 
 /** Every node gets at least this time to answer, in ms, unless the command's timeout is shorter. */
 export const ASK_MS = 500;
@@ -74,7 +80,7 @@ export interface MemberFacts {
   /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
   /** What a leader says about its followers. */
-  readonly followers?: readonly NodeStatus[];
+  readonly followers?: readonly NodeStatus<FollowerStatus>[];
 }
 
 export interface StatusReply {
@@ -137,7 +143,7 @@ export async function askAll(
 ): Promise<readonly MemberReport[]> {
   const asked = new Map<string, MemberReport>();
   const members = new Map<string, NamedMember>();
-  const startMs = performance.now();
+  const startMs = client.transport.clock.now();
   let next: readonly string[] = seeds;
   while (next.length > 0) {
     const replies = await askEach(client, next, timeoutMs);
@@ -154,7 +160,7 @@ export async function askAll(
     next = [...members.keys()].filter((address) => !isKnown(asked, address));
   }
   // A distant node needs about as long again as it has needed for its first answer.
-  const checkMs = Math.max(ASK_MS, timeoutMs / 2, 2 * (performance.now() - startMs));
+  const checkMs = Math.max(ASK_MS, timeoutMs / 2, 2 * (client.transport.clock.now() - startMs));
   await checkAddresses(client, asked, Math.ceil(Math.min(timeoutMs, checkMs)));
   return withProgress(orderly(asked, latestMembers(asked) ?? members));
 }
@@ -215,11 +221,11 @@ async function askEach(
 ): Promise<readonly (StatusReply | string)[]> {
   const firstMs = Math.min(timeoutMs, Math.max(ASK_MS, Math.ceil(timeoutMs / 2)));
   const restMs = timeoutMs - firstMs;
-  const startMs = performance.now();
+  const startMs = client.transport.clock.now();
   let slowestMs = Number.POSITIVE_INFINITY;
   const first = addresses.map(async (address) => {
     const reply = await ask(client, address, firstMs);
-    if (!isSilence(reply)) slowestMs = performance.now() - startMs;
+    if (!isSilence(reply)) slowestMs = client.transport.clock.now() - startMs;
     return reply;
   });
   const replies = await Promise.all(first);
@@ -361,7 +367,7 @@ function orderly(
 /** Parses the status of a node. @param asked the address that was asked, used if the node reports none */
 function statusIn(asked: string, fields: NodeStatus): StatusReply {
   const role = fields.text('role');
-  const count = (name: string) => fields.count(name);
+  const count = (name: FieldOf<Status, number>) => fields.count(name);
   return {
     status: {
       name: fields.text('name'),

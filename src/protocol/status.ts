@@ -1,0 +1,89 @@
+import type { TimeReport } from './cluster-time.ts';
+
+/**
+ * The reply to STATUS, as JSON. docs/operating/monitoring.md explains the fields, and
+ * released ones never change. A node writes it in replica/reports/status-json.ts. Programs read it through
+ * client/nodes/node-status.ts, because an older node lacks the newer fields.
+ */
+export interface Status {
+  readonly name: string;
+  readonly address: string;
+  readonly peerPort: number;
+  readonly role: 'leader' | 'follower' | 'candidate';
+  readonly term: number;
+  readonly votedFor: string | null;
+  readonly commitIndex: number;
+  readonly lastApplied: number;
+  readonly lastIndex: number;
+  readonly firstIndex: number;
+  readonly snapshotIndex: number;
+  readonly phase: string;
+  readonly startsAlone: boolean;
+  readonly prefersLeader: boolean;
+  readonly leader: string | null;
+  readonly clusterId: string;
+  readonly revision: number;
+  readonly keys: number;
+  readonly dataBytes: number;
+  readonly dataBytesMax: number;
+  readonly clients: number;
+  readonly memoryBytes: number | null;
+  readonly storage: 'ok' | 'full';
+  readonly diskFreeBytes: number | null;
+  readonly growthBytes: number | null;
+  readonly suspect: boolean;
+  readonly agreedIndex: number;
+  readonly differing: readonly string[];
+  readonly diskCheckedAtMs: number | null;
+  readonly version: string;
+  readonly featureLevel: number;
+  readonly clusterLevel: number;
+  readonly members: readonly ListedMember[];
+  readonly followers: readonly FollowerStatus[];
+  readonly durableIndex: number;
+  readonly commands: number;
+  readonly latency: LatencyFigures | null;
+  readonly fsyncs: number;
+  readonly fsyncMs: number;
+  readonly diskSpeed: 'ok' | 'slow' | 'stalled';
+  readonly recentFsyncMs: number;
+  readonly slowVotesMs: number | null;
+  readonly time: TimeReport | null;
+  readonly events: readonly RecentEvent[];
+}
+
+export interface ListedMember {
+  readonly name: string;
+  readonly address: string;
+  readonly vote: boolean;
+}
+
+/** What the leader knows about a follower. */
+export interface FollowerStatus {
+  readonly name: string;
+  readonly matchIndex: number;
+  readonly lastHeardMs: number | null;
+  readonly state: string;
+  readonly standing: string;
+  readonly trouble: string | null;
+  readonly behind: boolean;
+  readonly snapshotBytes: number | null;
+  readonly snapshotSentBytes: number | null;
+}
+
+export interface LatencyFigures {
+  readonly p50Ms: number;
+  readonly p99Ms: number;
+}
+
+/** A line of a node's log, as STATUS reports it. */
+export interface RecentEvent {
+  /** Milliseconds since 1970, by the clock of this node. */
+  readonly atMs: number;
+  /** The name of the event in the log. */
+  readonly event: string;
+  /** The new leader, or the peer of a connection; null for an event about this node. */
+  readonly member: string | null;
+  /** The term of a new leader; otherwise null. */
+  readonly term: number | null;
+}
